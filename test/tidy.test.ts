@@ -441,7 +441,13 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/harness/run-plan.ts": [...LOCAL_RUN, "src/harness/worker"],
   "src/harness/bench": FEATURE,
   "src/harness/reproduce": [...FEATURE, "src/harness/worker", "src/harness/bench"],
-  "src/harness/suite": [...FEATURE, "src/harness/worker", "src/harness/bench", "src/harness/reproduce"],
+  "src/harness/suite": [
+    ...FEATURE,
+    "src/harness/worker",
+    "src/harness/bench",
+    "src/harness/reproduce",
+    "src/harness/conformance",
+  ],
   // The conformance rows send raw gRPC requests.
   "src/harness/conformance": [...FEATURE, "src/harness/bench", "src/grpc", "src/proto"],
   // The simulator runs the server's unmodified core, and imports the modules whose internals it inspects.

@@ -20,6 +20,7 @@ import { formatTable } from "../shared/table.ts";
 
 const OPTIONS = {
   targets: targetsOption("ts"),
+  against: option("<target>", "the previous build: a row that it does not pass either fails nothing"),
   profile: choice("<profile>", "the profile that decides the exit code (default: the target's)", [
     "etcd",
     "kubernetes",
@@ -61,8 +62,13 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     return { text: listText(rows), json: { rows: listed } };
   }
   checkReportsDir(options.out);
+  const load = (overrides: PlanFileOptions): Promise<LoadedPlan> => loadSubject(rows, overrides);
+  const targets = await targetsOf(options, load);
+  const [against] =
+    options.against === undefined ? [] : await targetsOf({ ...options, targets: [options.against] }, load);
   const settings = {
-    targets: await targetsOf(options, (overrides) => loadSubject(rows, overrides)),
+    targets,
+    against,
     rows,
     complete: completeRows(options),
     profile: options.profile,
@@ -73,7 +79,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   };
   const command = line.repeat();
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
-    const names = settings.targets.map(({ name }) => name);
+    const names = targets.concat(against ?? []).map(({ name }) => name);
     const result = await testConformance(settings, namingTargets(context, names));
     return await saveConformance(result, command, options.out);
   });

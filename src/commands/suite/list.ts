@@ -8,6 +8,7 @@ import { formatTable } from "../shared/table.ts";
 const PART_LABELS: Readonly<Record<Part, string>> = {
   before: "self-check",
   mustFail: "self-check",
+  conformance: "conformance test",
   upgrades: "upgrade",
   plans: "plan",
   compare: "comparison",

@@ -4,6 +4,7 @@ import type { BenchTarget } from "../bench/target.ts";
 import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
+import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
 import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
@@ -11,6 +12,8 @@ import { evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf
 
 interface ConformanceOptions extends SubjectOptions {
   readonly targets: readonly BenchTarget[];
+  /** The previous build of every target. It runs only the rows that a target does not pass. */
+  readonly against?: BenchTarget | undefined;
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];
   readonly complete: readonly Row[];
@@ -56,15 +59,36 @@ export async function testConformance(options: ConformanceOptions, context: Seri
         return tested;
       }),
     );
-    if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
-    else {
-      targets.push(result);
-      evidence.push(...evidenceOfTarget(result, options.targets.length > 1));
+    if (error !== null) {
+      evidence.push(evidenceOfFailure(target.name, error));
+      continue;
     }
+    // If the previous build cannot be tested, it excuses nothing.
+    const compared = await series.run(null, () => withPreviousBuild(result, options, context));
+    if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
+    const final = compared.result ?? result;
+    targets.push(final);
+    evidence.push(...evidenceOfTarget(final, options.targets.length > 1));
   }
   const expected = options.targets.map(({ name }) => name);
   const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
   return { outcome, targets };
+}
+
+/** The result, with an exemption for each row that the previous build does not pass either. */
+async function withPreviousBuild(
+  result: TargetConformance,
+  options: ConformanceOptions,
+  context: SeriesContext,
+): Promise<TargetConformance> {
+  const { against } = options;
+  const open = new Set(result.rows.filter(needsPreviousBuild).map(({ id }) => id));
+  if (against === undefined || open.size === 0) return result;
+  const again = { ...options, rows: options.rows.filter(({ id }) => open.has(id)) };
+  const previous = await withSubject(against, again, context, (subject) =>
+    testSubject(subject, against, again, context),
+  );
+  return { ...result, rows: exemptUnchanged(result.rows, previous.rows, against.name) };
 }
 
 function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evidence[] {
@@ -81,8 +105,11 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
     { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },
   ];
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
-  if (rows.some(({ profiles }) => profiles.includes(profile))) return own("pass", "no member was seen to crash");
-  return own("inconclusive", `no selected row belongs to the profile ${profile}`);
+  const relevant = rows.filter(({ profiles }) => profiles.includes(profile));
+  if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
+  if (relevant.every(({ exemption }) => exemption?.kind === "previous-build"))
+    return own("inconclusive", "neither it nor the previous build passes any selected row");
+  return own("pass", "no member was seen to crash");
 }
 
 async function testSubject(

@@ -6,7 +6,12 @@ import type { TargetConformance } from "./conformance.ts";
 import { ROW_STATUSES, statusText } from "./result.ts";
 import { noteOf, type RowResult } from "./verdict.ts";
 
-const EXEMPTION_TEXTS = { "known-bug": "known bug", "newer-call": "later release", deviation: "declared" } as const;
+const EXEMPTION_TEXTS = {
+  "known-bug": "known bug",
+  "newer-call": "later release",
+  deviation: "declared",
+  "previous-build": "as before",
+} as const;
 
 const STYLES = { supported: "good", unsupported: "warning", wrong: "bad", "not-tested": "soft" } as const;
 const ANSWER_STYLES = { yes: "good", no: "bad", unknown: "warning" } as const;

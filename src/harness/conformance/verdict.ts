@@ -17,7 +17,7 @@ export interface StoreFacts {
 
 /** Why a row that is not supported was expected not to be. */
 interface Exemption {
-  readonly kind: "known-bug" | "newer-call" | "deviation";
+  readonly kind: "known-bug" | "newer-call" | "deviation" | "previous-build";
   readonly text: string;
   /** The id of a known bug in the catalogue. */
   readonly bug?: string;
@@ -146,5 +146,6 @@ export function evidenceOfRow(subject: string, result: RowResult, profile: Profi
   const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
   const evidence = { ...about("row", subject), ...classified(failure, "no-result"), summary, details, durationMs };
   if (!result.profiles.includes(profile)) return waive("outside-profile", evidence);
-  return exemption === undefined ? evidence : waive("exempt-row", evidence);
+  if (exemption === undefined) return evidence;
+  return waive(exemption.kind === "previous-build" ? "unchanged-row" : "exempt-row", evidence);
 }

@@ -55,6 +55,7 @@ export type WaiverName =
   | "ended-early"
   | "measured-again"
   | "exempt-row"
+  | "unchanged-row"
   | "outside-profile"
   | "ungated-metric"
   | "changed-conditions"

@@ -326,6 +326,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that only a later release has.",
     limit: "A wrong response must have the symptom of that bug or deviation.",
   },
+  "unchanged-row": {
+    shown: "a row that the previous build does not pass either",
+    scope: "conformance",
+    covers: ["violation", "threshold", "no-result"],
+    becomes: "known",
+    needs: "`conformance --against` ran the row on the previous build too, where it was wrong or had the same result.",
+    limit:
+      "A crash still fails, and so does a wrong response to a request that was refused before. Some row must pass.",
+  },
   "outside-profile": {
     shown: "a result outside the store's profile",
     scope: "conformance",

@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { Comparison } from "../bench/compare/comparison.ts";
+import type { TargetConformance } from "../conformance/conformance.ts";
 import { watchChild } from "../host/watchdog.ts";
 import type { StopSignal } from "../model/events.ts";
 import { EXIT, SIGNAL_EXITS } from "../model/exit.ts";
@@ -31,6 +32,13 @@ export interface HuntReport {
   }[];
 }
 
+/** What a suite reads of the output of `faultline conformance --json`. */
+export interface ConformanceReport {
+  readonly outcome: Outcome;
+  readonly report: string | null;
+  readonly targets: readonly TargetConformance[];
+}
+
 /** What any command prints with `--json` when it ends without a result. */
 interface ErrorReport {
   readonly outcome: Outcome;
@@ -51,7 +59,7 @@ interface ChildOptions {
 export interface ChildEnd {
   readonly exitCode: number;
   /** The JSON that the child printed, or null if it printed none. */
-  readonly report: RunReport | Comparison | HuntReport | ErrorReport | null;
+  readonly report: RunReport | Comparison | HuntReport | ConformanceReport | ErrorReport | null;
   /** The child's first error line, or the reason why it died. Explains a missing `report`. */
   readonly error: string;
 }

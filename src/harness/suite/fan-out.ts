@@ -114,7 +114,8 @@ function inputsOf({ entries, against }: Suite): PodInputs {
   const collector = new InputCollector();
   for (const { part, argument, plan, targets, registry } of entries) {
     if (argument !== "") collector.addPlan(argument, plan);
-    const previous = against !== null && (part === "upgrades" || part === "compare") ? [against] : [];
+    const previous =
+      against !== null && (part === "upgrades" || part === "compare" || part === "conformance") ? [against] : [];
     for (const text of [...targets, ...previous]) collector.addTarget(text, registry);
   }
   return collector.inputs;

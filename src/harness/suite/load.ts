@@ -121,8 +121,8 @@ async function load(
   const isUpgrade = part === "upgrades";
   if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
   const read = (settings: PlanFileOptions): Promise<LoadedPlan> =>
-    part === "hunts" && argument === ""
-      ? loadPlanText(EMPTY_PLAN, "hunt", ".", settings)
+    argument === "" && (part === "hunts" || part === "conformance")
+      ? loadPlanText(EMPTY_PLAN, part === "hunts" ? "hunt" : part, ".", settings)
       : loadPlanFile(argument, settings);
   const loaded = await read({
     registry: options.registry,
@@ -135,6 +135,8 @@ async function load(
     scale: scaleOf(scale),
   });
   accessOf(loaded, { runtime });
+  // Conformance sends its own requests, also those outside the target's profile.
+  if (part === "conformance") return loaded;
   // A hunt draws its own faults, and a comparison injects none.
   const faults = part === "hunts" || part === "compare" ? [] : loaded.plan.faults;
   const whyRefused = options.refusesImpossible === true || runtime !== undefined ? whyImpossible : whyOutsideProfile;

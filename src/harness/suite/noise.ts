@@ -23,7 +23,7 @@ function isOnStability(threshold: string): boolean {
 
 /** Whether measurements that need a quiet node can fail the suite or enter its baselines. */
 export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): boolean {
-  if (SELF_CHECKS.includes(part) || part === "hunts") return false;
+  if (SELF_CHECKS.includes(part) || part === "hunts" || part === "conformance") return false;
   return part === "compare" || metrics.length > 0 || ![...thresholds, ...(plan.thresholds ?? [])].every(isOnStability);
 }
 

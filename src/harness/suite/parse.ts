@@ -162,6 +162,12 @@ interface LocatedEntry {
   readonly targets: readonly string[];
 }
 
+const CONFORMANCE: Omit<LocatedEntry, "targets"> = {
+  part: "conformance",
+  path: ["conformance"],
+  entry: { plan: "", name: "conformance" },
+};
+
 /** All entries, including the self-checks, in the order of `PARTS`. */
 function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
   const { reference, mustFail } = data;
@@ -176,6 +182,7 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
   return [
     ...check("before"),
     ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
+    ...(data.conformance ? [{ ...CONFORMANCE, targets: targets ?? data.targets }] : []),
     ...LISTS.flatMap((part) =>
       data[part].map((entry, i) => ({
         part,

@@ -33,6 +33,14 @@ export function argumentsOf(
   { against, label, runtime, pluginArguments }: Pick<Suite, "against" | "label" | "runtime" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
+  if (part === "conformance")
+    return [
+      ...["conformance", "--target", target],
+      ...(against === null ? [] : ["--against", against]),
+      ...(runtime === undefined ? [] : ["--runtime", runtime]),
+      // It reads no plan, so there is nothing to trust.
+      ...pluginArguments.filter((word) => word !== "--trust"),
+    ];
   return [
     ...subcommand(part, entry.argument, target, against ?? ""),
     ...(runtime === undefined ? [] : ["--runtime", runtime]),

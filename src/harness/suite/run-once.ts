@@ -1,7 +1,8 @@
 /** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
 
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { countsText } from "../conformance/matrix.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import {
@@ -21,7 +22,7 @@ import type { Interruption } from "../run/hooks.ts";
 import { requireConfined } from "../stored/confined-path.ts";
 import { readEvents } from "../stored/run-files.ts";
 import type { Attempt } from "./attempt.ts";
-import { type ChildEnd, type HuntReport, type RunReport, runChild } from "./child.ts";
+import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
@@ -101,6 +102,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   if ("samples" in report) return { ...base, ...factsOf(report, request) };
   if ("kinds" in report)
     return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
+  if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };
   if (!("pairs" in report)) return base;
   return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
 }
@@ -154,6 +156,13 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
     headline: headlineOf(outcome, "Nothing found"),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
     causes: Object.fromEntries(causes),
+  };
+}
+
+function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
+  return {
+    headline: headlineOf(outcome, `Rows: ${targets.map(countsText).join("; ")}`),
+    folder: report === null ? null : basename(dirname(report)),
   };
 }
 

@@ -12,6 +12,8 @@ import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
+/** The estimated time for all rows of `conformance`. */
+const CONFORMANCE_MS = 90_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
 export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
@@ -87,7 +89,7 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // Match the part too: a self-check may have the name of a longer plan of the suite.
   const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  return OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan);
+  return part === "conformance" ? CONFORMANCE_MS : OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan);
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */

@@ -47,6 +47,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly against?: string | undefined;
   readonly reference?: string | undefined;
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
+  readonly conformance: boolean;
   readonly thresholds: readonly string[];
   readonly metrics?: readonly string[] | undefined;
   /** The older spelling of `metrics`. */
@@ -324,6 +325,10 @@ const suiteSchema = z
       .nullable()
       .describe("A self-check on a server with a deliberate bug, which must be detected. `null` disables it.")
       .default(mustFail.parse({})),
+    conformance: z
+      .boolean()
+      .describe("Runs `faultline conformance` on each target. With `against`, only the rows that it passes can fail.")
+      .default(false),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
     plans: listOf(entry).describe(
       "Plans that run once on each target. Their metrics are compared with earlier suite runs.",

@@ -7,13 +7,24 @@ import type { Registry } from "../registry.ts";
  * The parts of a suite run, in execution order.
  * - `before`, `after`: runs of a fixed reference build, which detect a noisy host.
  * - `mustFail`: a server with a deliberate bug, which the checks must detect.
+ * - `conformance`: the rows of `faultline conformance` that the previous build passes, or all without one.
  * - `upgrades`: rolling upgrades from the previous build to each target.
  * - `plans`: measured runs, whose metrics are compared with the history.
  * - `compare`: performance comparisons of each target with the previous build.
  * - `hunts`: random plans, for a budget of their own.
  * - `search`: runs with new seeds that look for consistency violations until the budget is spent.
  */
-export const PARTS = ["before", "mustFail", "upgrades", "plans", "compare", "hunts", "search", "after"] as const;
+export const PARTS = [
+  "before",
+  "mustFail",
+  "conformance",
+  "upgrades",
+  "plans",
+  "compare",
+  "hunts",
+  "search",
+  "after",
+] as const;
 export type Part = (typeof PARTS)[number];
 
 /** The parts that check the host and the harness rather than a target. */
@@ -50,7 +61,7 @@ export interface SuitePlan {
   readonly part: Part;
   /** The plan's name. It is unique within the suite, except that a self-check may share a name with another plan. */
   readonly name: string;
-  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. Empty for a plain hunt. */
+  /** The plan argument for `faultline run`: a file, or the name of a shipped plan. Empty if the entry has no plan. */
   readonly argument: string;
   readonly scale: ScaleFlags;
   /** Values of `--set`. */

@@ -21,10 +21,12 @@ export function validateSuite(
 ): readonly ValidationError[] {
   const listed = LISTS.map((part) => ({ part, entries: suite.entries.filter((entry) => entry.part === part) }));
   const all = listed.flatMap(({ entries }) => entries);
-  if (all.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
-  const names = new Set<string>();
+  const conformance = suite.entries.filter(({ part }) => part === "conformance");
+  const tests = [...conformance, ...all];
+  if (tests.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
+  const names = new Set(conformance.map(({ name }) => name));
   return [
-    ...optionalErrors(all),
+    ...optionalErrors(tests),
     ...listed.flatMap(({ part, entries }) =>
       entries.flatMap((entry, i): readonly ValidationError[] => {
         const { name, thresholds } = entry;
@@ -40,7 +42,7 @@ export function validateSuite(
       }),
     ),
     ...all.filter(({ part }) => part === "compare").flatMap(comparisonErrors),
-    ...againstErrors(all, suite.against, overrides.against !== null),
+    ...againstErrors(tests, suite.against, overrides.against !== null),
     ...metricErrors(
       data,
       all.filter(({ part }) => part === "plans"),
@@ -77,7 +79,7 @@ function againstErrors(
   const first = all.find(({ part }) => part === "upgrades" || part === "compare");
   if (first !== undefined && against === null)
     return [{ path: [first.part], message: "requires the previous build: pass --against, or set `against`" }];
-  if (first !== undefined || !isFromFlag) return [];
+  if (first !== undefined || !isFromFlag || all.some(({ part }) => part === "conformance")) return [];
   return [{ path: [], message: "has neither `upgrades` nor `compare`, so --against would have no effect" }];
 }
 

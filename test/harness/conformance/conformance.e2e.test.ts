@@ -70,6 +70,14 @@ describe("faultline conformance", { concurrency: true }, () => {
     assert.equal(targets[0]?.verdicts[1]?.summary, "safe under Kubernetes: no, because txn.create-conflict is wrong");
   });
 
+  test("with --against, only a row that the previous build passes can fail", async () => {
+    const args = ["--target", "mutant:ignore-compares", "--members", "1", "--only", "txn.create-conflict,txn.create"];
+    const unchanged = await conformance(...args, "--against", "mutant:ignore-compares");
+    assert.deepEqual([unchanged.code, unchanged.outcome.waived], [0, [{ by: "unchanged-row", count: 1 }]]);
+    assert.equal(unchanged.targets[0]?.verdicts[0]?.answer, "no");
+    assert.equal((await conformance(...args, "--against", "ts")).code, 2);
+  });
+
   test("on an external cluster, only the run's own keys are touched, and they are removed", async (t) => {
     const url = await serve(t);
     const store = storeOn(t, channelTo(url, {}));

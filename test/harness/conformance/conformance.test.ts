@@ -10,6 +10,7 @@ import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
+import { exemptUnchanged } from "../../../src/harness/conformance/previous-build.ts";
 import type { RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
 import type { Row } from "../../../src/harness/conformance/row.ts";
 import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";
@@ -220,6 +221,22 @@ test("waiver exempt-row stops at any other difference than that of the deviation
     ROWS.filter(({ bug, deviation, symptom }) => (bug ?? deviation) && !symptom),
     [],
   );
+});
+
+test("waiver unchanged-row stops at a row that has become worse, at a crash, and where no row passes", () => {
+  const exitCodeOf = (now: RowStatus, before: RowStatus, options = {}) => {
+    const { target } = targetWith({ "txn.update": now }, options);
+    const rows = exemptUnchanged(target.rows, targetWith({ "txn.update": before }).target.rows, "last");
+    return decideOutcome([target.target], evidenceOfTarget({ ...target, rows }, false)).exitCode;
+  };
+  const statuses = ["wrong", "unsupported", "not-tested"] as const;
+  const codesAfter = (before: RowStatus) => statuses.map((now) => exitCodeOf(now, before));
+  assert.deepEqual(codesAfter("supported"), [2, 1, 3]);
+  assert.deepEqual(codesAfter("not-tested"), [2, 1, 0]);
+  assert.deepEqual(codesAfter("unsupported"), [2, 0, 3]);
+  assert.deepEqual(codesAfter("wrong"), [0, 0, 0]);
+  assert.equal(exitCodeOf("wrong", "wrong", { crashed: ["n1"] }), 1);
+  assert.equal(exitCodeOf("wrong", "wrong", { selected: selectRows({ only: ["txn.update"] }) }), 3);
 });
 
 test("a store's text stays text in the report", async () => {

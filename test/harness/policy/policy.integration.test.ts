@@ -82,6 +82,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "unrelated-result": { from: UNRELATED, to: "warning" },
   "discarded-run": { from: ["no-result"], to: "warning" },
   "exempt-row": { from: ["violation", "threshold"], to: "known" },
+  "unchanged-row": { from: ["violation", "threshold", "no-result"], to: "known" },
   "outside-profile": { from: ["violation", "threshold", "no-result"], to: "warning" },
   "ungated-metric": { from: ["regression", "too-few-samples"], to: "warning" },
   "changed-conditions": { from: ["regression"], to: "not-comparable" },

@@ -1,0 +1,26 @@
+/** `conformance --against`: a store is held to the rows that its previous build passes. */
+import { type RowObservation, statusText } from "./result.ts";
+import type { RowResult } from "./verdict.ts";
+
+/** Whether the previous build's result could excuse this one. A row that was cut short says nothing of the store. */
+export function needsPreviousBuild({ status, cause, exemption }: RowResult): boolean {
+  return status !== "supported" && cause !== "stopped" && exemption === undefined;
+}
+
+/** Exempts each row that is no worse than on the build `name`, whose results are `previous`. */
+export function exemptUnchanged(
+  rows: readonly RowResult[],
+  previous: readonly RowResult[],
+  name: string,
+): readonly RowResult[] {
+  return rows.map((row) => {
+    const before = previous.find(({ id }) => id === row.id);
+    if (before === undefined || !needsPreviousBuild(row) || !isNoWorse(row, before)) return row;
+    return { ...row, exemption: { kind: "previous-build", text: `${statusText(before.status)} on ${name}` } };
+  });
+}
+
+/** A wrong response is the worst result, because a client can at least see a refusal or a timeout. */
+function isNoWorse(now: RowObservation, before: RowObservation): boolean {
+  return before.status === "wrong" || (now.status === before.status && now.cause === before.cause);
+}
