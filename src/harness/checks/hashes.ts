@@ -4,7 +4,7 @@ import { Operations } from "../history/operations.ts";
 import { formatCount, plural } from "../model/format.ts";
 import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, readHashes } from "../model/hashes.ts";
 import { finalMembers } from "../model/membership.ts";
-import { traitsOf } from "../model/store-traits.ts";
+import { firstMissing } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
 import { exemptMembers } from "../policy/exempt.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
@@ -28,10 +28,11 @@ export const HASHES: CheckKind = {
   description:
     "All members have the same HashKV at the same revision, after the faults and whenever a fault compares them.",
   whenEmpty: "No write was acknowledged",
-  whyNotApplicable: (plan) =>
-    traitsOf(plan.target).profile === "kubernetes"
-      ? "requires HashKV, which the profile kubernetes lacks"
-      : lacksWrites(plan),
+  whyNotApplicable(plan) {
+    const missing = firstMissing(plan.target, ["etcd-api", "maintenance.hash-kv"]);
+    if (missing === null) return lacksWrites(plan);
+    return `requires HashKV, which ${missing === "etcd-api" ? "the profile kubernetes" : "the store"} lacks`;
+  },
   needsEvents: true,
   checksEpochs: true,
   async observe(cluster) {

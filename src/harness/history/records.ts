@@ -2,6 +2,7 @@
  * Validates the parsed JSON lines of a history. Hand-written rather than schema-driven, because it runs on millions of
  * records.
  */
+import { API_ROWS } from "../model/api-rows.ts";
 import {
   type CompactionRecord,
   type Condition,
@@ -90,12 +91,15 @@ export function readHeader(input: unknown): HistoryHeader {
 
 /** An unknown name is an error: ignoring it would turn a declared deviation into a violation. */
 function readTraits(input: unknown): StoreTraits {
-  const { profile = DEFAULT_TRAITS.profile, deviations = [] } = object(input, "traits");
+  const { profile = DEFAULT_TRAITS.profile, deviations = [], lacks } = object(input, "traits");
   if (!PROFILES.includes(profile as Profile))
     throw new RecordError(`traits.profile: expected ${PROFILES.join(" or ")}, not ${show(profile)}`);
   if (!Array.isArray(deviations) || !deviations.every((name) => DEVIATIONS.includes(name)))
     throw new RecordError(`traits.deviations: expected a list of these names: ${DEVIATIONS.join(", ")}`);
-  return { profile: profile as Profile, deviations };
+  if (lacks === undefined) return { profile: profile as Profile, deviations };
+  if (!Array.isArray(lacks) || !lacks.every((name) => API_ROWS.includes(name)))
+    throw new RecordError("traits.lacks: expected a list of rows that `faultline conformance --list` shows");
+  return { profile: profile as Profile, deviations, lacks };
 }
 
 /** Validates one record. The line number `line` is the default id of an operation. */

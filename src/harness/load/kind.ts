@@ -13,7 +13,7 @@ import type { RunEvent } from "../model/events.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
-import type { Profile } from "../model/store-traits.ts";
+import type { HasTraits, Profile } from "../model/store-traits.ts";
 import type { WorkloadSpec } from "../plan/workloads.ts";
 import type { Accountant } from "./account/accountant.ts";
 import type { Canceller } from "./cancel/canceller.ts";
@@ -39,6 +39,10 @@ export interface LoadMember {
 export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings> {
   /** Capabilities that the target must have; otherwise the plan is refused before the run. Default: none. */
   readonly requires?: readonly Capability[];
+  /** @internal What these settings require in addition. */
+  requiresWith?(settings: Settings): readonly Capability[];
+  /** @internal The keys to set so that the workload sends only what `store` offers. Null if too little is left. */
+  narrowedTo?(settings: Settings, store: HasTraits): Readonly<Record<string, unknown>> | null;
   /** The number of keys at the end of the key space that the operation mix must not touch. Default: 0. */
   readonly reservedKeys?: number;
   /** Every write of the workload is recorded as an operation, so the checks may treat a revision gap as a violation. */

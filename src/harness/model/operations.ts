@@ -47,38 +47,79 @@ export type Form = GetForm | PutForm;
 /** The request type and read mode, by which all results are grouped. */
 export type OperationClass = "get-linearizable" | "get-serializable" | "put" | "delete" | "update" | "remove" | Form;
 
-const SIMPLE = { serializable: false, conditional: false, form: null, requires: [] } as const;
-/** kube-apiserver writes only by compare-and-swap, and sends no serializable reads. */
-const ETCD_ONLY = { ...SIMPLE, requires: ["etcd-api"] } as const;
+const SIMPLE = { serializable: false, conditional: false, form: null } as const;
 const CONDITIONAL = { ...SIMPLE, conditional: true } as const;
 
-/** The single definition of every operation class that the load generator supports. */
+/**
+ * The single definition of every operation class that the load generator supports. kube-apiserver writes only by
+ * compare-and-swap and sends no serializable reads, so the other classes require `etcd-api`.
+ */
 export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
-  "get-linearizable": { ...SIMPLE, label: "linearizable get", request: "get", colours: ["#1f6fd1", "#6aa9f7"] },
+  "get-linearizable": {
+    ...SIMPLE,
+    label: "linearizable get",
+    request: "get",
+    requires: ["range.key"],
+    colours: ["#1f6fd1", "#6aa9f7"],
+  },
   "get-serializable": {
-    ...ETCD_ONLY,
+    ...SIMPLE,
     label: "serializable get",
     request: "get",
     serializable: true,
+    requires: ["etcd-api", "range.serializable"],
     colours: ["#c2610a", "#f2a154"],
   },
-  put: { ...ETCD_ONLY, label: "put", request: "put", colours: ["#22845a", "#5ccb96"] },
-  delete: { ...ETCD_ONLY, label: "delete", request: "delete", colours: ["#8a4fb8", "#c79bec"] },
-  update: { ...CONDITIONAL, label: "update (txn)", request: "put", colours: ["#0b7a83", "#58c6cf"] },
-  remove: { ...CONDITIONAL, label: "delete (txn)", request: "delete", colours: ["#a8438f", "#ee97d8"] },
-  range: { ...SIMPLE, label: "range", request: "get", form: "range", colours: ["#7a6a00", "#d8c24a"] },
+  put: {
+    ...SIMPLE,
+    label: "put",
+    request: "put",
+    requires: ["etcd-api", "put.create", "put.overwrite"],
+    colours: ["#22845a", "#5ccb96"],
+  },
+  delete: {
+    ...SIMPLE,
+    label: "delete",
+    request: "delete",
+    requires: ["etcd-api", "delete.key"],
+    colours: ["#8a4fb8", "#c79bec"],
+  },
+  update: {
+    ...CONDITIONAL,
+    label: "update (txn)",
+    request: "put",
+    requires: ["txn.update"],
+    colours: ["#0b7a83", "#58c6cf"],
+  },
+  remove: {
+    ...CONDITIONAL,
+    label: "delete (txn)",
+    request: "delete",
+    requires: ["txn.delete"],
+    colours: ["#a8438f", "#ee97d8"],
+  },
+  range: {
+    ...SIMPLE,
+    label: "range",
+    request: "get",
+    form: "range",
+    requires: ["range.prefix", "range.interval"],
+    colours: ["#7a6a00", "#d8c24a"],
+  },
   connect: {
     ...SIMPLE,
     label: "get (new connection)",
     request: "get",
     form: "connect",
+    requires: ["range.key"],
     colours: ["#5b6470", "#b3bdc9"],
   },
   "look-back": {
-    ...ETCD_ONLY,
+    ...SIMPLE,
     label: "put and historical get (txn)",
     request: "put",
     form: "look-back",
+    requires: ["etcd-api", "txn.several-writes", "range.revision"],
     colours: ["#8a5a2b", "#d9a878"],
   },
   rewrite: {
@@ -87,7 +128,7 @@ export const OPERATIONS: Readonly<Record<OperationClass, Operation>> = {
     request: "put",
     form: "rewrite",
     // The open-ended delete would remove other clients' keys from a shared store.
-    requires: ["own-cluster", "etcd-api"],
+    requires: ["own-cluster", "etcd-api", "txn.several-writes", "delete.range", "range.from-key"],
     colours: ["#3d6b2f", "#9ccf8a"],
   },
 };

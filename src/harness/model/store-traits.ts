@@ -1,4 +1,6 @@
 /** What a target declares about its store: the API that it offers, and where it departs from etcd by design. */
+import { type ApiRow, namesOfRows } from "./api-rows.ts";
+import type { Capability } from "./capabilities.ts";
 
 /** The APIs that a store may offer. The harness sends nothing outside the target's profile. */
 const PROFILE_MEANINGS = {
@@ -27,6 +29,8 @@ export type Implementation = (typeof IMPLEMENTATIONS)[number];
 export interface StoreTraits {
   readonly profile: Profile;
   readonly deviations: readonly Deviation[];
+  /** The rows of `faultline conformance` whose requests the store refuses. Absent if there are none. */
+  readonly lacks?: readonly ApiRow[] | undefined;
 }
 
 /** The traits of etcd itself, and of every target that declares none. */
@@ -46,15 +50,28 @@ export function declares(subject: HasTraits, deviation: Deviation): boolean {
   return traitsOf(subject).deviations.includes(deviation);
 }
 
+/** The first of `requires` that the store's profile excludes, or that the store lacks. Null if it offers them all. */
+export function firstMissing(subject: HasTraits, requires: readonly Capability[]): "etcd-api" | ApiRow | null {
+  const { profile, lacks = [] } = traitsOf(subject);
+  if (profile !== "etcd" && requires.includes("etcd-api")) return "etcd-api";
+  return lacks.find((row) => requires.includes(row)) ?? null;
+}
+
+/** Whether the store accepts the requests of something that `requires` these capabilities. */
+export function offers(subject: HasTraits, requires: readonly Capability[]): boolean {
+  return firstMissing(subject, requires) === null;
+}
+
 /** The field `traits` for a stored record, which omits the default so that older readers see no difference. */
 export function traitsField(traits: StoreTraits): HasTraits {
-  return traits.profile === DEFAULT_TRAITS.profile && traits.deviations.length === 0 ? {} : { traits };
+  return traitNotes(traits).length === 0 ? {} : { traits };
 }
 
 /** One sentence for each thing that the traits exclude from a verdict. Empty for the default. */
-export function traitNotes({ profile, deviations }: StoreTraits): readonly string[] {
+export function traitNotes({ profile, deviations, lacks = [] }: StoreTraits): readonly string[] {
   return [
     ...(profile === DEFAULT_TRAITS.profile ? [] : [`Profile ${profile}: ${PROFILE_MEANINGS[profile]}`]),
+    ...(lacks.length === 0 ? [] : [`The store lacks ${namesOfRows(lacks).join(", ")}.`]),
     ...deviations.map(deviationNote),
   ];
 }

@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { sum } from "../../base/sum.ts";
+import type { ApiRow } from "../model/api-rows.ts";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { formatCount } from "../model/format.ts";
 import {
@@ -59,6 +60,8 @@ export interface FaultSpec<Settings = unknown> {
   readonly ranges?: FaultRanges<Settings>;
   /** A plan is refused on a target that lacks one of these, and no nemesis or hunt draws the fault. Default: none. */
   readonly clusterNeeds?: readonly (typeof CLUSTER_NEEDS)[number][];
+  /** @internal The requests that the fault sends. It is refused on a store that lacks one of them. Default: none. */
+  requiresWith?(settings: Settings): readonly ApiRow[];
   /**
    * The commands of a target file that the fault uses on a cluster that is already running; empty if it only sends
    * requests. Default: it needs a cluster that faultline launches.

@@ -73,11 +73,11 @@ export function whyMisplaced({ apps, resources, runtime, target }: Plan): string
   return null;
 }
 
-/** Replaces the plan's target. Default checks are replaced by those that the new target's profile allows. */
+/** Replaces the plan's target. Default checks are replaced by those that the new target's store allows. */
 export function withTarget(plan: Plan, target: Target, kinds: PlanKinds): Plan {
   const moved = { ...plan, target, members: memberCount(target, plan.members) };
   return isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds)) &&
-    traitsOf(target).profile !== traitsOf(plan.target).profile
+    !isDeepStrictEqual(traitsOf(target), traitsOf(plan.target))
     ? { ...moved, checks: defaultChecks(moved, kinds) }
     : moved;
 }

@@ -7,7 +7,7 @@ import { EXIT } from "../model/exit.ts";
 import { withNames } from "../model/fault-names.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import { isFileTarget, type Phase, type Plan, type PlannedFault, roleOf } from "../model/plan.ts";
-import { traitsOf } from "../model/store-traits.ts";
+import { offers } from "../model/store-traits.ts";
 import { workloadKey } from "../model/workload-keys.ts";
 import { checkErrors, idleChecks } from "../plan/checks.ts";
 import { faultErrors } from "../plan/faults.ts";
@@ -19,7 +19,8 @@ import { settingsOf } from "../plan/workloads.ts";
 import type { Registry } from "../registry.ts";
 import { exitCodeOfError } from "./error.ts";
 import { kindOf } from "./launch/extra-targets.ts";
-import { refusalOf, whyImpossible } from "./launch/possible.ts";
+import { refusalOf, whyImpossible, whyOutsideProfile } from "./launch/possible.ts";
+import { requirementsOf } from "./launch/requirements.ts";
 import { type LoadedPlan, loadPlanFile, type PlanFileOptions } from "./plan-file.ts";
 
 /** What kube-apiserver sends in place of each type of request. */
@@ -79,7 +80,7 @@ class Adaptation {
     this.#original = plan;
     this.#plan = plan;
     this.#registry = registry;
-    if (traitsOf(plan.target).profile === "kubernetes") this.#fitLoad();
+    if (whyOutsideProfile({ plan, registry }) !== null) this.#fitLoad();
     this.#fitFaults();
     // A role without a leader is no member of etcd, and would not start with etcd's flags.
     const isEtcd = roleOf(plan.target)?.hasLeader !== false;
@@ -93,9 +94,18 @@ class Adaptation {
 
   #fitLoad(): void {
     const registry = this.#registry;
+    const { target } = this.#plan;
     this.#plan = { ...this.#plan, phases: this.#plan.phases.map((phase) => this.#fitMix(phase)) };
     for (const kind of registry.workloads) {
-      if (settingsOf(this.#plan, kind) === null || !kind.requires?.includes("etcd-api")) continue;
+      const settings = settingsOf(this.#plan, kind);
+      if (settings === null || offers(target, requirementsOf(kind, settings))) continue;
+      const narrowed = offers(target, kind.requires ?? []) ? (kind.narrowedTo?.(settings, target) ?? null) : null;
+      if (narrowed !== null) {
+        this.#plan = { ...this.#plan, [workloadKey(kind.name)]: { ...(settings as object), ...narrowed } };
+        for (const [key, value] of Object.entries(narrowed)) this.#set(`${kind.name}.${key}`, value);
+        this.omitted.push(`a part of the workload ${kind.name}`);
+        continue;
+      }
       this.#plan = { ...this.#plan, [workloadKey(kind.name)]: null };
       this.#set(kind.name, null);
       this.omitted.push(`the workload ${kind.name}`);
@@ -106,7 +116,7 @@ class Adaptation {
 
   #fitMix(phase: Phase): Phase {
     const sent = OPERATION_CLASSES.filter((name) => (phase.mix[name] ?? 0) > 0);
-    const isOffered = (name: OperationClass): boolean => !OPERATIONS[name].requires.includes("etcd-api");
+    const isOffered = (name: OperationClass): boolean => offers(this.#plan.target, OPERATIONS[name].requires);
     if (sent.every(isOffered)) return phase;
     const mix: Partial<Record<OperationClass, number>> = {};
     for (const name of sent) {

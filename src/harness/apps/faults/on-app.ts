@@ -87,7 +87,7 @@ export async function onUsedLinks(cluster: AppCluster, inject: () => Promise<Sta
 interface InstanceFault
   extends Pick<
     BuiltInFault,
-    "name" | "description" | "explains" | "compacts" | "clusterNeeds" | "endsLeases" | "appRanges"
+    "name" | "description" | "explains" | "compacts" | "clusterNeeds" | "requiresWith" | "endsLeases" | "appRanges"
   > {
   /** `store` is the context in which the members are the cluster. */
   inject(instance: string, context: AppContext, store: FaultContext): Promise<Omit<StatedFault, "members">>;

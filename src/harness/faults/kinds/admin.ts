@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { allMemberNames, memberOf } from "../../cluster/cluster.ts";
+import type { ApiRow } from "../../model/api-rows.ts";
 import { type Consequence, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import type { Draw } from "../../plan/ranges.ts";
@@ -20,6 +21,26 @@ type Group = (typeof VALID_GROUPS)[number] | "invalid";
 
 /** The groups that a member serves quickly, so that they do not pile up at any rate. */
 const CHEAP: readonly Group[] = ["status", "lists"];
+
+/** The requests that each group sends. */
+const GROUP_ROWS: Readonly<Record<Group, readonly ApiRow[]>> = {
+  status: ["maintenance.status"],
+  lists: ["member.list", "maintenance.alarm", "lease.list", "auth.users", "auth.roles"],
+  hashes: ["maintenance.hash", "maintenance.hash-kv"],
+  defragment: ["maintenance.defragment"],
+  snapshot: ["maintenance.snapshot"],
+  "member-update": ["member.list", "member.learner"],
+  downgrade: ["maintenance.status", "maintenance.downgrade"],
+  auth: ["auth.users", "auth.roles", "auth.login"],
+  invalid: [
+    "maintenance.hash-kv",
+    "maintenance.move-leader",
+    "member.unknown",
+    "member.learner",
+    "auth.users",
+    "auth.roles",
+  ],
+};
 
 interface Admin {
   readonly requests: readonly Group[];
@@ -59,6 +80,7 @@ export const ADMIN: BuiltInFault<Admin> = {
   explains: `${EXPLAINS.calls} With \`auth\` and users, also expired logins. \`status\` and \`lists\` explain nothing.`,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
+  requiresWith: ({ requests }) => requests.flatMap((group) => GROUP_ROWS[group]),
   ranges: {
     weight: 5,
     durationMs: "phase",

@@ -19,6 +19,7 @@ export const CHANGE_USERS: BuiltInFault<RepeatSettings> = {
   explains: `${FLOOR_TEXT}, and expired logins.`,
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
+  requiresWith: () => ["auth.users"],
   ranges: repeatRanges(1.5, 50, 2000),
   minMembers: () => 1,
   async inject({ everyMs }, context) {

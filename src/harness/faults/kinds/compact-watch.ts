@@ -22,6 +22,7 @@ export const COMPACT_WATCH: BuiltInFault = instanceFault({
   explains: `${FLOOR_TEXT}, since it compacts the whole history.`,
   compacts: true,
   clusterNeeds: ["etcd-profile"],
+  requiresWith: () => ["put.create", "delete.key", "compact.keeps"],
   appRanges: {
     weight: 25,
     durationMs: ONCE,

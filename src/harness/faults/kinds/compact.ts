@@ -36,6 +36,7 @@ export const COMPACT: BuiltInFault<Compact> = {
   explains: EXPLAINS.calls,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
+  requiresWith: () => ["compact.keeps", "compact.physical"],
   targetCommands: [],
   ranges: {
     weight: 2,

@@ -39,6 +39,7 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
   explains: EXPLAINS.calls,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
+  requiresWith: () => ["maintenance.status", "maintenance.defragment"],
   targetCommands: [],
   ranges: {
     weight: 2.5,

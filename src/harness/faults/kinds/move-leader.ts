@@ -14,6 +14,7 @@ export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
   explains: `${FLOOR_TEXT}. Everything if \`every\` is below half the election timeout, because a leader drops proposals during a transfer, and those may then leave no pause.`,
   settings: repeatSettings,
   clusterNeeds: ["leader", "etcd-profile"],
+  requiresWith: () => ["maintenance.status-raft", "maintenance.move-leader"],
   targetCommands: [],
   ranges: { ...repeatRanges(4, 100, 3000), fires: "leader-change" },
   minMembers: () => 2,

@@ -16,6 +16,7 @@ export const REVOKE_LEASE: BuiltInFault = instanceFault({
     "Revokes the leases that an application's instance has granted or renewed. It notices at its next keepalive.",
   explains: EXPLAINS.nothing,
   clusterNeeds: ["etcd-profile"],
+  requiresWith: () => ["lease.time-to-live", "lease.revoke"],
   endsLeases: true,
   appRanges: {
     weight: 25,

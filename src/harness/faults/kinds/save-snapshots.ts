@@ -12,6 +12,7 @@ export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   explains: EXPLAINS.calls,
   settings: repeatSettings,
   clusterNeeds: ["api", "etcd-profile"],
+  requiresWith: () => ["maintenance.snapshot"],
   targetCommands: [],
   ranges: repeatRanges(1.5, 20, 2000),
   minMembers: () => 1,

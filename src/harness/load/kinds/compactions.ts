@@ -31,7 +31,7 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   settings,
   ranges: { weight: 2.5, settings: (draw) => ({ every: draw.duration(20, 1000) }) },
   // A compaction affects all keys in the store, not only the run's.
-  requires: ["own-cluster"],
+  requires: ["own-cluster", "compact.keeps"],
   recordsAllWrites: true,
   compacts: true,
   async open({ everyMs }, context) {

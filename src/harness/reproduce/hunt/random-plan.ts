@@ -17,7 +17,7 @@ import {
   type Plan,
   roleOf,
 } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
+import { offers, traitsOf } from "../../model/store-traits.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan } from "../../plan/plan.ts";
 import { Draw } from "../../plan/ranges.ts";
@@ -25,6 +25,7 @@ import { formatTarget } from "../../plan/target.ts";
 import { PluginError } from "../../plugins/error.ts";
 import { RunError } from "../../run/error.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
+import { CLIENT_REQUIREMENTS } from "../../run/launch/requirements.ts";
 import { withoutInitialCheck } from "../../targets/variations.ts";
 import { hasVerify } from "../trials/controls.ts";
 import { FAULT_PHASE, type Ground, PHASE_MS, QUIET_PHASE, type Written } from "./ground.ts";
@@ -124,7 +125,7 @@ function randomLoad(draw: Draw, cancelDraw: Draw, phaseMs: number): Written & { 
   const bytes = Math.floor(
     Math.min(bytesMax, draw.chance(0.35) ? draw.integer(4000, 500_000) : draw.integer(16, 4000)),
   );
-  const mix = randomMix(draw, isEtcd);
+  const mix = randomMix(draw);
   const hasRoles = members > 1 && roleOf(plan.target)?.hasLeader !== false;
   const via = hasRoles ? draw.pick(["any", "any", "any", "any", "leader", "follower"]) : "any";
   const ramp = draw.sometimes({ to: draw.pick([0, ratePerSecond / 10]) }, 0.15);
@@ -158,17 +159,17 @@ function randomLoad(draw: Draw, cancelDraw: Draw, phaseMs: number): Written & { 
 }
 
 /** A class that creates keys, so that the checks have something to check, and a few others. */
-function randomMix(draw: Draw, isEtcd: boolean): Partial<Record<OperationClass, number>> {
+function randomMix(draw: Draw): Partial<Record<OperationClass, number>> {
   const classes = OPERATION_CLASSES.filter(
     (name) =>
-      (isEtcd || !OPERATIONS[name].requires.includes("etcd-api")) &&
+      offers(draw.plan.target, OPERATIONS[name].requires) &&
       !(name === "look-back" && draw.avoids("compacted-read-in-txn")) &&
       !(name === "rewrite" && draw.avoids("compaction-loses-rewrite")),
   );
   const sending = (request: string): OperationClass[] => classes.filter((name) => OPERATIONS[name].request === request);
   const chosen = [
-    isEtcd && draw.chance(0.4) ? "put" : draw.pick(sending("put")),
-    ...(draw.chance(0.5) ? [draw.pick(sending("delete"))] : []),
+    classes.includes("put") && draw.chance(0.4) ? "put" : draw.pick(sending("put")),
+    ...(draw.chance(0.5) && sending("delete").length > 0 ? [draw.pick(sending("delete"))] : []),
     ...(draw.chance(0.6) ? ["get-linearizable"] : []),
     ...(draw.chance(0.4) ? draw.some(classes, 2) : []),
   ];
@@ -182,31 +183,35 @@ function randomCancel(draw: Draw, ratePerSecond: number): Written {
 }
 
 function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Written {
+  const maySet = (key: keyof typeof CLIENT_REQUIREMENTS): boolean => offers(draw.plan.target, CLIENT_REQUIREMENTS[key]);
   const watchersPerMember = draw.pick([0, 1, 1, 1, 2, 2, 4]);
-  if (watchersPerMember === 0) return { watchersPerMember };
+  if (watchersPerMember === 0 || !maySet("watchersPerMember")) return { watchersPerMember: 0 };
   const drawn = draw.avoids("watch-start-revision")
     ? []
     : ["oldest", "oldest", draw.integer(1, 100), FAR_AHEAD, FAR_AHEAD];
   // Kubernetes never watches from a future revision, and kine rejects such a watch.
-  const starts = drawn.filter((start) => start === "oldest" || traitsOf(draw.plan.target).profile === "etcd");
+  const mayStartAhead = maySet("watchFrom") && traitsOf(draw.plan.target).profile === "etcd";
+  const starts = drawn.filter((start) => start === "oldest" || mayStartAhead);
   const watchFrom = draw.pick(["next", "next", "next", ...starts]);
   // Each new watch from the oldest revision is sent the whole history again.
   const rewatchShare = watchFrom === "oldest" ? Number(bytesPerSecond < 300_000) : 0.25;
   return {
     watchersPerMember,
     watchFrom,
-    ...draw.sometimes({ rewatchEvery: `${draw.scaled(50, 1000)}ms` }, rewatchShare),
-    ...draw.sometimes({ progressEvery: draw.duration(5, 500) }, draw.avoids("progress-overtakes-events") ? 0 : 0.25),
+    ...draw.sometimes({ rewatchEvery: `${draw.scaled(50, 1000)}ms` }, maySet("rewatchEvery") ? rewatchShare : 0),
+    ...draw.sometimes(
+      { progressEvery: draw.duration(5, 500) },
+      draw.avoids("progress-overtakes-events") || !maySet("progressEvery") ? 0 : 0.25,
+    ),
     ...draw.sometimes({ watchedKeys: draw.integer(1, keys) }, 0.4),
   };
 }
 
 function randomWorkloads(draw: Draw, { workloads }: Ground, prng: Prng): Written {
   const { plan } = draw;
-  const isEtcd = traitsOf(plan.target).profile === "etcd";
   const entries = workloads.flatMap((kind) => {
     const { ranges = {}, requires = [] } = kind;
-    if (!draw.chance(WORKLOAD_SHARE * (ranges.weight ?? 1)) || (!isEtcd && requires.includes("etcd-api"))) return [];
+    if (!draw.chance(WORKLOAD_SHARE * (ranges.weight ?? 1)) || !offers(plan.target, requires)) return [];
     const written = ranges.settings === undefined ? randomSettings(prng, kind) : ranges.settings(draw);
     const { success, data } = kind.settings.safeParse(written);
     return success && (kind.validate?.(data, plan) ?? []).length === 0 ? [[kind.name, written]] : [];

@@ -18,7 +18,7 @@ import {
   type Plan,
   roleOf,
 } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
+import { firstMissing, offers, traitsOf } from "../../model/store-traits.ts";
 import { checkErrors } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { whyMisplaced } from "../../plan/overrides.ts";
@@ -32,7 +32,7 @@ import { RunError } from "../error.ts";
 import { whyTooLong } from "../history-size.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import { kindOf, otherTargets } from "./extra-targets.ts";
-import { partsRequiring } from "./requirements.ts";
+import { loadParts } from "./requirements.ts";
 
 /** A plan, and how it is to be used. */
 interface PlanUse extends LoadedPlan {
@@ -80,17 +80,23 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
   return unavailable === null ? null : new RunError(unavailable, "environment");
 }
 
-/** Covers the load and the checks. Faults declare the profile that they need. */
+/** What the load and the checks need that the store's profile excludes, or that it lacks. Faults declare their own. */
 export function whyOutsideProfile({ plan, registry }: LoadedPlan): string | null {
-  const { profile } = traitsOf(plan.target);
-  if (profile === "etcd") return null;
-  const parts = [
-    ...partsRequiring("etcd-api", plan, registry),
-    ...checkErrors(plan, registry).map(({ path }) => `the check ${plan.checks[path[1] as number]}`),
-  ];
-  if (parts.length === 0) return null;
-  const offered = OPERATION_CLASSES.filter((name) => !OPERATIONS[name].requires.includes("etcd-api"));
-  return `plan ${plan.name} uses ${parts.join(", ")}, which the target's profile ${profile} does not offer; use the operations ${offered.join(", ")}, or try the plan objects`;
+  const { target } = plan;
+  const { profile, lacks = [] } = traitsOf(target);
+  if (profile === "etcd" && lacks.length === 0) return null;
+  const missing = loadParts(plan, registry).map(({ name, requires }) => ({
+    name,
+    need: firstMissing(target, requires),
+  }));
+  const checks = checkErrors(plan, registry).map(({ path }) => `the check ${plan.checks[path[1] as number]}`);
+  const excluded = missing.filter(({ need }) => need === "etcd-api").map(({ name }) => name);
+  if (profile !== "etcd" && excluded.length + checks.length > 0) {
+    const offered = OPERATION_CLASSES.filter((name) => offers(target, OPERATIONS[name].requires));
+    return `plan ${plan.name} uses ${[...excluded, ...checks].join(", ")}, which the target's profile ${profile} does not offer; use the operations ${offered.join(", ")}, or try the plan objects`;
+  }
+  const lacked = [...missing.flatMap(({ name, need }) => (need === null ? [] : `${name} (${need})`)), ...checks];
+  return lacked.length === 0 ? null : `plan ${plan.name} uses what the target lacks: ${lacked.join(", ")}`;
 }
 
 /** Whether an external cluster may be disturbed at all is a matter of consent, which `accessOf` decides. */

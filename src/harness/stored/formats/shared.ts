@@ -1,5 +1,6 @@
 /** The formats of the values that several stored files hold. */
 import { z } from "zod";
+import { API_ROWS } from "../../model/api-rows.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
@@ -26,7 +27,11 @@ export const BUILD: Format<BuildIdentity> = format(
   }),
 );
 export const TRAITS: Format<StoreTraits> = format(
-  z.object({ profile: z.enum(PROFILES), deviations: z.array(z.enum(DEVIATIONS)) }),
+  z.object({
+    profile: z.enum(PROFILES),
+    deviations: z.array(z.enum(DEVIATIONS)),
+    lacks: z.array(z.enum(API_ROWS)).optional(),
+  }),
 );
 
 export const FAILURE: Format<Failure> = format(

@@ -28,7 +28,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
     if (named === null || whyInvalid(text) !== null) return null;
     const source = SHIPPED_TARGETS.includes(named.source) ? named.source : resolve(named.source);
     const { description, sha256 } = read(named.source);
-    const { name, profile, deviations, availability, members, disposable = false } = description;
+    const { name, profile, deviations, lacks = [], availability, members, disposable = false } = description;
     const endpoints = members?.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
     if (named.version !== undefined && description.version === undefined)
       throw new PlanError(`${named.source} has no \`version\` for @${named.version} to override`);
@@ -38,7 +38,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
       source,
       name,
       sha256,
-      traits: { profile, deviations },
+      traits: { profile, deviations, ...(lacks.length > 0 && { lacks }) },
       roles: rolesOf(description),
       ...(availability && { availability }),
       ...(endpoints && { endpoints, disposable }),

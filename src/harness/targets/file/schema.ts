@@ -1,9 +1,11 @@
 /** The schema of a target file: every key with its limits, default and description. */
 
 import { z } from "zod";
+import { API_GROUPS, API_ROWS, rowsNamed } from "../../model/api-rows.ts";
 import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, type StatedAvailability } from "../../model/plan.ts";
 import type { Action } from "../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
+import { suggestion } from "../../plan/advice.ts";
 import {
   argument,
   commandLine,
@@ -137,6 +139,17 @@ const availability = z
   })
   .transform(({ electionTimeout }) => ({ electionTimeoutMs: electionTimeout }));
 
+const LACKABLE: readonly string[] = [...API_GROUPS, ...API_ROWS];
+
+const lackedName = z
+  .string()
+  .meta({ examples: ["maintenance.hash-kv", "lock"] })
+  .superRefine((name, context) => {
+    if (LACKABLE.includes(name)) return;
+    const advice = suggestion(name, LACKABLE) || "; `faultline conformance --list` shows them";
+    context.addIssue({ code: "custom", message: `there is no row or group ${JSON.stringify(name)}${advice}` });
+  });
+
 export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
   name: roleName.describe("Names the store in reports."),
   description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
@@ -146,6 +159,12 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
     .describe("The store's release, for reports and `{version}`. `--target FILE@VERSION` overrides it.")
     .optional(),
   profile: z.enum(PROFILES).default("etcd").describe("The API that the store offers."),
+  lacks: z
+    .array(lackedName)
+    .max(LACKABLE.length)
+    .describe("The rows or groups of `faultline conformance` whose requests the store refuses. Plans do not send them.")
+    .transform(rowsNamed)
+    .optional(),
   deviations: z.array(z.enum(DEVIATIONS)).default([]).describe("Where the store differs from etcd by design."),
   availability: availability.describe("How fast the store recovers from a fault.").optional(),
   roles: z

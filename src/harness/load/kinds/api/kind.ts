@@ -2,12 +2,13 @@
 
 import { z } from "zod";
 import { isExternal, type Plan } from "../../../model/plan.ts";
+import { offers } from "../../../model/store-traits.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
 import type { ValidationError } from "../../../plan/text.ts";
 import type { WorkloadKind } from "../../kind.ts";
 import type { StepKind } from "./plan.ts";
-import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, PROBES_PER_SECOND, STEP_KINDS } from "./plan.ts";
+import { type ApiPlan, createsKeys, DEFAULT_MIX, hasStep, PROBES_PER_SECOND, STEP_KINDS, STEP_ROWS } from "./plan.ts";
 import { ApiWorkload } from "./workload.ts";
 
 const CLIENTS_MAX = 100;
@@ -80,7 +81,8 @@ export const API: WorkloadKind<ApiPlan> = {
       const isAvoided = (kind: StepKind): boolean =>
         (kind === "watch-progress" && draw.avoids("progress-overtakes-events")) ||
         (kind === "watch-past" && draw.avoids("watch-start-revision"));
-      const kinds = STEP_KINDS.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
+      const offered = STEP_KINDS.filter((kind) => offers(draw.plan.target, STEP_ROWS[kind]));
+      const kinds = offered.filter((kind) => kind === "put" || (!isAvoided(kind) && draw.chance(0.5)));
       // Members that skip a transaction's reads also skip their authorization, and so diverge.
       const permissionsShare = draw.excludes("permission-holes") || draw.excludes("compacted-read-in-txn") ? 0 : 0.8;
       const permissions = draw.pick(["fixed", "changing", "changing"]);
@@ -97,6 +99,12 @@ export const API: WorkloadKind<ApiPlan> = {
     },
   },
   requires: ["etcd-api"],
+  requiresWith: ({ mix }) => STEP_KINDS.flatMap((kind) => (hasStep(mix, kind) ? STEP_ROWS[kind] : [])),
+  narrowedTo({ mix }, store) {
+    const kept = STEP_KINDS.filter((kind) => hasStep(mix, kind) && offers(store, STEP_ROWS[kind]));
+    const narrowed = Object.fromEntries(kept.map((kind) => [kind, mix[kind]]));
+    return createsKeys(narrowed) ? { mix: narrowed } : null;
+  },
   recordsAllWrites: true,
   validate,
   exercises: ({ mix, watchAll }) => [

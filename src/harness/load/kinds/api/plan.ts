@@ -1,4 +1,5 @@
 /** The settings of the `api` workload, and the kinds of step that its clients take. */
+import type { ApiRow } from "../../../model/api-rows.ts";
 
 /** The default weight of each kind of step. docs/reference/plans.md describes them. */
 export const DEFAULT_MIX = {
@@ -23,6 +24,38 @@ export const DEFAULT_MIX = {
 
 export type StepKind = keyof typeof DEFAULT_MIX;
 export const STEP_KINDS: readonly StepKind[] = Object.keys(DEFAULT_MIX) as StepKind[];
+
+const COMPARISONS = ["txn.compare-value", "txn.compare-revisions", "txn.compare-lease", "txn.compare-range"] as const;
+const TRANSACTIONS = [...COMPARISONS, "txn.failure-branch", "txn.several-writes", "txn.read-only"] as const;
+const WATCHES = ["watch.filters", "watch.cancel"] as const;
+
+/** The requests that each kind of step sends. */
+export const STEP_ROWS: Readonly<Record<StepKind, readonly ApiRow[]>> = {
+  put: ["put.create", "put.overwrite"],
+  delete: ["delete.key"],
+  "delete-range": ["delete.range"],
+  "prev-kv": ["put.prev-kv", "delete.prev-kv", "watch.prev-kv"],
+  ignore: ["put.ignore-value", "put.ignore-lease"],
+  lease: ["put.create", "lease.grant", "lease.attach", "lease.keep-alive", "lease.time-to-live", "lease.revoke"],
+  range: ["range.key", "range.interval"],
+  query: [
+    "range.limit",
+    "range.count-only",
+    "range.keys-only",
+    "range.sort-key",
+    "range.sort-target",
+    "range.revision-filters",
+  ],
+  serializable: ["range.serializable"],
+  historical: ["range.revision"],
+  txn: TRANSACTIONS,
+  "nested-txn": [...TRANSACTIONS, "txn.nested"],
+  append: ["txn.compare-revisions", "txn.several-writes", "txn.read-only"],
+  transfer: ["txn.compare-revisions", "txn.several-writes", "txn.read-only"],
+  watch: [...WATCHES, "watch.now"],
+  "watch-past": [...WATCHES, "watch.history"],
+  "watch-progress": ["watch.progress-request"],
+};
 
 /** Relative weights. A feature whose weight is absent or 0 appears in no request, not even inside a transaction. */
 export type ApiMix = { readonly [Kind in StepKind]?: number };

@@ -45,7 +45,16 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     }),
   },
   // The workload compacts, which affects all keys in the store, not only the run's.
-  requires: ["own-cluster"],
+  requires: [
+    "own-cluster",
+    "range.limit",
+    "range.pages",
+    "range.count-only",
+    "lease.grant",
+    "lease.attach",
+    "watch.progress-request",
+    "compact.keeps",
+  ],
   recordsAllWrites: true,
   compacts: true,
   /** The last key serves as Kubernetes' `compact_rev_key`. */

@@ -74,7 +74,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
       ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
     }),
   },
-  requires: ["etcd-api"],
+  requires: ["etcd-api", "lease.grant", "lease.attach", "lease.keep-alive", "lease.time-to-live", "lease.revoke"],
   recordsAllWrites: true,
   isScheduled: true,
   recordsPerSecond({ count, keepAliveEveryMs, through, replaceEveryMs = Number.POSITIVE_INFINITY }, { members }) {

@@ -20,6 +20,8 @@ const HOLD_MIN_MS = 10;
 const TTL_MAX_MS = 60_000;
 /** The requests that `takeTurn` records. Each member's observer also sees a leader's campaign and proclamation. */
 const RECORDS_PER_TURN = { lock: 4, campaign: 7, observer: 2 } as const;
+/** What each attempt does with its lease. */
+const SESSION = ["lease.grant", "lease.keep-alive", "lease.revoke"] as const;
 
 function settingsOf(what: "lock" | "election", namesMax: number, hold: string): z.ZodType<LockPlan> {
   return z
@@ -76,7 +78,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
     "Clients that repeatedly acquire, hold and release locks through etcd's Lock service. A quarter of the attempts send no keepalives, so their lease can expire.",
   settings: settingsOf("lock", CLIENTS_MAX, "a lock is held"),
   ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
-  requires: ["etcd-api"],
+  requires: ["etcd-api", ...SESSION, "lock.unlock"],
   recordsPerSecond: (settings) => recordsOfTurns(settings, RECORDS_PER_TURN.lock),
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
@@ -88,7 +90,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
     "Clients that repeatedly campaign, proclaim, ask for the leader and resign through etcd's Election service, and observe each election on every member. A quarter of the attempts send no keepalives.",
   settings: settingsOf("election", ELECTIONS_MAX, "a client leads"),
   ranges: { weight: 0.5, settings: drawContenders },
-  requires: ["etcd-api"],
+  requires: ["etcd-api", ...SESSION, "election.campaign", "election.proclaim", "election.resign"],
   recordsPerSecond: (settings, { members }) =>
     recordsOfTurns(settings, RECORDS_PER_TURN.campaign + members * RECORDS_PER_TURN.observer),
   validate: (_, plan) => validate("campaigns", plan),

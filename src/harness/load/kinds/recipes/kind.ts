@@ -39,7 +39,17 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
   settings,
   // It tests the client library rather than the store.
   ranges: { weight: 0 },
-  requires: ["etcd-api"],
+  requires: [
+    "etcd-api",
+    "lease.grant",
+    "lease.keep-alive",
+    "lease.revoke",
+    "txn.compare-revisions",
+    "txn.several-writes",
+    "range.sort-target",
+    "range.revision-filters",
+    "watch.history",
+  ],
   validate(_, plan) {
     const message = "cannot be combined with `rewrite`, whose open-ended delete may remove the workload's keys";
     return hasOperation(plan, "rewrite") ? [{ path: ["recipes"], message }] : [];
