@@ -63,6 +63,11 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
+  // The plan five-members fails this mutant for liveness, with exit code 1.
+  "large-quorum": null,
+  // The next two mutants pass every plan alone. A suite fails them in an entry that has `comparePrevious`.
+  "slow-failover": null,
+  "reads-need-leader": null,
   // The plan bugs/etcd-20874 fails this mutant for liveness, with exit code 1.
   "hanging-promotion": null,
   "remove-unknown": "bugs/etcd-15619",

@@ -1,6 +1,9 @@
-/** Servers that are safe but unavailable: the liveness check must fail them. */
+/** Servers that are safe but unavailable: the liveness check, or a comparison with a healthy build, must fail them. */
+import { NO_MEMBER } from "../base/ids.ts";
 import type { Clock } from "../env/clock.ts";
-import type { EtcdError } from "../etcd/errors.ts";
+import { ETCD_ERRORS, type EtcdError } from "../etcd/errors.ts";
+import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
+import { isMajority, majority } from "../etcd/raft/quorum.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import type { MutantName } from "./names.ts";
 
@@ -11,6 +14,8 @@ const SERVED_ONE_IN = 20;
  * into the hang.
  */
 const HANG_AFTER_MS = 2000;
+/** How much longer a follower of `slow-failover` waits for its leader: 5.5 s with the default heartbeat interval. */
+const PATIENCE_TICKS = 55;
 const INTERNAL: EtcdError = { code: 13, message: "etcdserver: internal error" };
 
 /**
@@ -21,10 +26,40 @@ export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => 
   "failing-puts": () => rarePuts(() => INTERNAL),
   "hanging-puts": () => rarePuts(never),
   hang: (clock) => ({ requests: (requests) => hanging(requests, clock) }),
+  "slow-failover": () =>
+    withRaft({
+      hasTimedOut: (elapsed, timeout, leader) => elapsed >= timeout + (leader === NO_MEMBER ? 0 : PATIENCE_TICKS),
+    }),
+  "large-quorum": () =>
+    withRaft({ quorumOf: allButOne, readConfirmed: (voters, answered) => isMajority(voters, answered, allButOne) }),
+  "reads-need-leader": readsNeedLeader,
 };
 
 export function unavailableOf(name: string, clock: Clock): MutationHooks | null {
   return Object.entries(UNAVAILABLE).find(([own]) => own === name)?.[1](clock) ?? null;
+}
+
+function withRaft(points: Partial<RaftMutationPoints>): MutationHooks {
+  return { member: (options) => ({ ...options, raftMutationPoints: { ...CORRECT_RAFT, ...points } }) };
+}
+
+/** The same as a majority for up to four voters. */
+function allButOne(count: number): number {
+  return Math.max(majority(count), count - 1);
+}
+
+/** Refuses serializable reads while the member knows no leader, although they need none. */
+function readsNeedLeader(): MutationHooks {
+  return {
+    requests: (requests, member) => ({
+      range: (request, ...rest) =>
+        request.serializable && member.leader === NO_MEMBER ? ETCD_ERRORS.noLeader : requests.range(request, ...rest),
+      put: (...args) => requests.put(...args),
+      deleteRange: (...args) => requests.deleteRange(...args),
+      txn: (...args) => requests.txn(...args),
+      compact: (...args) => requests.compact(...args),
+    }),
+  };
 }
 
 /** Responds to 95 % of puts with `instead`. */

@@ -46,7 +46,8 @@ export class Election {
   /** Advances a non-leader's timer. Returns true when the election timeout has elapsed. */
   tick(): boolean {
     this.#elapsed++;
-    return this.#elapsed >= this.#timeout;
+    const { leader, mutationPoints } = this.#state;
+    return mutationPoints.hasTimedOut(this.#elapsed, this.#timeout, leader);
   }
 
   /** Fast-forwards the timer, unless an election is under way or over. The timeout keeps its random part. */
@@ -92,7 +93,7 @@ export class Election {
   record(voter: MemberId, granted: boolean): VoteResult {
     const { log, voters, mutationPoints } = this.#state;
     if (mutationPoints.voteCounts(log.configuration, voter) && !this.#votes.has(voter)) this.#votes.set(voter, granted);
-    return voteResult(voters.length, this.#votes);
+    return voteResult(voters.length, this.#votes, mutationPoints.quorumOf);
   }
 
   isForCurrentCampaign(response: VoteResponse): boolean {

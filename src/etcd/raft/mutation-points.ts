@@ -4,7 +4,7 @@
  */
 import { type LogIndex, type MemberId, NO_MEMBER, type Term } from "../../base/ids.ts";
 import type { Configuration, LogBase } from "../model.ts";
-import { isMajority } from "./quorum.ts";
+import { isMajority, majority, type QuorumSize } from "./quorum.ts";
 
 /** The index and term of a log entry. */
 export interface LogPosition {
@@ -24,6 +24,10 @@ export interface Ballot {
  * code.
  */
 export interface RaftMutationPoints {
+  /** How many voters elect a leader, keep it in office and commit an entry: a majority (section 5.2). */
+  readonly quorumOf: QuorumSize;
+  /** Whether a member campaigns: once its election timeout has elapsed, with or without a leader (section 5.2). */
+  readonly hasTimedOut: (elapsedTicks: number, timeoutTicks: number, leader: MemberId) => boolean;
   /** Whether a vote may be granted: one per term, and none once the term's leader is known (section 5.2). */
   readonly mayVote: (ballot: Ballot) => boolean;
   /**
@@ -56,6 +60,8 @@ export interface RaftMutationPoints {
 }
 
 export const CORRECT_RAFT: RaftMutationPoints = {
+  quorumOf: majority,
+  hasTimedOut: (elapsedTicks, timeoutTicks) => elapsedTicks >= timeoutTicks,
   mayVote: ({ vote, leader, candidate }) => vote === candidate || (vote === NO_MEMBER && leader === NO_MEMBER),
   logUpToDate: (candidate, own) =>
     candidate.term > own.term || (candidate.term === own.term && candidate.index >= own.index),

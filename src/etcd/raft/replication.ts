@@ -123,7 +123,7 @@ export class Replication {
     const { log, term, role, id, voters, mutationPoints } = this.#state;
     assert(role === "leader", "only a leader commits by counting");
     const reached = voters.map((voter) => (voter === id ? log.persisted : this.#matchOf(voter)));
-    const index = Math.max(majorityIndex(reached), this.#committedBySoleVoter()) as LogIndex;
+    const index = Math.max(majorityIndex(reached, mutationPoints.quorumOf), this.#committedBySoleVoter()) as LogIndex;
     if (index <= log.committed || !mutationPoints.mayCommit(log.termAt(index) as Term, term)) return;
     this.#uncommittedBytes -= log.bytesBetween(log.committed, index);
     assert(this.#uncommittedBytes >= 0, "uncommitted bytes are never negative");
@@ -184,7 +184,7 @@ export class Replication {
     for (const [peer, progress] of this.#progress) if (progress.takeActive()) active.add(peer);
     for (const [peer, index] of this.#leaving)
       if (!active.has(peer) && index <= this.#state.log.committed) this.#forget(peer);
-    return isMajority(this.#state.voters, active);
+    return isMajority(this.#state.voters, active, this.#state.mutationPoints.quorumOf);
   }
 
   #forget(peer: MemberId): void {

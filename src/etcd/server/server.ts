@@ -129,7 +129,7 @@ export async function startServer(
   serveHashes(peerServer, ({ revision }) => corruption.hashForPeer(revision));
   const served = {
     member,
-    requests: hooks.requests === undefined ? requests : withMethods<KvService>(requests, hooks.requests(requests)),
+    requests: hooks.requests ? withMethods<KvService>(requests, hooks.requests(requests, member)) : requests,
     lessor: hooks.lessor?.(member) ?? member,
     wrapMembership: (service: ClusterService) =>
       hooks.membership === undefined

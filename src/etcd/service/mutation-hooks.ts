@@ -20,7 +20,7 @@ export interface MutationHooks {
   readonly openStore?: (open: () => Promise<Backend>) => Promise<Backend>;
   /** Wraps the member's options, including the storage with the entries recovered from the WAL. */
   readonly member?: (options: MemberOptions) => MemberOptions;
-  readonly requests?: (requests: ClientRequests) => ClientRequests;
+  readonly requests?: (requests: ClientRequests, member: Member) => ClientRequests;
   /** Wraps the member as seen by the lease service. */
   readonly lessor?: (member: Member) => Member;
   /** Replaces methods of the Cluster service. Unused in the simulator. */

@@ -303,7 +303,7 @@ export class Machine implements NetworkPort {
     process.member = member;
     const { electionMs } = options;
     process.api = {
-      kv: hooks.requests?.(requests) ?? requests,
+      kv: hooks.requests?.(requests, member) ?? requests,
       leases: new LeaseService(hooks.lessor?.(member) ?? member, {
         clock,
         electionMs,
