@@ -21,7 +21,7 @@ import { findPlan, readInputFile } from "../harness/run/plan-file.ts";
 import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { loadPlanOrAdvise } from "../harness/run/target-remedy.ts";
 import { loadSuite } from "../harness/suite/load.ts";
-import { LISTS } from "../harness/suite/schema.ts";
+import { asksForPrevious, LISTS } from "../harness/suite/schema.ts";
 import { budgetWarnings, entryWarnings, missingTargets } from "../harness/suite/warnings.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
@@ -100,7 +100,9 @@ export async function validate(argument: string, options: Options): Promise<Vali
   if (options.runtime !== undefined && kind === "target file")
     throw new CommandError("--runtime needs a plan: faultline validate PLAN --target FILE --runtime RUNTIME");
   if (kind === "target file") return { kind: "target", name: parseTargetFile(text, displayName(file)).name, plans: [] };
-  return kind === "suite" ? await validateSuite(file, text, keys, options) : await validatePlan(file, text, options);
+  return kind === "suite"
+    ? await validateSuite(file, text, value as object, options)
+    : await validatePlan(file, text, options);
 }
 
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
@@ -122,14 +124,9 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   };
 }
 
-async function validateSuite(
-  file: string,
-  text: string,
-  keys: readonly string[],
-  options: Options,
-): Promise<Validated> {
+async function validateSuite(file: string, text: string, written: object, options: Options): Promise<Validated> {
   // The baseline build usually comes from `suite --against`, and its absence is no error of the file.
-  const lacksBaseline = !keys.includes("against") && (keys.includes("upgrades") || keys.includes("compare"));
+  const lacksBaseline = !("against" in written) && asksForPrevious(written);
   const overrides = {
     ...(await pluginsOf(options)),
     ...(options.target === undefined ? {} : { target: [options.target] }),

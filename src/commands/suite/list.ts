@@ -26,11 +26,12 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
     part: entry.part,
     targets: entry.targets,
     optional: entry.isOptional === true,
+    ...(entry.comparesPrevious && { comparePrevious: true }),
     expectedMs: expectedMs(entry, []),
   }));
   const rows = entries.map((entry) => [
     entry.name,
-    `${PART_LABELS[entry.part]}${entry.optional ? ", optional" : ""}`,
+    `${PART_LABELS[entry.part]}${entry.comparePrevious ? ", on both builds" : ""}${entry.optional ? ", optional" : ""}`,
     timeText(entry.expectedMs),
     entry.targets.join(", "),
   ]);

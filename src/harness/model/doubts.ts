@@ -133,7 +133,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "not-comparable": {
     meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",
     advice:
-      "If a suite had no baseline yet, keep its reports folder and run it again. Otherwise, repeat the runs under the same conditions.",
+      "If a suite had no baseline yet, keep its reports folder and run it again. If its previous build cannot run a plan, remove `comparePrevious` from that entry. Otherwise, repeat the runs under the same conditions.",
   },
   "bug-undetected": {
     meaning: "A build that is known to be broken did not show the expected failure, so a pass would prove nothing.",

@@ -131,6 +131,8 @@ export interface SuiteEntry {
   readonly times?: number;
   /** The attempts that were retried because the host stalled, in order. `times` leaves them out. */
   readonly superseded?: readonly SupersededRun[];
+  /** Present if the entry has `comparePrevious`, and ran. */
+  readonly previous?: PreviousBuild;
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
@@ -166,6 +168,24 @@ export interface SuiteEntry {
 /** An attempt that a retry has replaced. Its evidence is among that of its entry. */
 export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "report"> {
   readonly tookMs: number;
+}
+
+/** The comparison of an entry with the previous build. Its verdict is among the entry's evidence. */
+export interface PreviousBuild {
+  /** The previous build as written on the command line. */
+  readonly target: string;
+  /** Its runs of the plan, which the entry's `times` and `tookMs` leave out. Empty if it did not need to run. */
+  readonly runs: readonly SupersededRun[];
+  /** For each pair of runs, the few metrics that were furthest above their limits, or else closest to them. */
+  readonly pairs: readonly (readonly PairedMetric[])[];
+}
+
+/** One metric in a run of the target and in one of the previous build. A `value` above `limit` is grossly worse. */
+export interface PairedMetric {
+  readonly name: string;
+  readonly value: number;
+  readonly previous: number;
+  readonly limit: number;
 }
 
 /** Hashes of the settings that decide what a plan measures. */

@@ -6,6 +6,7 @@ import type { Failure } from "../model/failure.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { TrialProblem } from "../reproduce/trials/problems.ts";
+import type { ServiceLevel } from "./service-levels.ts";
 import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
@@ -45,6 +46,10 @@ export interface Attempt {
   /** Those of `missed` that a slow host cannot explain. Absent if there are none. */
   readonly missedBeyondTiming?: readonly string[];
   readonly figures: readonly SuiteMetric[];
+  /** What is compared between the builds, if its entry has `comparePrevious` and the run has a result. */
+  readonly serviceLevels?: readonly ServiceLevel[];
+  /** Set if it ran on the previous build, only so that the entry's targets can be compared with it. */
+  readonly isPrevious?: true;
   /** The shard of a fan-out that ran it, from 1. Absent in a local run. */
   readonly pod?: number;
   /** Set if its measurements must not be compared with any others (noise.ts). */

@@ -25,7 +25,7 @@ import { compressData } from "./retention.ts";
 import { argumentsOf } from "./run-arguments.ts";
 import { type RunRequest, runOnce } from "./run-once.ts";
 import { shareOf } from "./shard.ts";
-import type { Suite } from "./suite.ts";
+import { type Suite, usesPrevious } from "./suite.ts";
 import { concludeSuiteRun, keepsFolder, SuiteRunner } from "./suite-run.ts";
 
 /** The number of a job's earlier runs from which a pod estimates how long the next may take. */
@@ -112,10 +112,10 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
 
 function inputsOf({ entries, against }: Suite): PodInputs {
   const collector = new InputCollector();
-  for (const { part, argument, plan, targets, registry } of entries) {
+  for (const entry of entries) {
+    const { argument, plan, targets, registry } = entry;
     if (argument !== "") collector.addPlan(argument, plan);
-    const previous =
-      against !== null && (part === "upgrades" || part === "compare" || part === "conformance") ? [against] : [];
+    const previous = against !== null && (usesPrevious(entry) || entry.part === "conformance") ? [against] : [];
     for (const text of [...targets, ...previous]) collector.addTarget(text, registry);
   }
   return collector.inputs;
@@ -213,7 +213,7 @@ class SuiteShard {
     );
     const ended = job.ended.slice(-EARLIER_RUNS_SENT);
     return {
-      job: { ...job, entry, ended, superseded: [] },
+      job: { ...job, entry, ended, superseded: [], previous: [] },
       seed,
       args,
       command,

@@ -1,5 +1,6 @@
 /** Turns a suite run's attempts into the entries that its history records, each with its evidence. */
 
+import { assert } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { shellLine } from "../../base/shell-word.ts";
 import { isReplaceable } from "../metrics/trends/successions.ts";
@@ -15,6 +16,7 @@ import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
 import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
+import { previousBuildOf, previousEvidence, previousRemark } from "./previous-evidence.ts";
 import { replacementOf } from "./replaced-builds.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
@@ -48,6 +50,7 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
     if (job.part === "before" || job.part === "after") return [];
     if (job.ended.length === 0) return [skipped(job, facts)];
     if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
+    if (job.entry.comparesPrevious) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
     if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
     const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
     return mergeSimilarEntries(lines).toSorted(
@@ -92,10 +95,25 @@ function mergeRuns(runs: readonly (readonly Evidence[])[]): readonly Evidence[] 
   );
 }
 
-/** The entry for one run. `ended` holds that run and the reruns that measured its missed thresholds again. */
-function measuredEntry(job: Job, ended: readonly Attempt[], facts: SuiteRunFacts): SuiteEntry {
+/** The entry for a plan that is also compared with the previous build. */
+function comparedEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
+  const { against } = facts.suite;
+  assert(against !== null, "a suite that compares with the previous build has one");
+  const replaced = job.previous.flatMap((one) => replacedBuild(one, facts.attempts)).slice(0, 1);
+  const line = measuredEntry(job, job.ended, facts, [...previousEvidence(job, against, facts.whyNotRun), ...replaced]);
+  const remark = line.outcome === "passed" ? previousRemark(job, against) : "";
+  return { ...line, headline: line.headline + remark, previous: previousBuildOf(job, against, facts.reportOf) };
+}
+
+/** The entry for one run. `ended` holds that run and the reruns that measured it again. */
+function measuredEntry(
+  job: Job,
+  ended: readonly Attempt[],
+  facts: SuiteRunFacts,
+  more: readonly Evidence[] = [],
+): SuiteEntry {
   const lasting = ended.map((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
-  const evidence = [...mergeRuns(lasting), ...thresholdEvidence(ended)];
+  const evidence = [...mergeRuns(lasting), ...thresholdEvidence(ended), ...more];
   const [reason] = outcomeOfEntry(evidence).reasons;
   const shown = ended.findLast((one) =>
     reason === undefined

@@ -40,6 +40,15 @@ const cause = z.union([
   z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
 ]);
 
+const serviceLevel = z.object({
+  name: text,
+  value: number,
+  samples: number,
+  durationNs: number,
+  isFaulted: z.boolean(),
+  higherNs: number.optional(),
+});
+
 const attempt = z.object({
   part: z.enum(PARTS),
   plan: text,
@@ -62,6 +71,8 @@ const attempt = z.object({
   missed: texts,
   missedBeyondTiming: texts.optional(),
   figures: z.array(SUITE_METRIC),
+  serviceLevels: z.array(serviceLevel).optional(),
+  isPrevious: z.literal(true).optional(),
   pod: number.optional(),
   isNoisy: z.literal(true).optional(),
 });

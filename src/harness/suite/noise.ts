@@ -22,9 +22,10 @@ function isOnStability(threshold: string): boolean {
 }
 
 /** Whether measurements that need a quiet node can fail the suite or enter its baselines. */
-export function isTimed({ part, plan, thresholds, metrics }: PlanSettings): boolean {
+export function isTimed({ part, plan, thresholds, metrics, comparesPrevious }: PlanSettings): boolean {
   if (SELF_CHECKS.includes(part) || part === "hunts" || part === "conformance") return false;
-  return part === "compare" || metrics.length > 0 || ![...thresholds, ...(plan.thresholds ?? [])].every(isOnStability);
+  if (part === "compare" || comparesPrevious) return true;
+  return metrics.length > 0 || ![...thresholds, ...(plan.thresholds ?? [])].every(isOnStability);
 }
 
 /**

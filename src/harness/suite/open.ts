@@ -96,9 +96,10 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
 }
 
 /** The journal may redact a secret in a name, but a run counts only under the names that the suite uses. */
-function withOriginalNames(attempt: Attempt, { entries }: Suite): Attempt {
+function withOriginalNames(attempt: Attempt, { entries, against }: Suite): Attempt {
   const entry = entries.find(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
-  const target = entry?.targets.find((name) => redact({ target: name }).target === attempt.target);
+  const targets = attempt.isPrevious && against !== null ? [against] : entry?.targets;
+  const target = targets?.find((name) => redact({ target: name }).target === attempt.target);
   return { ...attempt, plan: entry?.name ?? attempt.plan, target: target ?? attempt.target };
 }
 
@@ -137,6 +138,7 @@ export function digestOf({ entries, against, known, failsOnRegression, accepted,
       includeKnownBugs,
       keepFaults: entry.keepFaults,
       isOptional,
+      comparesPrevious: entry.comparesPrevious,
       plan: hashed,
     };
   });

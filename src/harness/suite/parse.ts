@@ -217,7 +217,9 @@ async function planOf(
   const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
   const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
   const optional = entry.optional === true ? { isOptional: true as const } : {};
+  const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
+  const switches = { ...bugs, ...faults, ...optional, ...previous };
   return typeof found === "string"
     ? found
-    : { part, name, scale, set, targets, thresholds, limits, metrics, ...bugs, ...faults, ...optional, ...found };
+    : { part, name, scale, set, targets, thresholds, limits, metrics, ...switches, ...found };
 }

@@ -25,14 +25,14 @@ export function replacementOf({ target, build }: Attempt, attempts: readonly Att
  */
 export async function findRebuiltTarget(
   attempts: readonly Attempt[],
-  { entries }: Suite,
+  { entries, against }: Suite,
   context: ResolveContext,
 ): Promise<string | null> {
   const compared = new Set<string>();
   for (const { target, build, pod } of attempts) {
     if (build === null || hashScopeOf(build) !== "files" || pod !== undefined || compared.has(target)) continue;
     compared.add(target);
-    const entry = entries.find(({ targets }) => targets.includes(target));
+    const entry = entries.find((one) => one.targets.includes(target) || (one.comparesPrevious && target === against));
     const current = entry === undefined ? null : await currentBuild(target, entry.registry, context);
     if (current !== null && !isSameBuild(build, current))
       return `${target} was ${hashedBuildText(build)}, and is now ${hashedBuildText(current)}`;

@@ -23,13 +23,15 @@ export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): numbe
   const last = trials.at(-1) ?? [];
   // The seed of a `search` run decides its faults, so a missed threshold is measured again with the same seed.
   if (part === "search" && needsMeasuringAgain(last)) return (last[0] as Attempt).seed;
-  const position = part === "search" ? trials.length * of + index - 1 : ended.length;
+  // Runs are compared with those of the previous build interval by interval, so they all need the same faults.
+  const ofPlan = entry.comparesPrevious ? 0 : ended.length;
+  const position = part === "search" ? trials.length * of + index - 1 : ofPlan;
   return namedPrng(suiteSeed, `${part} ${entry.name} ${position}`).below(SEED_BOUND);
 }
 
 /** The command-line arguments of a run, without the program itself. */
 export function argumentsOf(
-  { part, entry, target }: Pick<Job<PlanSettings>, "part" | "entry" | "target">,
+  { part, entry, target, isPrevious }: Pick<Job<PlanSettings>, "part" | "entry" | "target" | "isPrevious">,
   { against, label, runtime, pluginArguments }: Pick<Suite, "against" | "label" | "runtime" | "pluginArguments">,
   seed: number,
 ): readonly string[] {
@@ -46,11 +48,11 @@ export function argumentsOf(
     ...(runtime === undefined ? [] : ["--runtime", runtime]),
     ...Object.entries(entry.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
     ...entry.set.flatMap((text) => ["--set", text]),
-    ...entry.thresholds.flatMap((text) => (refersToBaseline(text) ? [] : ["--threshold", text])),
+    ...entry.thresholds.flatMap((text) => (isPrevious || refersToBaseline(text) ? [] : ["--threshold", text])),
     ...(entry.includeKnownBugs ? ["--include-known-bugs"] : []),
     ...(entry.keepFaults ? ["--keep-faults"] : []),
     ...entry.limits.flatMap((text) => ["--limit", text]),
-    ...(label === null || SELF_CHECKS.includes(part) || part === "hunts" ? [] : ["--label", label]),
+    ...(label === null || isPrevious || SELF_CHECKS.includes(part) || part === "hunts" ? [] : ["--label", label]),
     ...pluginArguments,
     "--seed",
     String(seed),

@@ -26,6 +26,7 @@ import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport,
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
+import { serviceLevelsOf } from "./service-levels.ts";
 import type { PlanSettings } from "./suite.ts";
 
 export interface RunRequest {
@@ -97,6 +98,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     crashes: [],
     missed: [],
     figures: [],
+    ...(job.isPrevious && { isPrevious: true }),
   };
   if (report === null) return base;
   if ("samples" in report) return { ...base, ...factsOf(report, request) };
@@ -144,6 +146,9 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(job.entry, { figures, samples }),
+    ...(job.entry.comparesPrevious && {
+      serviceLevels: serviceLevelsOf(samples, job.entry.plan.clients.deadlineMs * 1e6),
+    }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 
+import { assert } from "../../base/assert.ts";
 import { parseDurationMs } from "../../base/duration.ts";
 import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
@@ -7,6 +8,7 @@ import { statusOf } from "../model/outcome.ts";
 import { loadDurationMs } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { compareWithPrevious } from "./previous-build.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
 
@@ -26,6 +28,10 @@ export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
   readonly part: Part;
   readonly entry: Entry;
   readonly target: string;
+  /** The entry's runs on the previous build. */
+  readonly previous: readonly Attempt[];
+  /** Set by `nextRun` if `target` is the previous build, with which the entry's targets are compared. */
+  readonly isPrevious?: true;
 }
 
 /**
@@ -35,8 +41,9 @@ export function jobsOf({ entries }: Suite, attempts: readonly Attempt[]): readon
   return entries.flatMap((entry) =>
     entry.targets.map((target) => {
       const { part, name } = entry;
-      const own = attempts.filter((one) => one.part === part && one.plan === name && one.target === target);
-      return { part, entry, target, ...applyRetries(own) };
+      const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
+      const own = ofEntry.filter((one) => one.target === target && !one.isPrevious);
+      return { part, entry, target, ...applyRetries(own), previous: ofEntry.filter((one) => one.isPrevious) };
     }),
   );
 }
@@ -49,16 +56,29 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const all = jobsOf(suite, attempts);
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
-  const possible = all.filter(({ part, entry }) => part !== "after" && expectedMs(entry, attempts) <= leftMs - lastMs);
+  // An optional entry that starts without time for the previous build would make the suite inconclusive.
+  const neededMs = ({ entry, ended }: Job): number =>
+    entry.isOptional && ended.length === 0 ? plannedMs(entry, attempts) : expectedMs(entry, attempts);
+  const possible = all.filter((job) => job.part !== "after" && neededMs(job) <= leftMs - lastMs);
   const required = possible.filter(({ entry }) => !entry.isOptional);
   // A search needs one run for a result, so optional entries must not take the time for that.
   const next = firstOpen(required) ?? required.find(({ ended }) => ended.length === 0) ?? firstOpen(possible);
-  if (next !== undefined) return next;
+  if (next !== undefined) return needsPrevious(next) ? onPrevious(next, suite) : next;
   const searched = possible.filter(
     ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
   );
   const fewest = Math.min(...searched.map(({ ended }) => ended.length));
   return searched.find(({ ended }) => ended.length === fewest) ?? (lastMs <= leftMs ? last : undefined) ?? null;
+}
+
+/** The previous build runs right after the target, so that both see similar host conditions. */
+function needsPrevious(job: Job): boolean {
+  return pendingRetry(job) === null && compareWithPrevious(job).state === "needs-previous";
+}
+
+function onPrevious(job: Job, { against }: Suite): Job {
+  assert(against !== null, "a suite that compares with the previous build has one");
+  return { ...job, target: against, ended: [], superseded: [], isPrevious: true };
 }
 
 /** Retries wait for the other plans, whose time they must not take. By then the host may have recovered, too. */
@@ -78,8 +98,16 @@ export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[
 export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
   if (suite.entries.some(({ part }) => part === "search")) return leftMs;
   const open = jobsOf(suite, attempts).filter(needsRun);
-  const needsMs = open.reduce((sum, { entry }) => sum + expectedMs(entry, attempts), 0);
+  const needsMs = open.reduce(
+    (sum, { entry, ended }) => sum + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
+    0,
+  );
   return Math.min(leftMs, needsMs);
+}
+
+/** The estimated duration of an entry on one target, including one run on the previous build. */
+export function plannedMs(entry: PlanSettings, attempts: readonly Attempt[]): number {
+  return expectedMs(entry, attempts) * (entry.comparesPrevious ? 2 : 1);
 }
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
@@ -87,7 +115,9 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // A comparison or a hunt may use its whole budget.
   if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
   // Match the part too: a self-check may have the name of a longer plan of the suite.
-  const before = attempts.filter((one) => one.part === part && one.plan === name && !hasNoVerdict(one));
+  const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
+  // The previous build's first run may include minutes of compiling it.
+  const before = ofEntry.filter((one) => !hasNoVerdict(one) && !one.isPrevious);
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
   return part === "conformance" ? CONFORMANCE_MS : OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan);
 }
@@ -99,7 +129,9 @@ function needsRun(job: Job): boolean {
   if (part === "search") return needsMeasuringAgain(trialsOf(job).at(-1) ?? []);
   if (part === "before" || part === "after") return ended.length === 0;
   if (part === "mustFail") return !ended.some(detectedBug) && ended.length < SELF_CHECK_RUNS_MAX;
-  return ended.length === 0 || needsMeasuringAgain(ended);
+  if (ended.length === 0 || needsMeasuringAgain(ended)) return true;
+  const { state } = compareWithPrevious(job);
+  return state === "needs-target" || state === "needs-previous";
 }
 
 /**

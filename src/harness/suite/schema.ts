@@ -31,6 +31,8 @@ export interface EntrySettings {
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
   readonly optional?: boolean | undefined;
+  /** Only in `plans`. */
+  readonly comparePrevious?: boolean | undefined;
   /** Only comparisons have `limits` and `keepFaults`, only hunts `includeKnownBugs`, and only these two `budget`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
@@ -150,6 +152,12 @@ const entry = z
     figures: aliasOf("metrics", metrics),
   })
   .superRefine(oneSpelling("metrics", "figures"));
+const planned = entry.safeExtend({
+  comparePrevious: z
+    .boolean()
+    .describe("Fails if outages, errors, elections or latencies are grossly worse than on `against`. Default: false.")
+    .optional(),
+});
 const compared = z.strictObject({
   plan: entry.shape.plan,
   name: entry.shape.name,
@@ -313,7 +321,9 @@ const suiteSchema = z
     targets: targets
       .describe("The stores on which each entry runs. `--target` overrides them, and those of the entries.")
       .default(["ts"]),
-    against: target.describe("The previous build, for `upgrades` and `compare`. `--against` overrides it.").optional(),
+    against: target
+      .describe("The previous build, for `upgrades`, `compare` and `comparePrevious`. `--against` overrides it.")
+      .optional(),
     reference: target
       .refine(
         (text) => /^(ts|etcd)[=@]/.test(text),
@@ -330,7 +340,7 @@ const suiteSchema = z
       .describe("Runs `faultline conformance` on each target. With `against`, only the rows that it passes can fail.")
       .default(false),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
-    plans: listOf(entry).describe(
+    plans: listOf(planned).describe(
       "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
     ),
     compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
@@ -350,6 +360,12 @@ const suiteSchema = z
     keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
   })
   .superRefine(oneSpelling("metrics", "figures"));
+
+/** Whether a suite file, which has not been validated yet, has an entry that needs the previous build. */
+export function asksForPrevious(written: object): boolean {
+  const plans = "plans" in written && Array.isArray(written.plans) ? written.plans : [];
+  return "upgrades" in written || "compare" in written || plans.some((one) => one?.comparePrevious === true);
+}
 
 /** The JSON schema of a suite file, for editors. */
 export function suiteJsonSchema(): object {

@@ -99,6 +99,7 @@ export function keepsFolder({ part, exitCode }: Attempt): boolean {
  * Keeps only the proven failures of a run that was interrupted. Returns null if there are none: it is rerun on resume.
  */
 function salvaged(attempt: Attempt): Attempt | null {
+  if (attempt.isPrevious) return null;
   const evidence = lastingEvidence(attempt).filter(({ kind }) => statusOf(kind) === "FAIL");
   if (evidence.length === 0) return null;
   return { ...attempt, evidence, exitCode: outcomeOfEntry(evidence).exitCode, missed: [], figures: [] };
@@ -175,7 +176,7 @@ export class SuiteRunner {
   #withSuiteRules(ended: Attempt): Attempt {
     // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
     const attempt = hasStalled(ended) ? { ...ended, figures: [] } : ended;
-    if (SELF_CHECKS.includes(attempt.part)) return attempt;
+    if (SELF_CHECKS.includes(attempt.part) || attempt.isPrevious) return attempt;
     const current = this.result();
     const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);

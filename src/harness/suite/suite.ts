@@ -82,10 +82,17 @@ export interface SuitePlan {
   readonly keepFaults?: true;
   /** For a hunt: whether to use the features that trigger the target's known bugs. */
   readonly includeKnownBugs?: true;
+  /** For an entry of `plans`: whether it fails if it is grossly worse than on the previous build. */
+  readonly comparesPrevious?: true;
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
   readonly isOptional?: true;
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
+}
+
+/** Whether the entry needs the previous build. */
+export function usesPrevious({ part, comparesPrevious }: Pick<SuitePlan, "part" | "comparesPrevious">): boolean {
+  return part === "upgrades" || part === "compare" || comparesPrevious === true;
 }
 
 /** What a run needs to know of its plan. Unlike a registry, it can be sent to another process. */

@@ -9,7 +9,8 @@ import { outcomeOfEntry } from "./outcome.ts";
 import { detectedBug } from "./schedule.ts";
 
 export function attemptText(attempt: Attempt): string {
-  const { plan, target, tookMs, command } = attempt;
+  const { plan, tookMs, command } = attempt;
+  const target = attempt.isPrevious ? `the previous build, ${attempt.target}` : attempt.target;
   const word = wordOf(attempt);
   // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;

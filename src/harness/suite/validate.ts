@@ -10,7 +10,7 @@ import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
-import type { Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
+import { type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
@@ -76,11 +76,14 @@ function againstErrors(
   against: string | null,
   isFromFlag: boolean,
 ): readonly ValidationError[] {
-  const first = all.find(({ part }) => part === "upgrades" || part === "compare");
-  if (first !== undefined && against === null)
-    return [{ path: [first.part], message: "requires the previous build: pass --against, or set `against`" }];
+  const first = all.find(usesPrevious);
+  if (first !== undefined && against === null) {
+    const index = all.filter(({ part }) => part === first.part).indexOf(first);
+    const path = first.comparesPrevious ? [first.part, index, "comparePrevious"] : [first.part];
+    return [{ path, message: "requires the previous build: pass --against, or set `against`" }];
+  }
   if (first !== undefined || !isFromFlag || all.some(({ part }) => part === "conformance")) return [];
-  return [{ path: [], message: "has neither `upgrades` nor `compare`, so --against would have no effect" }];
+  return [{ path: [], message: "has no entry that uses the previous build, so --against would have no effect" }];
 }
 
 function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {

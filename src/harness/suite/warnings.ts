@@ -8,8 +8,8 @@ import { readTarget } from "../plan/target.ts";
 import { whyImpossible } from "../run/launch/possible.ts";
 import { planWarnings } from "../run/plan-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
-import { expectedMs, type Job, jobsOf } from "./schedule.ts";
-import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
+import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
+import { type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
 import { unknownClassWarnings } from "./validate.ts";
 
 /** The parts that run their plans as written. A hunt and a comparison derive their own. */
@@ -25,9 +25,9 @@ interface MissingTarget {
 /** The targets that this machine lacks, each once. */
 export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEnv): Promise<readonly MissingTarget[]> {
   const missing = new Map<string, MissingTarget>();
-  for (const { part, targets, plan, registry } of suite.entries) {
-    const usesPrevious = suite.against !== null && (part === "upgrades" || part === "compare");
-    for (const name of usesPrevious ? [...targets, suite.against] : targets) {
+  for (const entry of suite.entries) {
+    const { part, targets, plan, registry } = entry;
+    for (const name of suite.against !== null && usesPrevious(entry) ? [...targets, suite.against] : targets) {
       if (missing.get(name)?.isRequired) continue;
       const target = readTarget(name, registry.targets, "suite");
       const reason = await whyTargetMissing({ ...plan, target }, registry.targets, environment);
@@ -49,8 +49,9 @@ export function suiteWarnings(suite: Suite): readonly string[] {
 }
 
 /** The warnings of an entry's plan on any of its targets, with the thresholds that the suite adds. */
-export function entryWarnings(entry: SuitePlan, { known }: Suite): readonly string[] {
-  const { part, name, targets, registry } = entry;
+export function entryWarnings(entry: SuitePlan, { known, against }: Suite): readonly string[] {
+  const { part, name, registry } = entry;
+  const targets = entry.comparesPrevious && against !== null ? [...entry.targets, against] : entry.targets;
   const added = entry.thresholds.filter((text) => !refersToBaseline(text));
   const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
   const ofTargets = (AS_WRITTEN.includes(part) ? targets : []).flatMap((text) => {
@@ -75,7 +76,7 @@ export function budgetWarnings(suite: Suite): readonly string[] {
   const [first] = skipped;
   if (first === undefined) return [];
   const others = skipped.length === 1 ? "" : ` and ${plural(skipped.length - 1, "other run")}`;
-  const minutes = Math.ceil(sum(jobs.map(({ entry }) => expectedMs(entry, []))) / 60_000);
+  const minutes = Math.ceil(sum(jobs.map(({ entry }) => plannedMs(entry, []))) / 60_000);
   return [
     `the suite cannot pass, because its budget has no time for ${first.entry.name} on ${first.target}${others}: allow at least --budget ${minutes}m`,
   ];

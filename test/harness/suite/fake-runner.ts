@@ -147,6 +147,7 @@ export class FakeSuiteRunner {
       crashes: [],
       missed: [],
       figures: [],
+      ...(job.isPrevious && { isPrevious: true }),
     };
   }
 }

@@ -21,6 +21,9 @@ export const SUITE_METRIC: Format<SuiteMetric> = format(
   }),
 );
 
+const otherRuns = z.array(z.object({ seed: number, tookMs: number, headline: text, report: innerPath.nullable() }));
+const pairedMetric = z.object({ name: text, value: number, previous: number, limit: number });
+
 const entry = z.object({
   plan: text,
   target: text,
@@ -32,9 +35,8 @@ const entry = z.object({
   command: text,
   report: innerPath.nullable(),
   times: number.optional(),
-  superseded: z
-    .array(z.object({ seed: number, tookMs: number, headline: text, report: innerPath.nullable() }))
-    .optional(),
+  superseded: otherRuns.optional(),
+  previous: z.object({ target: text, runs: otherRuns, pairs: z.array(z.array(pairedMetric)) }).optional(),
   broken: texts,
   figures: z.array(SUITE_METRIC),
   noisyFigures: z.array(SUITE_METRIC).optional(),

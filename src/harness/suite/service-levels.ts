@@ -1,0 +1,81 @@
+/** Selects the measurements by which two builds' runs are compared: outages, errors, elections, latencies. */
+
+import { MEASURES } from "../metrics/measures.ts";
+import { type Scope, scopesOf, sentOf } from "../metrics/scopes.ts";
+import { latencyWithTimeouts } from "../metrics/timeouts.ts";
+import { joinMetricName, WHOLE_RUN } from "../model/metric.ts";
+import type { Samples } from "../model/samples.ts";
+
+/** One metric of a run. It is stored in the suite run's journal, so the field names are part of that format. */
+export interface ServiceLevel {
+  /** The metric's name, such as `put@others.kill-leader.outage`. */
+  readonly name: string;
+  readonly value: number;
+  /** The requests or watch events that it was measured on. */
+  readonly samples: number;
+  /** The length of its interval. */
+  readonly durationNs: number;
+  /** Whether its interval is in or after a fault, so that an election may fall into it. */
+  readonly isFaulted: boolean;
+  /** For a percentile: a higher percentile of the same requests, or their maximum. */
+  readonly higherNs?: number;
+}
+
+type Reading = Pick<ServiceLevel, "value" | "higherNs"> & { readonly measure: string };
+
+/** With fewer requests, a handful of them would decide. */
+const SAMPLES_MIN = 20;
+/** The compared percentiles, each with the measure that is its `higherNs`. */
+const PERCENTILES = { p50: "p90", p99: "max" } as const;
+
+/** In each latency, a timeout counts as a request that took `deadlineNs`. */
+export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly ServiceLevel[] {
+  const { stretches = [] } = run;
+  const firstFaultNs = Math.min(...stretches.flatMap(({ faults, startNs }) => (faults.length > 0 ? [startNs] : [])));
+  const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
+  return scopesOf(run)
+    .filter(isCompared)
+    .flatMap((scope) =>
+      readingsOf(scope, deadlineNs).map(({ measure, ...values }) => ({
+        name: joinMetricName({ ...scope, measure }),
+        ...values,
+        samples: sentOf(scope.population),
+        durationNs: scope.interval?.durationNs ?? 0,
+        isFaulted: faulted.has(scope.where),
+      })),
+    );
+}
+
+/** Single members are left out, because another one leads in each run. An interval that has sides counts by them. */
+function isCompared({ subject, what, where, place, side, interval, population }: Scope): boolean {
+  if (subject === "cluster") return true;
+  if (where === WHOLE_RUN || sentOf(population) < SAMPLES_MIN) return false;
+  // The watchers of a hit member get their events after the heal, or never, and `watch-lag` is a part of `watch`.
+  if (subject === "watch" && (what !== "watch" || side?.name === "hit")) return false;
+  return side !== undefined || (place === undefined && interval?.sides === undefined);
+}
+
+function readingsOf(scope: Scope, deadlineNs: number): readonly Reading[] {
+  const read = (measure: "elections" | "errors" | "outage"): readonly Reading[] => {
+    const value = MEASURES[measure].read(scope, measure)?.value;
+    return value === undefined ? [] : [{ measure, value }];
+  };
+  if (scope.subject === "cluster") return read("elections");
+  if (scope.subject === "watch") return latenciesIn(scope, deadlineNs);
+  // All classes together show the errors and outages of those that are too rare to be compared alone.
+  if (scope.subject === "request") return [...read("outage"), ...read("errors")];
+  return [...read("outage"), ...read("errors"), ...latenciesIn(scope, deadlineNs)];
+}
+
+/** Where hardly any request succeeds, only the errors count: a quick refusal serves no better than a timeout. */
+function latenciesIn({ population }: Scope, deadlineNs: number): readonly Reading[] {
+  if (population === undefined || population.ok < SAMPLES_MIN) return [];
+  const latency = (measure: string): number | undefined => latencyWithTimeouts(measure, population, deadlineNs);
+  const mean = latency("mean");
+  const percentiles = Object.entries(PERCENTILES).flatMap(([measure, higher]) => {
+    const value = latency(measure);
+    const higherNs = latency(higher) ?? latency("max");
+    return value === undefined || higherNs === undefined ? [] : [{ measure, value, higherNs }];
+  });
+  return mean === undefined ? percentiles : [{ measure: "mean", value: mean }, ...percentiles];
+}
