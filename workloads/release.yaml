@@ -23,7 +23,22 @@ plans:
     optional: true
     set: { thresholds: [member.run.memory-growth < 600MB/h, member.run.memory-rise <= 100%] }
 compare:
-  - { plan: steady, budget: 15m }
+  # Beside the default limits, no class of the mix may be several times slower in its median or its tail.
+  - plan: classes
+    budget: 15m
+    limits:
+      - get-linearizable.steady.p50 3x
+      - get-linearizable.steady.p98 3x
+      - get-serializable.steady.p50 3x
+      - get-serializable.steady.p98 3x
+      - range.steady.p50 3x
+      - range.steady.p98 3x
+      - put.steady.p50 3x
+      - put.steady.p98 3x
+      - update.steady.p50 3x
+      - update.steady.p98 3x
+      - delete.steady.p50 3x
+      - delete.steady.p98 3x
 # The soak and the hunt fit even if the comparison takes all of its time. They are optional for a smaller --budget.
 hunts:
   - { budget: 7m, optional: true }

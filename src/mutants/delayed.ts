@@ -11,6 +11,13 @@ const LATENCY_MS = 300;
  * The `low-capacity` mutant serves one request per slot: 100 per second and member. Below that rate few requests wait.
  */
 const SLOT_MS = 10;
+/** The delay of each transaction and each read of several keys in the `slow-txn-range` mutant. */
+const TXN_RANGE_MS = 400;
+/** The `slow-put-tail` mutant delays one put in `every`, too few to move the p99 of a read-heavy mix. */
+const PUT_TAIL = { every: 20, delayMs: 700 } as const;
+
+/** The delay of the next request of a kind. A `list` reads several keys. */
+type NextWaitMs = (kind: "get" | "list" | "put" | "delete" | "txn" | "compact") => number;
 
 /**
  * The mutants that only delay requests. They are not in catalogue.ts, because the simulator looks for safety violations
@@ -27,25 +34,31 @@ export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => Muta
       return waitMs;
     });
   },
+  "slow-txn-range": (clock) => delayed(clock, (kind) => (kind === "txn" || kind === "list" ? TXN_RANGE_MS : 0)),
+  "slow-put-tail": (clock) => {
+    let puts = 0;
+    return delayed(clock, (kind) => (kind === "put" && ++puts % PUT_TAIL.every === 0 ? PUT_TAIL.delayMs : 0));
+  },
 };
 
 export function delayedOf(name: string, clock: Clock): MutationHooks | null {
   return Object.entries(DELAYED).find(([own]) => own === name)?.[1](clock) ?? null;
 }
 
-/** Every KV request waits for `nextWaitMs()` before it is served. */
-function delayed(clock: Clock, nextWaitMs: () => number): MutationHooks {
-  const turn = async (): Promise<void> => {
-    const waitMs = nextWaitMs();
+/** Every KV request waits for `nextWaitMs` before it is served. */
+function delayed(clock: Clock, nextWaitMs: NextWaitMs): MutationHooks {
+  const turn = async (kind: Parameters<NextWaitMs>[0]): Promise<void> => {
+    const waitMs = nextWaitMs(kind);
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
   };
   return {
     requests: (requests) => ({
-      range: (...args) => turn().then(async () => await requests.range(...args)),
-      put: (...args) => turn().then(async () => await requests.put(...args)),
-      deleteRange: (...args) => turn().then(async () => await requests.deleteRange(...args)),
-      txn: (...args) => turn().then(async () => await requests.txn(...args)),
-      compact: (...args) => turn().then(() => requests.compact(...args)),
+      range: (...args) =>
+        turn(args[0].rangeEnd.length > 0 ? "list" : "get").then(async () => await requests.range(...args)),
+      put: (...args) => turn("put").then(async () => await requests.put(...args)),
+      deleteRange: (...args) => turn("delete").then(async () => await requests.deleteRange(...args)),
+      txn: (...args) => turn("txn").then(async () => await requests.txn(...args)),
+      compact: (...args) => turn("compact").then(() => requests.compact(...args)),
     }),
   };
 }

@@ -65,6 +65,8 @@ export const MUTANT_NAMES = [
   "slower",
   "high-latency",
   "low-capacity",
+  "slow-txn-range",
+  "slow-put-tail",
   "late-loss",
   "leak",
   "tiny-knobs",

@@ -48,7 +48,7 @@ const OPTIONS = {
     "time for the verdict: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
     timeBetween(BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE),
   ),
-  limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%'; repeatable"),
+  limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%' or 'put.steady.p99 3x'; repeatable"),
   thresholds: option("<file>", "a file of thresholds for B's metrics"),
   label: LABEL,
   calibrate: toggle("instead of comparing, measure how small a regression this host can detect"),

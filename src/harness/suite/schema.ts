@@ -172,7 +172,7 @@ const compared = z.strictObject({
   limits: z
     .array(z.string().max(200))
     .max(THRESHOLDS_MAX)
-    .describe("How much worse the target may be, as a list such as `[put.steady.p99 +10%]`.")
+    .describe("How much worse the target may be, as a list such as `[put.steady.p50 +10%, put.steady.p99 3x]`.")
     .default([]),
   keepFaults: z
     .boolean()

@@ -54,6 +54,6 @@ test("the shipped suites have no warning until their budget is too short, and th
   const release = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
   assert.deepEqual(suiteWarnings(release), []);
   const [warning] = suiteWarnings({ ...release, budgetMs: 12 * 60_000 });
-  const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
+  const [, minutes] = /no time for compare classes on ts: allow at least --budget (\d+)m$/.exec(warning);
   assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
 });

@@ -11,7 +11,7 @@ const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts" }
 /** A slow runner, on which the comparison needs its whole budget and any other plan 25 s more than its load. */
 const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
   promises: { exitCode: 2 },
-  "compare steady": { tookMs: 15 * MINUTE_MS },
+  "compare classes": { tookMs: 15 * MINUTE_MS },
   soak: { tookMs: 11 * MINUTE_MS },
   hunt: { tookMs: 8 * MINUTE_MS },
 };
@@ -30,7 +30,7 @@ async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RU
     plans.push(plan);
     return { tookMs: loadMs(plan) + 25_000, ...SLOW_RUNNER[plan], ...results[plan] };
   });
-  return { outcome, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
+  return { outcome, afterComparison: plans.slice(plans.indexOf("compare classes") + 1), reports: fake.reports };
 }
 
 test("the release suite has time for its search, its soak and its hunt on a slow runner", async (t) => {
@@ -52,7 +52,7 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   const tooShort = await release(t, 12 * MINUTE_MS);
   assert.deepEqual(
     tooShort.outcome.reasons.map(({ subject }) => subject),
-    ["compare steady on ts"],
+    ["compare classes on ts"],
   );
   const violated = await release(t, RELEASE.budgetMs, { hunt: { exitCode: 2, broken: ["watch"] } });
   assert.equal(violated.outcome.status, "FAIL");

@@ -1,5 +1,6 @@
 /** The statistics of a comparison: how a metric changed over the pairs, and whether that exceeds its limit. */
 
+import { assert } from "../../../base/assert.ts";
 import { variance } from "../../../base/sum.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { median } from "../../stats/median.ts";
@@ -22,22 +23,31 @@ const OPTIONAL_SHARE_MIN = 0.1;
  */
 export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
 
+/** The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, so that stalls cannot fail it. */
+const TAIL_PAIRS = 5;
+
+/** The error probability at each end of the interval of a metric that no statistical test decides. */
+export const UNTESTED_TAILS = { low: 0.01, high: 0.01 } as const;
+
 /** The error probability at each end of a confidence interval. */
 interface Tails {
   readonly low: number;
   readonly high: number;
 }
 
-/** Evaluates each limit at one of `looks` planned interim analyses. */
+/** Evaluates each limit at one of `looks` planned interim analyses. Factors take none of the error probability. */
 export function evaluateLimits(
   pairs: readonly Pair[],
   limits: readonly Limit[],
   units: ReadonlyMap<string, MetricUnit>,
   looks: number,
 ): readonly LimitResult[] {
+  const tested = limits.filter(({ factor }) => factor === undefined);
   return limits.map((limit) => {
-    const change = changeOf(pairs, limit.figure, units.get(limit.figure) ?? "ns", tailsOf(limit, limits, looks));
-    const result = evaluateChange(change, limit);
+    const unit = units.get(limit.figure) ?? "ns";
+    const result = tested.includes(limit)
+      ? evaluateChange(changeOf(pairs, limit.figure, unit, tailsOf(limit, tested, looks)), limit)
+      : evaluateFactor(pairs, limit, unit);
     return isLarge(pairs, limit) ? { ...result, decision: "fail", large: true, pairsNeeded: null } : result;
   });
 }
@@ -56,14 +66,39 @@ export function tailsOf(limit: Limit, limits: readonly Limit[], looks: number): 
   return limit.share > 0 ? { low: failing, high: passing } : { low: passing, high: failing };
 }
 
-/** Whether B is so much worse in every pair that no rank test is needed; see `LARGE`. */
-export function isLarge(pairs: readonly Pair[], { figure, share }: Limit): boolean {
-  if (pairs.length < LARGE.pairs || !LARGE.metrics.test(figure)) return false;
+/** Whether B is so much worse in every pair that no rank test is needed: beyond the limit's factor, or `LARGE`. */
+export function isLarge(pairs: readonly Pair[], limit: Limit): boolean {
+  const { figure, share, factor } = limit;
+  if (pairs.length < pairsToDecide(limit)) return false;
+  if (factor !== undefined) return countBeyond(pairs, limit, Math.log(factor)) === pairs.length;
   const bound = Math.max(Math.log(LARGE.factor), Math.abs(Math.log1p(share)));
-  return pairs.every(({ a, b }) => {
+  return LARGE.metrics.test(figure) && countBeyond(pairs, limit, bound) === pairs.length;
+}
+
+/**
+ * A limit with a factor passes if most pairs are within it. A pair that lacks the metric is not, so neither missing
+ * samples nor a regression that one noisy pair hides from `isLarge` can pass.
+ */
+function evaluateFactor(pairs: readonly Pair[], limit: Limit, unit: MetricUnit): LimitResult {
+  assert(limit.factor !== undefined, "the limit has a factor");
+  const change = changeOf(pairs, limit.figure, unit, UNTESTED_TAILS);
+  const pairsBeyond = countBeyond(pairs, limit, Math.log(limit.factor));
+  const isWithin = pairs.length >= pairsToDecide(limit) && change.pairs - pairsBeyond > pairs.length / 2;
+  const decision = isWithin ? "pass" : "inconclusive";
+  return { ...change, limit, decision, large: false, pairsBeyond, pairsNeeded: null };
+}
+
+/** The fewest pairs that can decide a limit without the rank test. */
+function pairsToDecide({ figure }: Limit): number {
+  return LARGE.metrics.test(figure) ? LARGE.pairs : TAIL_PAIRS;
+}
+
+/** The number of pairs that have the metric, and in which B is worse by a log ratio above `bound`. */
+function countBeyond(pairs: readonly Pair[], { figure, share }: Limit, bound: number): number {
+  return pairs.filter(({ a, b }) => {
     const [before, after] = [a[figure] ?? 0, b[figure] ?? 0];
     return before > 0 && after > 0 && Math.sign(share) * Math.log(after / before) > bound;
-  });
+  }).length;
 }
 
 /** Estimates how a metric changed from A to B. The changes are ratios, so the statistics work on their logarithms. */

@@ -24,7 +24,8 @@ export function limitChart(change: LimitResult, pairs: readonly Pair[]): Chart {
   ];
   const interval = low === null || high === null ? [] : [{ x: low, x2: high, text: intervalText(change) }];
   const [before, after] = valuesText(change);
-  const proof = change.large || (low ?? high) === null ? proofText(change) : `interval ${intervalText(change)}`;
+  const restsOnInterval = !change.large && limit.factor === undefined && (low ?? high) !== null;
+  const proof = restsOnInterval ? `interval ${intervalText(change)}` : proofText(change);
   const needed = neededText(change);
   return {
     title: `${figure}: ${before} to ${after}, ${signed(median)}`,

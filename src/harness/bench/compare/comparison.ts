@@ -17,6 +17,11 @@ export interface Limit {
   readonly figure: string;
   /** The allowed relative change: 0.1 means 10 % more. Negative for metrics where lower is worse. */
   readonly share: number;
+  /**
+   * Set for a limit such as "put.steady.p99 3x", which `share` repeats. It is decided by counting the pairs beyond it,
+   * without a statistical test.
+   */
+  readonly factor?: number;
   /** An undecided limit makes the comparison inconclusive if it is required, and is only a warning otherwise. */
   readonly required: boolean;
 }
@@ -57,8 +62,10 @@ export interface Change {
 export interface LimitResult extends Change {
   readonly limit: Limit;
   readonly decision: Decision;
-  /** True if B was several times worse in every pair (`LARGE`), which fails the limit whatever the interval is. */
+  /** True if B was several times worse in every pair (`isLarge`), which fails the limit whatever the interval is. */
   readonly large: boolean;
+  /** For a limit with a `factor`: the number of pairs in which B exceeded it. */
+  readonly pairsBeyond?: number;
   /** An estimate of how many more pairs would decide the limit. Null if it is decided, or if there is no estimate. */
   readonly pairsNeeded: number | null;
 }

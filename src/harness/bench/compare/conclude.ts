@@ -7,7 +7,7 @@ import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { concludeThreshold, thresholdEvidence } from "../../run/evaluate/gate.ts";
-import { changeOf, evaluateLimits, isLarge } from "./changes.ts";
+import { changeOf, evaluateLimits, isLarge, UNTESTED_TAILS } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, regressionText, storedChangeText, storedPercent } from "./text.ts";
@@ -37,8 +37,6 @@ export interface ComparisonFindings {
 
 type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
 
-/** The error probability at each end of the interval of a metric without a limit. */
-const OTHERS_TAILS = { low: 0.01, high: 0.01 } as const;
 /** The subject that is reported as missing if no pair was measured. */
 const PERFORMANCE_SUBJECT = "performance";
 
@@ -107,7 +105,8 @@ function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]
   if (change.decision === "pass") return { subject, kind: "pass", summary: text, rewording };
   if (change.decision === "fail")
     return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}`, rewording };
-  const summary = `Inconclusive: ${text}${change.pairs === 0 ? "" : `: ${neededText(change)} would decide it`}`;
+  const needed = change.pairs === 0 ? "" : neededText(change);
+  const summary = `Inconclusive: ${text}${needed === "" ? "" : `: ${needed} would decide it`}`;
   const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary, rewording };
   return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }
@@ -138,7 +137,7 @@ function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change
     const { where, measure } = splitMetricName(figure) ?? {};
     if (unit === "per-second" || unit === "count" || (where === WHOLE_RUN && measure !== "outage")) return [];
     if (limits.some((limit) => limit.figure === figure)) return [];
-    const change = changeOf(pairs, figure, unit, OTHERS_TAILS);
+    const change = changeOf(pairs, figure, unit, UNTESTED_TAILS);
     return change.pairs === 0 ? [] : [change];
   });
 }

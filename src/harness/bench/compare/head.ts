@@ -13,6 +13,7 @@ import {
   limitText,
   namesOf,
   neededText,
+  proofText,
   regressionText,
   signed,
   valuesText,
@@ -91,9 +92,11 @@ function limitRow(result: LimitResult): readonly Text[] {
   return [metricWords(figure), ...values, limitText(limit)];
 }
 
-function stepsFor(result: LimitResult, { diagnosis }: Comparison, bisect?: BisectCommand): readonly NextStep[] {
-  if (result.pairs === 0)
+function stepsFor(result: LimitResult, { diagnosis, pairs }: Comparison, bisect?: BisectCommand): readonly NextStep[] {
+  const isOpenFactor = result.decision === "inconclusive" && result.limit.factor !== undefined;
+  if (result.pairs === 0 || (isOpenFactor && result.pairs < pairs.length))
     return [{ text: "Raise `--duration` or the plan's rate, so that each run has enough samples of this metric." }];
+  if (isOpenFactor) return [{ text: `It was ${proofText(result)}. Repeat the comparison on a quieter host.` }];
   if (result.decision === "inconclusive") return [{ text: budgetAdvice(result) }];
   const advice = "If the change is intended, raise its `--limit`. Otherwise find the commit";
   const { text: limit } = result.limit;

@@ -8,9 +8,11 @@ import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
 import { metricScopeOf, steadyPlan } from "./load.ts";
 
-const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*%\s*$/;
+const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*([%x])\s*$/;
 /** The largest limit, 1000 %. A greater difference needs no statistics. */
 const SHARE_MAX = 10;
+/** Noise alone can exceed a smaller factor in a few pairs in a row, so that needs the statistical test. */
+const FACTOR = { min: 2, max: 1000 } as const;
 /**
  * The default limits, as in docs/guide/benchmarks.md. The noisier a metric is from pair to pair, the wider its limit.
  */
@@ -42,7 +44,8 @@ export function comparedMetrics(
 }
 
 /**
- * Returns the `explicit` limits, plus each default limit whose metric they do not cover. Required limits come first.
+ * Returns the `explicit` limits, plus each default limit that they do not replace. Required limits come first, and
+ * factors last. A factor replaces no default, which would loosen the comparison.
  */
 export function withDefaultLimits(plan: Plan, phase: Phase, explicit: readonly Limit[]): readonly Limit[] {
   const [name, { mix }] = [metricScopeOf(phase), phase];
@@ -60,11 +63,16 @@ export function withDefaultLimits(plan: Plan, phase: Phase, explicit: readonly L
     defaultLimit(capacityMetric(phase), DEFAULT_PERCENT.capacity),
     defaultLimit(`member.${name}.memory`, DEFAULT_PERCENT.memory),
   ];
-  const all = [
-    ...defaults.filter(({ figure }) => !explicit.some((one) => standardName(one.figure) === figure)),
-    ...explicit,
+  const percentages = explicit.filter(({ factor }) => factor === undefined);
+  const tested = [
+    ...defaults.filter(({ figure }) => !percentages.some((one) => standardName(one.figure) === figure)),
+    ...percentages,
   ];
-  return [...all.filter(({ required }) => required), ...all.filter(({ required }) => !required)];
+  return [
+    ...tested.filter(({ required }) => required),
+    ...tested.filter(({ required }) => !required),
+    ...explicit.filter(({ factor }) => factor !== undefined),
+  ];
 }
 
 function defaultLimit(figure: string, percent: number, required = false): Limit {
@@ -85,8 +93,9 @@ export function readLimits(
   const read = texts.map((text) => {
     const limit = parseLimit(text, known);
     if (typeof limit === "string") return limit;
-    const isRepeated = seen.has(standardName(limit.figure));
-    seen.add(standardName(limit.figure));
+    const key = `${standardName(limit.figure)} ${limit.factor === undefined ? "%" : "x"}`;
+    const isRepeated = seen.has(key);
+    seen.add(key);
     return isRepeated ? `${limit.figure} has two limits` : limit;
   });
   return {
@@ -96,13 +105,14 @@ export function readLimits(
 }
 
 /**
- * Parses "put.steady.p99 +10%" or "request.steady.capacity -10%". Returns a string on error. `known` maps the metrics
- * of a pair's runs to their units.
+ * Parses "put.steady.p99 +10%", "request.steady.capacity -10%" or "put.steady.p99 3x". Returns a string on error.
+ * `known` maps the metrics of a pair's runs to their units.
  */
 function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit | string {
   const match = FORM.exec(text);
-  if (match === null) return `"${text}" is not a limit; expected, for example, 'put.steady.p99 +10%'`;
-  const [, name, sign, percent] = match as unknown as readonly [string, string, string, string];
+  if (match === null)
+    return `"${text}" is not a limit; expected, for example, 'put.steady.p99 +10%' or 'put.steady.p99 3x'`;
+  const [, name, sign, amount, suffix] = match as unknown as readonly [string, string, string, string, string];
   const unit = unitOf(name, known);
   if (unit === undefined) {
     const close = nearest(name, [...known.keys()].filter(isComparable));
@@ -110,7 +120,13 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
   }
   if (!isComparable(name)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
   const limit = { text: text.trim(), figure: known.has(name) ? name : standardName(name), required: true };
-  const share = Number(percent) / 100;
+  if (suffix === "x") {
+    const factor = Number(amount);
+    if (sign !== "" || factor < FACTOR.min || factor > FACTOR.max)
+      return `${name}: a factor must be from ${FACTOR.min}x to ${FACTOR.max}x, without a sign; give a smaller limit in %`;
+    return { ...limit, share: (unit === "per-second" ? 1 / factor : factor) - 1, factor };
+  }
+  const share = Number(amount) / 100;
   if (unit === "per-second")
     return sign === "-" && share > 0 && share < 1
       ? { ...limit, share: -share }

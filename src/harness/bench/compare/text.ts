@@ -1,7 +1,7 @@
 /** The wording that the evidence, the tables and the charts share. */
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
-import { formatChange, formatMetric } from "../../model/format.ts";
+import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import { metricWords, movementText } from "../../report/text/metric-change.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
@@ -23,8 +23,9 @@ export function signed(share: number): string {
   return formatChange(1 + share, 1);
 }
 
-/** For example "+5 %". It stays a percentage, as the user wrote it. */
-export function limitText({ share }: Limit): string {
+/** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */
+export function limitText({ share, factor }: Limit): string {
+  if (factor !== undefined) return `${factor} times`;
   return `${share > 0 ? "+" : ""}${Number((share * 100).toPrecision(3))} %`;
 }
 
@@ -40,9 +41,13 @@ export function intervalText(
   return `${format(low).replace(unit, "")} to ${upper}`;
 }
 
-/** What a limit's decision rests on: the confidence interval, unless the regression is too large to need one. */
+/** What a limit's decision rests on: the confidence interval, or the pairs in which B is several times worse. */
 export function proofText(change: LimitResult, format: (share: number) => string = signed): string {
-  return change.large ? `over ${LARGE.factor} times worse in all ${change.pairs} pairs` : intervalText(change, format);
+  const { large, limit, pairs, pairsBeyond } = change;
+  const worse = `over ${limit.factor ?? LARGE.factor} times worse`;
+  if (large) return `${worse} in all ${pairs} pairs`;
+  if (pairsBeyond === undefined) return intervalText(change, format);
+  return `${worse} in ${pairsBeyond} of ${plural(pairs, "pair")} with enough samples`;
 }
 
 /** For example "request.steady.cpu 100 µs to 110 µs, +10.2 % (+8.1 to +12.4 %, limit +5 %)". */
@@ -74,9 +79,9 @@ export function changeSentence({ figure, a, b, unit, median, pairs }: Change): s
   return pairs === 0 ? `${name} has too few samples` : `${name} ${movementText(a, b, unit, signed(median))}`;
 }
 
-/** How many more pairs would decide the limit, in words. Empty if it is decided. */
-export function neededText({ decision, pairsNeeded }: LimitResult): string {
-  if (decision !== "inconclusive") return "";
+/** How many more pairs would decide the limit, in words. Empty if it is decided, or has a factor. */
+export function neededText({ decision, limit, pairsNeeded }: LimitResult): string {
+  if (decision !== "inconclusive" || limit.factor !== undefined) return "";
   if (pairsNeeded === null) return "more pairs";
   return pairsNeeded > 1000 ? "more than 1,000 more pairs" : `about ${pairsNeeded} more pairs`;
 }

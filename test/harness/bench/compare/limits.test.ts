@@ -46,6 +46,8 @@ test("a limit names a metric of the measured phase, and how much worse it may be
     ["put.stedy.p99 +10%", /no metric "put\.stedy\.p99"; did you mean put\.steady\.p99\?/],
     ["put.steady.rate +10%", /cannot be compared: only latency, CPU/],
     ["get-serializable.run.staleness +10%", /cannot be compared/],
+    ["put.steady.p99 1.5x", /a factor must be from 2x to 1000x/],
+    ["put.steady.p99 -3x", /without a sign/],
     ["put.steady.p99 +0%", /the limit must be above 0%/],
     ["put.steady.p99 +1001%", /at most 1000%/],
   ] as const) {

@@ -1,0 +1,78 @@
+/** Limits with a factor, and the release gate's use of them. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { parse } from "yaml";
+import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
+import { conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
+import { readLimits } from "../../../../src/harness/bench/compare/limits.ts";
+import { comparedPhase, MEASURED_MS, measuredMs } from "../../../../src/harness/bench/compare/load.ts";
+import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
+import { CAPACITY, CPU, findingsOf, PHASE, PLAN, PUT_P50, pairOf } from "./simulated.ts";
+
+const TAIL = "put.steady.p98";
+const LIMITS = [`${TAIL} 3x`];
+
+/** A pair for each ratio of B's `metric` to A's. With null, B has too few samples of it. */
+function pairsOf(metric: string, ratios: readonly (number | null)[]): readonly Pair[] {
+  return ratios.map((ratio, i) => {
+    const pair = pairOf(() => 0.991 + i / 500);
+    const b = ratio === null ? pair.b : { ...pair.b, [metric]: 1000 * ratio };
+    return { ...pair, a: { ...pair.a, [metric]: 1000 }, b };
+  });
+}
+
+function times(count: number, ratio: number | null): readonly (number | null)[] {
+  return Array.from({ length: count }, () => ratio);
+}
+
+for (const [what, ratios, status] of [
+  ["beyond it in every pair", times(10, 3.1), "FAIL"],
+  ["just within it in every pair", times(10, 2.9), "PASS"],
+  ["beyond it in four pairs of ten", [...times(4, 20), ...times(6, 1)], "PASS"],
+  ["beyond it in half of the pairs", [...times(5, 20), ...times(5, 1)], "INCONCLUSIVE"],
+  ["beyond it in all pairs but one", [...times(9, 20), 1], "INCONCLUSIVE"],
+  ["without samples in half of the pairs", [...times(5, null), ...times(5, 1)], "INCONCLUSIVE"],
+  ["without samples", times(10, null), "INCONCLUSIVE"],
+] as const)
+  test(`a factor on a tail that is ${what}: ${status}`, () => {
+    const findings = findingsOf(pairsOf(TAIL, ratios), LIMITS);
+    assert.equal(conclude(findings).outcome.status, status);
+    assert.equal(isDecided(findings, true), status !== "INCONCLUSIVE");
+  });
+
+test("a factor ends a comparison after three pairs, or five for a tail", () => {
+  const stops = (metric: string, count: number, ratio: number): boolean =>
+    isDecided(findingsOf(pairsOf(metric, times(count, ratio)), [`${metric} 2x`]), false);
+  assert.deepEqual([stops(PUT_P50, 2, 2.5), stops(PUT_P50, 3, 2.5)], [false, true]);
+  assert.deepEqual([stops(TAIL, 4, 2.5), stops(TAIL, 5, 2.5)], [false, true]);
+  assert.deepEqual([stops(CAPACITY, 3, 2.5), stops(CAPACITY, 3, 0.4)], [false, true]);
+  const { headline } = conclude(findingsOf(pairsOf(TAIL, times(5, 20)), LIMITS));
+  assert.match(headline, /put\.steady\.p98 .*over 3 times worse in all 5 pairs, limit 3 times/);
+});
+
+test("factors neither replace a default limit nor change its confidence interval", () => {
+  const pairs = pairsOf(CPU, [1.1, 1.12, 1.08, 1.11, 1.09, 1.13, 1.07, 1.14, 1.06, 1.15]);
+  const plain = conclude(findingsOf(pairs)).judged;
+  const { judged } = conclude(findingsOf(pairs, [`${CPU} 3x`, `${PUT_P50} 3x`, ...LIMITS]));
+  assert.equal(plain[0]?.decision, "fail");
+  assert.deepEqual(judged.slice(0, plain.length), plain);
+});
+
+test("a metric can have one factor beside one percentage", () => {
+  const { errors } = readLimits([`${TAIL} +50%`, `${TAIL} 3x`, `${TAIL} 4x`], PLAN, PHASE);
+  assert.deepEqual(errors, [{ index: 2, message: `${TAIL} has two limits` }]);
+});
+
+test("the release gate limits the median and the tail of each class, and its load gives them their samples", async () => {
+  const [entry] = parse(readFileSync("workloads/release.yaml", "utf8")).compare;
+  const { plan } = await loadPlanFile(entry.plan, { target: { kind: "ts" }, seed: 1 });
+  const phase = comparedPhase(plan) as Phase;
+  const { limits } = readLimits(entry.limits, plan, phase);
+  const metrics = limits.filter(({ factor }) => factor === 3).map(({ figure }) => figure);
+  const classes = Object.keys(phase.mix);
+  assert.ok(["put", "update", "range"].every((name) => classes.includes(name)));
+  assert.deepEqual(metrics.toSorted(), classes.flatMap((name) => [`${name}.steady.p50`, `${name}.steady.p98`]).sort());
+  assert.equal(measuredMs(phase, 600, metrics), MEASURED_MS);
+});
