@@ -2,7 +2,9 @@
 name: restore
 description: Takes a backup under load, loses every member two seconds later, and restores the cluster.
 keys: { prefix: restore/, count: 200 }
-clients: { deadline: 2s, watchersPerMember: 1 }
+clients: { deadline: 2s, watchersPerMember: 1, users: 1 }
+# A lease is compared only if its TTL outlasts the restore.
+leases: { count: 8, ttl: 5m, keepAliveEvery: 1s }
 phases:
   - name: disaster
     open: { ratePerSecond: 90 }

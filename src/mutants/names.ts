@@ -53,6 +53,8 @@ export const MUTANT_NAMES = [
   "restore-gap",
   "restore-unbumped",
   "restore-old-members",
+  "restore-no-leases",
+  "restore-no-roles",
   "failing-puts",
   "hanging-puts",
   "hang",

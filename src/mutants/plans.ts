@@ -57,6 +57,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "restore-short": "restore",
   "restore-gap": "restore",
   "restore-old-members": "restore",
+  "restore-no-leases": "restore",
+  "restore-no-roles": "restore",
   // It needs `bump: true`, which etcd 3.4.23 lacks, and the plan `restore` therefore does not set.
   "restore-unbumped": null,
   // The next three mutants violate no safety guarantee: any plan with puts fails them for liveness, with exit code 1.

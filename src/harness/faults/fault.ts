@@ -139,6 +139,10 @@ export interface FaultContext {
 
 /** Takes the load and the observers of a run from a lost cluster to the restored one. */
 export interface RestoreListener {
+  /** Lists the leases, users and roles of the member whose state will be restored, through a client pinned to it. */
+  listSource(client: EtcdClient): Promise<void>;
+  /** The backup is complete, or the survivor has stopped. */
+  saved(): void;
   /** Every member has stopped, `downForNs` after the downtime began. */
   lost(downForNs: number): void;
   /** The host, and not the store, has kept the cluster from being restored. */

@@ -29,6 +29,22 @@ export interface RestoreFacts {
 export interface Restore extends RestoreFacts {
   /** The client number of the reads of the restored keys. */
   readonly client: number;
+  /** Absent up to release 0.4.0, and if a user's code may have changed the metadata through a client of its own. */
+  readonly metadata?: RestoredMetadata;
+}
+
+/** The leases, users and roles that the source listed, and what the new cluster had of them. */
+export interface RestoredMetadata {
+  /** When the source was asked for them. */
+  readonly listedNs: number;
+  /** When the backup was complete, or the survivor had stopped. No later request can be in the restored state. */
+  readonly savedNs: number;
+  /** The listed leases, or a sample of many. IDs are in hex. */
+  readonly leases: readonly { readonly lease: string; readonly isRestored: boolean }[];
+  /** The number of listed users, roles, grants and permissions that no request has changed since. */
+  readonly authEntries: number;
+  /** The first few of those that differ in the new cluster. */
+  readonly changedAuth: readonly { readonly entry: string; readonly listed: string; readonly restored: string }[];
 }
 
 /** Some of the history's keys, as the new cluster had them at one of its revisions. */

@@ -2,10 +2,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runChecks } from "../../../src/harness/checks/run-checks.ts";
+import { MetadataLedger } from "../../../src/harness/cluster/metadata/ledger.ts";
 import { effectiveBump } from "../../../src/harness/faults/members/restored-state.ts";
 import { readCustomData } from "../../../src/harness/history/restore-entries.ts";
-import type { ObservedKeyValue } from "../../../src/harness/model/history.ts";
-import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore } from "../../../src/harness/model/restore.ts";
+import type { LeaseRecord, ObservedKeyValue } from "../../../src/harness/model/history.ts";
+import {
+  RESTORE_ENTRY,
+  RESTORED_PAGE_ENTRY,
+  type Restore,
+  type RestoredMetadata,
+} from "../../../src/harness/model/restore.ts";
+import { compareListings, settledSince } from "../../../src/harness/run/observe/restored-metadata.ts";
+import { Auth } from "../../../src/proto/gen/rpc.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 
 type Keys = Readonly<Record<string, ObservedKeyValue>>;
@@ -36,7 +44,13 @@ function lostCluster(): HistoryBuilder {
 }
 
 /** The checks that do not pass, each with its violated rules or its doubt. */
-function failures(keys: Keys, changes: Partial<Restore> = {}, history?: HistoryBuilder, exclusive = true): string[] {
+function failures(
+  keys: Keys,
+  changes: Partial<Restore> = {},
+  history?: HistoryBuilder,
+  exclusive = true,
+  leases: readonly LeaseRecord[] = [],
+): string[] {
   const restore = { ...RESTORE, ...changes };
   const { operations, watchEvents, watchers } = history ?? lostCluster().put("z", "9", restore.revision + 1, AFTER);
   const entry = { type: "custom", startNs: 100e6, endNs: 200e6 } as const;
@@ -56,7 +70,7 @@ function failures(keys: Keys, changes: Partial<Restore> = {}, history?: HistoryB
     exclusive,
   } as const;
   const { checks } = runChecks(
-    { header, operations, watchEvents, watchers, leases: [], events: [], custom },
+    { header, operations, watchEvents, watchers, leases, events: [], custom },
     { checks: ["linearizable", "restore"], windows: [], interruptedBy: null, nowMs: () => 0 },
   );
   return checks
@@ -119,6 +133,87 @@ test("a new cluster must not list a member of the lost one", () => {
   assert.deepEqual(failures(AT_3, { from: "member", listedMembers: 2 }), ["restore Members"]);
 });
 
+/** The source is listed at 50 ms, and its backup is complete at 60 ms. */
+const METADATA: RestoredMetadata = {
+  listedNs: 50e6,
+  savedNs: 60e6,
+  leases: [{ lease: "a1", isRestored: false }],
+  authEntries: 0,
+  changedAuth: [],
+};
+
+function leaseRequest(
+  action: LeaseRecord["action"],
+  startMs: number,
+  endMs: number,
+  result: number | "failed" | "unknown",
+): LeaseRecord {
+  const outcome: LeaseRecord["outcome"] =
+    typeof result === "number" ? { kind: "ok", ttlSeconds: result } : { kind: result, reason: "" };
+  return {
+    type: "lease",
+    lease: "00000000000000a1",
+    action,
+    member: "n1",
+    startNs: startMs * 1e6,
+    endNs: endMs * 1e6,
+    outcome,
+  };
+}
+
+const GRANT = leaseRequest("grant", 10, 11, 60);
+/** It lasts until the very moment at which the restored state has been read. */
+const SHORT_GRANT = leaseRequest("grant", 10, 11, 0.19);
+
+for (const [what, records, isExcused] of [
+  ["is within its TTL", [GRANT], false],
+  ["may just have expired", [SHORT_GRANT], true],
+  ["outlasts the restore by a millisecond", [leaseRequest("grant", 11, 12, 0.19)], false],
+  ["was renewed before the listing", [SHORT_GRANT, leaseRequest("keepalive", 40, 41, 0.19)], false],
+  ["was renewed only after the listing", [SHORT_GRANT, leaseRequest("keepalive", 49, 51, 0.19)], true],
+  ["may not have been renewed", [SHORT_GRANT, leaseRequest("keepalive", 40, 41, "unknown")], true],
+  ["was revoked during the backup", [GRANT, leaseRequest("revoke", 59, 70, 0)], true],
+  ["may have been revoked", [GRANT, leaseRequest("revoke", 20, 900, "unknown")], true],
+  ["was revoked only after the backup", [GRANT, leaseRequest("revoke", 61, 70, 0)], false],
+  ["had its revocation refused", [GRANT, leaseRequest("revoke", 55, 56, "failed")], false],
+  ["is not the load's", [], true],
+] as const)
+  test(`a restore ${isExcused ? "may" : "must not"} lose a lease that ${what}`, () => {
+    assert.deepEqual(
+      failures(AT_3, { metadata: METADATA }, undefined, true, records),
+      isExcused ? [] : ["restore Leases"],
+    );
+    const metadata = { ...METADATA, leases: [{ lease: "a1", isRestored: true }] };
+    assert.deepEqual(failures(AT_3, { metadata }, undefined, true, records), []);
+  });
+
+test("a restore must keep each user that no request may have changed since the listing", async () => {
+  const ledger = new MetadataLedger();
+  const send = (method: string, name: string, response: Promise<object> = Promise.resolve({})): unknown =>
+    ledger.interceptor({ method, request: { name } } as never, (() => response) as never);
+  for (const name of ["kept", "lost", "deleted", "deleting"]) await send(Auth.UserAdd.path, name);
+  const since = ledger.now;
+  await send(Auth.UserDelete.path, "deleted");
+  void send(Auth.UserDelete.path, "deleting", new Promise(() => {}));
+  const listing = (...users: string[]) => ({
+    leases: [],
+    auth: new Map(users.map((name) => [`user "${name}"`, "present"])),
+  });
+  const source = listing("kept", "lost", "deleted", "deleting", "foreign");
+  const compared = compareListings(source, listing("kept"), settledSince(ledger, since));
+  assert.equal(compared.authEntries, 2);
+  assert.deepEqual(compared.changedAuth, [{ entry: 'user "lost"', listed: "present", restored: "absent" }]);
+  assert.deepEqual(failures(AT_3, { metadata: { ...METADATA, ...compared } }), ["restore Users"]);
+});
+
+test("the record of a restore that loses a large store's metadata fits into a history entry", () => {
+  const leases = Array.from({ length: 100_000 }, (_, i) => String(i).padStart(16, "f"));
+  const auth = new Map(leases.slice(0, 1000).map((name) => [name.repeat(60), "present"]));
+  const compared = compareListings({ leases, auth }, { leases: [], auth: new Map() }, () => true);
+  assert.equal(compared.leases.length, 500);
+  assert.ok(JSON.stringify(compared).length < 32 * 1024);
+});
+
 test("after the restore, no discarded write may return and no restored key may vanish", () => {
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("a", kv("3", 4, 2, 2), 4, AFTER)), ["linearizable"]);
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("c", kv("4", 4), 4, AFTER)), ["linearizable"]);
@@ -140,5 +235,8 @@ test("the stored entries of a restore are validated", () => {
   const unbumped = { ...RESTORE, keptRevision: -997 };
   assert.deepEqual(readCustomData({ name: RESTORE_ENTRY, data: unbumped }), unbumped);
   assert.throws(() => readCustomData({ name: RESTORE_ENTRY, data: { ...RESTORE, revision: "3" } }), /revision/);
+  const listed = { ...RESTORE, metadata: METADATA };
+  assert.deepEqual(readCustomData({ name: RESTORE_ENTRY, data: listed }), listed);
+  assert.throws(() => readCustomData({ name: RESTORE_ENTRY, data: { ...RESTORE, metadata: {} } }), /listedNs/);
   assert.throws(() => readCustomData({ name: RESTORED_PAGE_ENTRY, data: { revision: 3 } }), /kvs/);
 });

@@ -183,10 +183,11 @@ class Recovery {
   }
 
   async fromMember(): Promise<void> {
-    const { cluster } = this.#context;
+    const { cluster, restoreListener } = this.#context;
     const survivor = this.#source;
     const others = this.#members.filter((member) => member !== survivor);
     const client = new Operator(this.#context).at(survivor);
+    await restoreListener?.listSource(client);
     const { members } = await client.cluster.memberList({}, RESTORE_CALL);
     const { header } = await client.maintenance.status(RESTORE_CALL);
     const sinceMs = performance.now();
@@ -195,6 +196,7 @@ class Recovery {
     const shownRevision = Math.max(header?.revision ?? 0, await this.#newestRevision());
     // Go etcd may drop the last writes of a survivor that was killed, so only a clean stop gives a bound.
     await cluster.terminate(survivor);
+    restoreListener?.saved();
     await this.#rebuild([survivor], { sinceMs, shownRevision, lastRevision: shownRevision }, () =>
       this.#hosting.forceNewCluster(survivor),
     );
@@ -212,6 +214,7 @@ class Recovery {
   async #saveBackup(): Promise<number> {
     const { backupFile } = this.#hosting;
     const operator = new Operator(this.#context);
+    await this.#context.restoreListener?.listSource(operator.at(this.#source));
     const { header } = await operator.at(this.#source).maintenance.status(RESTORE_CALL);
     await mkdir(dirname(backupFile), { recursive: true });
     const file = await open(backupFile, "a");
@@ -223,6 +226,7 @@ class Recovery {
     try {
       const maintenance = new Maintenance(this.#context, operator);
       const value = await operator.untilInterrupted(() => maintenance.backUp(this.#source, write, BACKUP_TIMEOUT_MS));
+      this.#context.restoreListener?.saved();
       this.#context.metric({ name: "backup", value, unit: "bytes" });
     } finally {
       await file.close();

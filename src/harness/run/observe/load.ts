@@ -138,7 +138,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     controller?.onEvent(event);
   };
   let driver: LoadDriver | null = null;
-  const restores = new RestoreRecorder({ driver: () => driver as LoadDriver, apps: () => observer, nowNs, record });
+  const restores = new RestoreRecorder({ driver: () => driver as LoadDriver, apps: () => observer, context, record });
   const controller = controllerOf(context, {
     ...adminOptionsOf(context, () => driver),
     nowNs,

@@ -32,7 +32,7 @@ import type { Journal } from "../journal.ts";
 
 const PAUSE_MS = 250;
 
-interface MetadataContext {
+export interface MetadataContext {
   readonly plan: Plan;
   readonly registry: Registry;
   readonly cluster: Cluster;
@@ -128,7 +128,11 @@ function expectedIn(section: MetadataSection, context: Comparing, startNs: numbe
 }
 
 /** Whether a user's code may have changed the metadata through a client of its own. */
-function hasOtherOperators({ plan, registry, session }: Comparing): boolean {
+export function hasOtherOperators({
+  plan,
+  registry,
+  session,
+}: Pick<MetadataContext, "plan" | "registry" | "session">): boolean {
   return hasPluginClients(registry) || session !== undefined || plan.apps !== undefined;
 }
 

@@ -1,13 +1,18 @@
 /** Ends a run's first history when its cluster is lost, and begins the second with the restored state. */
 
+import { assert } from "../../../base/assert.ts";
+import type { EtcdClient } from "../../../client/client.ts";
 import type { AppObserver } from "../../apps/run/observer.ts";
 import { simpleCalls, writes } from "../../checks/index/calls.ts";
+import type { MetadataLedger } from "../../cluster/metadata/ledger.ts";
 import type { RestoredCluster, RestoreListener } from "../../faults/fault.ts";
 import type { Recorder } from "../../history/recorder.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import type { RecordedKeyValue } from "../../model/calls.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore, type RestoredPage } from "../../model/restore.ts";
+import { hasOtherOperators, type MetadataContext } from "./metadata.ts";
+import { compareListings, type Listing, readListing, settledSince } from "./restored-metadata.ts";
 
 /** In characters of JSON. One more key still leaves an entry below its limit. */
 const PAGE_LENGTH = 32 * 1024;
@@ -15,47 +20,82 @@ const PAGE_LENGTH = 32 * 1024;
 interface RestoreOptions {
   readonly driver: () => LoadDriver;
   readonly apps: () => AppObserver | undefined;
-  readonly nowNs: () => number;
+  readonly context: Pick<MetadataContext, "plan" | "registry" | "session" | "cluster" | "journal">;
   readonly record: (event: RunEvent) => void;
 }
 
 export class RestoreRecorder implements RestoreListener {
   readonly #options: RestoreOptions;
+  /** Without it, leases, users and roles are not compared. */
+  readonly #ledger: MetadataLedger | undefined;
+  /** What the source listed. It was asked at `listedNs`, which is `since` in the ledger's time. */
+  #source: { readonly listing: Listing; readonly listedNs: number; readonly since: number } | null = null;
+  #savedNs = 0;
   #lostNs = 0;
 
   constructor(options: RestoreOptions) {
     this.#options = options;
+    this.#ledger = hasOtherOperators(options.context) ? undefined : options.context.cluster.launched?.ledger;
   }
 
   readonly hasLostCluster = (): boolean => this.#lostNs > 0;
 
+  async listSource(client: EtcdClient): Promise<void> {
+    const ledger = this.#ledger;
+    if (ledger === undefined) return;
+    const listedNs = this.#nowNs();
+    const since = ledger.now;
+    this.#source = { listing: await readListing(client), listedNs, since };
+  }
+
+  saved(): void {
+    this.#savedNs = this.#nowNs();
+  }
+
   lost(downForNs: number): void {
-    const { apps, nowNs, record } = this.#options;
-    this.#lostNs = nowNs();
+    const { apps, record } = this.#options;
+    this.#lostNs = this.#nowNs();
     record({ atNs: this.#lostNs, kind: "cluster-lost", sinceNs: this.#lostNs - downForNs });
     apps()?.clusterLost();
   }
 
   broke(reason: string): void {
-    this.#options.record({ atNs: this.#options.nowNs(), kind: "harness-broke", reason });
+    this.#options.record({ atNs: this.#nowNs(), kind: "harness-broke", reason });
   }
 
   async restored({ facts, lastRevision, downtimeNs, client, read }: RestoredCluster): Promise<void> {
-    const { apps, nowNs, record } = this.#options;
+    const { apps, record } = this.#options;
     const { keptRevision, bump, revision } = facts;
     const driver = this.#options.driver();
+    const metadata = await this.#compareMetadata(client);
     for (const at of new Set([keptRevision + bump, revision])) await this.#recordKeys(at, read);
-    this.#add(RESTORE_ENTRY, { ...facts, client: driver.recorder.addClient() });
+    this.#add(RESTORE_ENTRY, { ...facts, ...metadata, client: driver.recorder.addClient() });
     const lost = acknowledgedAfter(keptRevision, driver.recorder);
     const newest = lost.reduce((highest, each) => Math.max(highest, each), lastRevision);
     const lostRevisions = Math.max(0, newest - Math.max(1, keptRevision));
-    record({ atNs: nowNs(), kind: "cluster-restored", revision, lostWrites: lost.length, lostRevisions, downtimeNs });
+    record({
+      atNs: this.#nowNs(),
+      kind: "cluster-restored",
+      revision,
+      lostWrites: lost.length,
+      lostRevisions,
+      downtimeNs,
+    });
     driver.restartAt(revision);
     await apps()?.clusterRestored(revision, client);
   }
 
   reconnected(): Promise<void> {
     return this.#options.driver().reconnected();
+  }
+
+  async #compareMetadata(client: EtcdClient): Promise<Pick<Restore, "metadata">> {
+    const ledger = this.#ledger;
+    if (ledger === undefined) return {};
+    assert(this.#source !== null && this.#savedNs >= this.#source.listedNs, "the source is listed, and then saved");
+    const { listing, listedNs, since } = this.#source;
+    const compared = compareListings(listing, await readListing(client), settledSince(ledger, since));
+    return { metadata: { listedNs, savedNs: this.#savedNs, ...compared } };
   }
 
   /** Leaves out the keys whose writes the history lacks, such as an application's. */
@@ -77,9 +117,13 @@ export class RestoreRecorder implements RestoreListener {
     this.#add(RESTORED_PAGE_ENTRY, { revision, kvs });
   }
 
+  #nowNs(): number {
+    return this.#options.context.journal.nowNs();
+  }
+
   #add(name: string, data: Restore | RestoredPage): void {
-    const { driver, nowNs } = this.#options;
-    if (!driver().recorder.custom(name, data, this.#lostNs, nowNs()))
+    const { driver } = this.#options;
+    if (!driver().recorder.custom(name, data, this.#lostNs, this.#nowNs()))
       throw new Error("the history has no room for the restored keys");
   }
 }

@@ -43,3 +43,13 @@ test("a restored run passes, counts what it lost, and gets the same verdict from
   assert.deepEqual(summaries(), live);
   assert.equal((await faultline("check", historyOf(run))).code, 0);
 });
+
+test("a restore that loses its leases is a violation, also from the run's files", async (t) => {
+  const place = new Workspace(`${PLAN}leases: { count: 2, ttl: 1h, keepAliveEvery: 1s, abandon: false }\n`);
+  t.after(() => place.remove());
+  const { code, stdout, stderr } = await place.run("--target", "mutant:restore-no-leases").ended;
+  assert.equal(code, 2, stderr + stdout);
+  const [run = ""] = place.runs();
+  assert.deepEqual(readVerdict(run).checks.find(({ check }) => check === "restore")?.rules, ["Leases"]);
+  assert.equal((await faultline("check", run)).code, 2);
+});
