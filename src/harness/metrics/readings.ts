@@ -1,0 +1,99 @@
+/** Reads the values of measures from a run's samples, for the rows of the table of measures that need several steps. */
+
+import { sum } from "../../base/sum.ts";
+import { plural } from "../model/format.ts";
+import { riseShare } from "../model/growth.ts";
+import { type Metric, WHOLE_RUN } from "../model/metric.ts";
+import { usedAllCores, wasSaturated } from "./limits.ts";
+import { latenciesOf } from "./percentiles.ts";
+import type { Scope } from "./scopes.ts";
+import { latencyWithTimeouts } from "./timeouts.ts";
+
+const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
+const CORES_CAVEAT = "the run used all cores, so requests waited for one";
+const WARMING_CAVEAT = "the members were still warming up";
+const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
+
+/** A measure's value in one scope. `samples` is 1 by default. */
+export interface Reading extends Partial<Pick<Metric, "samples" | "interval" | "caveat">> {
+  readonly value: number | undefined;
+}
+
+export function shareOf(part: number, whole: number): Reading {
+  return { value: part / whole, samples: whole };
+}
+
+export function readThroughput({ population, run, where, interval }: Scope): Reading | undefined {
+  if (population === undefined) return undefined;
+  const { stretches = [], healthy, environment } = run;
+  const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
+  const phases = (where === WHOLE_RUN ? (environment.saturated ?? []) : own).map(({ phase }) => phase);
+  const isSaturated = wasSaturated(phases, environment);
+  return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
+}
+
+/** The error rate without timeouts and backpressure. */
+export function readUntimedErrors({ population }: Scope): number | undefined {
+  if (population === undefined) return undefined;
+  const { ok, failed, unknown, timeouts = 0, backpressure = 0 } = population;
+  return (failed + unknown - timeouts - backpressure) / (ok + failed + unknown);
+}
+
+export function readLatency({ population, interval }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
+  if (population === undefined) return undefined;
+  const { latency, timeouts = 0 } = population;
+  const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : limitCaveat(interval);
+  if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
+  return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
+}
+
+export function missingEventsText({ subject, side }: Scope): string | null {
+  if (subject !== "watch" || side?.missingEvents === undefined) return null;
+  return `${plural(side.missingEvents, "event")} never arrived, or too late to measure`;
+}
+
+/** Stalls of the host are no caveat, because thresholds and series already account for them. */
+function limitCaveat(interval: Scope["interval"]): Pick<Reading, "caveat"> {
+  if (interval === undefined) return {};
+  if (usedAllCores(interval)) return { caveat: CORES_CAVEAT };
+  return interval.warmingRatio === undefined ? {} : { caveat: WARMING_CAVEAT };
+}
+
+/** Combines one field of each member's serializable reads. */
+export function readStaleness(
+  { reads: rows = [] }: Scope,
+  field: "worstNs" | "outdated" | "worstAgeNs",
+  combine: (values: readonly number[], reads: number) => number,
+): Reading | undefined {
+  const values = rows.flatMap((row) => row[field] ?? []);
+  const samples = sum(rows.map(({ reads }) => reads));
+  return values.length < rows.length ? undefined : { value: combine(values, samples), samples };
+}
+
+export function readCpu({ interval }: Scope): Reading | undefined {
+  if (interval === undefined || interval.serverCpuMicrosPerOperation === null) return undefined;
+  return {
+    value: interval.serverCpuMicrosPerOperation * 1e3,
+    samples: sum(interval.classes.map(({ ok }) => ok)),
+    ...(interval.warmingRatio !== undefined && { caveat: WARMING_CAVEAT }),
+  };
+}
+
+/** The steepest growth is at least as steep as any member's, which gives its confidence interval. */
+export function readGrowth({ run: { growth = [] }, subject }: Scope, measure: string): Reading | undefined {
+  const fits = growth.filter(
+    (fit) => fit.measure === measure && subject === (fit.member === null ? "harness" : "member"),
+  );
+  if (fits.length === 0) return undefined;
+  const highest = (field: "perHour" | "low" | "high"): number => Math.max(...fits.map((fit) => fit[field]));
+  return {
+    value: highest("perHour"),
+    samples: sum(fits.map(({ samples }) => samples)),
+    interval: { low: highest("low"), high: highest("high") },
+  };
+}
+
+export function readMemoryRise({ run: { growth = [] } }: Scope): Reading | undefined {
+  const shares = growth.flatMap(({ member, rise }) => (member === null || rise === undefined ? [] : riseShare(rise)));
+  return shares.length === 0 ? undefined : { value: Math.max(...shares) };
+}
