@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { metricSpec } from "../../../src/harness/bench/vary/chart.ts";
 import { caveatNotes, repeatTable } from "../../../src/harness/bench/vary/document.ts";
 import { chooseMetrics, summarize } from "../../../src/harness/bench/vary/metrics.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
@@ -158,4 +159,15 @@ test("the caveat of one run marks the mean, and is explained", () => {
 test("a line below the metrics counts the runs that something other than the store limited", async () => {
   const { text } = await vary({ a: [1, "cold"], b: [1, 1] }, { rounds: 2 });
   assert.match(text, /^Limited by cold members \(1 of 4 runs\)$/m);
+});
+
+test("a falling slope and a rise of over 100 % keep their means, and an error rate's interval ends at 100 %", () => {
+  const summaryOf = (name: string, unit: string, values: readonly number[]) =>
+    summarize([name], [values.map((value) => [{ name, unit, value, better: "lower" }])])[0];
+  const slope = summaryOf("member.run.memory-growth", "bytes-per-hour", [-4e6, -5e6, -6e6]);
+  assert.equal(slope.estimates[0].mean, -5e6);
+  const [start, end] = metricSpec(slope, ["a"], []).encoding.x.scale.domain;
+  assert.ok(start < -6 && end === 0, `${start} to ${end}`);
+  assert.equal(summaryOf("member.run.memory-rise", "share", [1, 2, 3]).estimates[0].mean, 2);
+  assert.deepEqual(summaryOf("put.run.errors", "share", [0, 0.5, 1]).estimates[0].interval, [0, 1]);
 });

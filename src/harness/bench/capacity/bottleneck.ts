@@ -1,5 +1,6 @@
 /** Names the likely bottleneck from the resources that a step beyond the limit used. */
 import { sum } from "../../../base/sum.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
 import { formatDuration, formatRate } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
@@ -53,8 +54,8 @@ function likelyResource(step: RateStep, lightest: RateStep, setting: Setting): R
 
 /** The limit of the tightest latency threshold that the step missed, or else its p99. */
 function allowedNs({ thresholds, latency }: RateStep): number {
-  const limits = thresholds.flatMap(({ verdict, unit, limit, figure }) =>
-    verdict === "missed" && unit === "ns" && !figure.endsWith("cpu") ? limit : [],
+  const limits = thresholds.flatMap(({ verdict, limit, figure }) =>
+    verdict === "missed" && measureOf(figure)?.isLatency ? limit : [],
   );
   return limits.length > 0 ? Math.min(...limits) : (latency.p99Ns ?? Infinity);
 }

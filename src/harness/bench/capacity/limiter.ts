@@ -1,6 +1,7 @@
 /** Decides whether the store caused a step's miss, or the harness or the host that it runs on. */
 import { sum } from "../../../base/sum.ts";
 import { wasSaturated } from "../../metrics/limits.ts";
+import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
@@ -68,9 +69,9 @@ function hasGeneratorFallenBehind({ phase, samples, missed, onlyDropped, timeout
   // Drops without any other symptom mean that the generator's limit on requests in flight was too low for the rate.
   if (onlyDropped || wasSaturated([phase], samples.environment)) return true;
   const delays = latenciesOf(samples.startLag);
-  return missed.some(({ figure, limit, value, unit }) => {
+  return missed.some(({ figure, limit, value }) => {
     // A generator that stalls for a good part of the timeout expires requests whose responses it has not read yet.
-    if (unit === "share") return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
+    if (measureOf(figure) === MEASURES.errors) return (delays.get("max") ?? 0) >= timeoutNs * DELAY_SHARE.ofLimit;
     const delayNs = delays.get(splitMetricName(standardName(figure))?.measure ?? "") ?? 0;
     // A percentile that fell on a timeout has no value, but took at least that long.
     return delayNs >= limit * DELAY_SHARE.ofLimit && delayNs >= (value ?? timeoutNs) * DELAY_SHARE.ofValue;

@@ -23,8 +23,10 @@ export function metricSpec(
   names: readonly string[],
   limits: readonly number[],
 ): MetricChart["spec"] {
-  const end = HEADROOM * Math.max(...estimates.flatMap(({ values }) => values), ...limits);
-  const [size, title] = axisUnit(unit, end);
+  const shown = [0, ...estimates.flatMap(({ values }) => values), ...limits];
+  const start = HEADROOM * Math.min(...shown);
+  const end = HEADROOM * Math.max(...shown);
+  const [size, title] = axisUnit(unit, Math.max(-start, end));
   const format = (value: number): string => formatMetric({ value, unit });
   const labels = names.map((name) => clip(name, LABEL_MAX));
   const point = (row: number, value: number, text: string) => ({ y: labels[row], x: value / size, text });
@@ -32,7 +34,10 @@ export function metricSpec(
   const means = estimates.flatMap(({ mean }, i) => (mean === null ? [] : point(i, mean, `mean ${format(mean)}`)));
   const intervals = estimates.flatMap(({ interval }, i) => {
     if (interval === null) return [];
-    return { ...point(i, interval[0], interval.map(format).join(" to ")), x2: Math.min(end, interval[1]) / size };
+    return {
+      ...point(i, Math.max(start, interval[0]), interval.map(format).join(" to ")),
+      x2: Math.min(end, interval[1]) / size,
+    };
   });
   const lines = limits.map((limit) => ({ x: limit / size, text: `limit ${format(limit)}` }));
   const y = {
@@ -50,7 +55,7 @@ export function metricSpec(
         field: "x",
         type: "quantitative",
         title,
-        scale: { domain: [0, end / size || 1], nice: false },
+        scale: { domain: [start / size, start === end ? 1 : end / size], nice: false },
         axis: { tickCount: 5, ...(unit === "count" && { tickMinStep: 1 }) },
       },
       description: { field: "text" },

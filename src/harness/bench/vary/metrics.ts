@@ -2,6 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { mean, sum } from "../../../base/sum.ts";
 import { knownMetrics, planMetrics } from "../../metrics/known.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -23,7 +24,7 @@ export type Measured = Pick<Metric, "name" | "value" | "unit" | "better" | "cave
 /** One metric in the runs of one plan. */
 export interface Estimate {
   readonly values: readonly number[];
-  /** Geometric, unless the metric is a share or a count, or has a zero. Null without values. */
+  /** Geometric, unless the metric is a share, a count or a slope, or has a zero. Null without values. */
   readonly mean: number | null;
   /** The 95 % confidence interval of `mean`. Null with fewer than `INTERVAL_RUNS_MIN` values. */
   readonly interval: readonly [low: number, high: number] | null;
@@ -106,7 +107,7 @@ export function summarize(
     const own = groups.map((runs) => runs.flat().filter((metric) => metric.name === name));
     const { unit, better } = own.flat()[0] as Measured;
     const samples = own.map((metrics) => metrics.map(({ value }) => value));
-    const estimates = estimatesOf(samples, unit, ALPHA / measured.length).map((estimate, i) => {
+    const estimates = estimatesOf(samples, { name, unit }, ALPHA / measured.length).map((estimate, i) => {
       const caveats = [...new Set(own[i]?.flatMap(({ caveat }) => caveat ?? []))];
       return caveats.length === 0 ? estimate : { ...estimate, caveats };
     });
@@ -119,16 +120,24 @@ export function isRelative(unit: MetricUnit): boolean {
   return unit === "ns" || unit === "per-second" || unit === "bytes";
 }
 
+/** The values that a metric can have. A slope may be negative, and only a share of a whole ends at 100 %. */
+function rangeOf({ name, unit }: Pick<Metric, "name" | "unit">): readonly [min: number, max: number] {
+  const aggregation = measureOf(name)?.aggregation;
+  if (aggregation === "slope") return [-Infinity, Infinity];
+  return [0, unit === "share" && aggregation === "ratio" ? 1 : Infinity];
+}
+
 function estimatesOf(
   samples: readonly (readonly number[])[],
-  unit: MetricUnit,
+  metric: Pick<Metric, "name" | "unit">,
   alphaOfMetric: number,
 ): readonly Estimate[] {
+  const { unit } = metric;
+  const [min, max] = rangeOf(metric);
   // A host's noise multiplies times and rates, so their logarithms are closer to normal.
   const isLogged = isRelative(unit) && samples.flat().every((value) => value > 0);
   const scaled = isLogged ? samples.map((values) => values.map(Math.log)) : samples;
-  const unscale = (value: number): number =>
-    isLogged ? Math.exp(value) : Math.min(Math.max(0, value), unit === "share" ? 1 : Infinity);
+  const unscale = (value: number): number => (isLogged ? Math.exp(value) : Math.min(Math.max(min, value), max));
   const deviationMin = isRelative(unit)
     ? DEVIATION_MIN.relative * (isLogged ? 1 : mean(samples.flat()) || 1)
     : DEVIATION_MIN[unit === "share" ? "share" : "count"];

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bottleneckOf } from "../../../../src/harness/bench/capacity/bottleneck.ts";
+import { limiterOf } from "../../../../src/harness/bench/capacity/limiter.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../../../src/harness/model/capacity.ts";
 import { ABOUT_RUN, about, type Evidence } from "../../../../src/harness/model/outcome.ts";
 import { RunError } from "../../../../src/harness/run/error.ts";
@@ -225,6 +226,32 @@ test("slow links, a distant cluster and a container's CPU limit are bottlenecks 
     settings.map((setting) => bottleneckOf(step, step, { ...local, ...setting }).likely),
     [null, "network", "network", "server CPU"],
   );
+});
+
+test("only the limit of a latency says how slow a disk may be", async () => {
+  const resources = { walFsync: { member: "n2", meanNs: 9e6, p99BoundNs: 16e6 } };
+  const [step] = first(await simulate(() => ({ p99Ms: 200, resources }), { budgetMs: 40_000 })).steps as [RateStep];
+  const local = { cores: 8, sharesHost: true, memberCpus: null, hasSlowLinks: false };
+  const likelyWith = (figure: string) => {
+    const missed = {
+      ...step,
+      thresholds: [{ ...step.thresholds[0], figure, unit: "ns", limit: 10e6, verdict: "missed" }],
+    };
+    return bottleneckOf(missed, step, local).likely;
+  };
+  const figures = ["put.steady.p99", "request.steady.cpu", "get-serializable.steady.staleness"];
+  assert.deepEqual(figures.map(likelyWith), ["fsync", null, null]);
+});
+
+test("only an error rate is blamed on a load generator that stalled for most of the timeout", () => {
+  const resources = { memberCores: {}, generatorCores: 0.2, proxyCores: null, hostCores: null };
+  const samples = { environment: {}, startLag: { count: 1000, maxNs: 900e6 } };
+  const limiterWith = (figure: string) => {
+    const missed = [{ figure, unit: "share", limit: 0.01, value: 0.5 }];
+    const miss = { phase: "steady", timeoutNs: 1e9, samples, resources, missed, onlyDropped: false };
+    return limiterOf(miss, { cores: 8, sharesHost: true });
+  };
+  assert.deepEqual(["put.steady.errors", "get-serializable.steady.outdated"].map(limiterWith), ["generator", "server"]);
 });
 
 test("a step that the quota guard cuts short ends the search, and counts neither as held nor as missed", async () => {
