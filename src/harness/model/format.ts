@@ -8,6 +8,9 @@ import type { Metric } from "./metric.ts";
 /** Shown in place of a value that is missing or has too few samples. */
 export const NO_VALUE = "–";
 
+/** From this share of a unit on, three digits of the next smaller unit would round to 1,000. */
+const ROUNDS_TO_ONE = 0.9995;
+
 /** A duration: "312 µs", "4.21 ms", "1.25 s"; a dash for null. */
 export function formatDuration(ns: number | null): string {
   if (ns === null) return NO_VALUE;
@@ -16,7 +19,7 @@ export function formatDuration(ns: number | null): string {
     [1e6, "ms"],
     [1e3, "µs"],
   ];
-  for (const [size, unit] of units) if (ns >= size) return `${significant(ns / size)} ${unit}`;
+  for (const [size, unit] of units) if (ns >= size * ROUNDS_TO_ONE) return `${significant(ns / size)} ${unit}`;
   return `${Math.round(ns)} ns`;
 }
 
@@ -56,7 +59,7 @@ export function formatCounts(counts: Readonly<Record<string, number>>): string {
 /** A size in decimal units: "312 bytes", "48.0 KB", "1.25 MB". */
 export function formatBytes(bytes: number): string {
   if (bytes < 1e3) return `${bytes} bytes`;
-  return bytes < 1e6 ? `${significant(bytes / 1e3)} KB` : `${significant(bytes / 1e6)} MB`;
+  return bytes < 1e6 * ROUNDS_TO_ONE ? `${significant(bytes / 1e3)} KB` : `${significant(bytes / 1e6)} MB`;
 }
 
 export function formatFaultMetric({ value, unit }: FaultMetric): string {

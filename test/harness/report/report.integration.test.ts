@@ -7,7 +7,7 @@ import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
-import { formatDuration, formatRate, formatShare } from "../../../src/harness/model/format.ts";
+import { formatBytes, formatDuration, formatRate, formatShare } from "../../../src/harness/model/format.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { html } from "../../../src/harness/report/document/html.ts";
 import { exampleRun, HOSTILE } from "./example.ts";
@@ -232,6 +232,8 @@ test("numbers are rounded for display, and absent ones shown as a dash", () => {
   assert.equal(formatDuration(312_400), "312 µs");
   assert.equal(formatDuration(4_210_000), "4.21 ms");
   assert.equal(formatDuration(1_254_000_000), "1.25 s");
+  assert.deepEqual([999_400, 999_600].map(formatDuration), ["999 µs", "1.00 ms"]);
+  assert.deepEqual([999_400, 999_600].map(formatBytes), ["999 KB", "1.00 MB"]);
   assert.equal(formatRate(12345.6), "12,346/s");
   assert.equal(formatShare(1, 1_000_000), "<0.01 %");
   assert.equal(formatShare(0, 0), "–");
