@@ -192,6 +192,8 @@ export class BaselineTracker {
     if (level === null) return null;
     const limit = Math.max(FAR_MIN, limitOf(level, FAR));
     if (first.cost - level.median <= limit) return null;
+    // A level that the baseline has shown repeatedly is a second mode of the metric, and no news.
+    if (countNear(level, first.cost) > 1) return null;
     return { first, baseline: level.median, endsAt: level.median + limit / 2 };
   }
 
@@ -355,7 +357,12 @@ function mayBeSecondMode({ level, points }: Shift): boolean {
   const shifted = median(costsOf(points));
   const size = shifted - level.median;
   if (level.costs.length < MODES_KNOWN_AFTER && size < MODE_SIZE_MAX) return true;
-  return level.costs.some((cost) => Math.abs(cost - shifted) < size / 4);
+  return countNear(level, shifted) > 0;
+}
+
+/** The number of a baseline's values that are similar to `worse`, compared with its distance from the median. */
+function countNear(level: Level, worse: number): number {
+  return level.costs.filter((cost) => Math.abs(cost - worse) < (worse - level.median) / 4).length;
 }
 
 /**

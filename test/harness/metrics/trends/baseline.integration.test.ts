@@ -21,15 +21,24 @@ function alarms(values: readonly number[]): number[] {
   return reported(values).flatMap((one, i) => (one === null ? [] : [i]));
 }
 
+function farValues(values: readonly number[]): number[] {
+  const tracker = new BaselineTracker("lower");
+  return values.flatMap((value, i) => {
+    tracker.add(value);
+    return tracker.farValue === null ? [] : [i];
+  });
+}
+
+const SPREADS = Array.from({ length: 90 }, (_, i) => [0.01, 0.02, 0.03, 0.05, 0.1, 0.15, 0.25][i % 7] as number);
+
 test("over 90 unchanged series, fewer than 1 % of suite runs report a regression, in the first month too", (t) => {
-  const spreads = Array.from({ length: 90 }, (_, i) => [0.01, 0.02, 0.03, 0.05, 0.1, 0.15, 0.25][i % 7] as number);
   for (const [histories, length] of [
     [50, 30],
     [10, 365],
   ] as const) {
     let runs = 0;
     for (let seed = 0; seed < histories; seed++)
-      runs += new Set(noisyHistory(1000 + seed, length, spreads).flatMap(alarms)).size;
+      runs += new Set(noisyHistory(1000 + seed, length, SPREADS).flatMap(alarms)).size;
     t.diagnostic(`${runs} of ${histories * length} suite runs, in histories of ${length}`);
     assert.ok(runs < 0.01 * histories * length, `${runs} in ${histories} histories of ${length}`);
   }
@@ -116,6 +125,18 @@ test("far values stay out of the baseline until the metric comes back, and only 
     return [tracker.baseline.length, Math.round(tracker.farValue?.after ?? 0)].join(" ");
   });
   assert.deepEqual(seen, ["1 0", "2 0", "3 0", "4 0", "4 160", "4 0", "4 0", "8 0", "9 0"]);
+});
+
+test("a level that the baseline has shown twice is not far, but a worse one is", () => {
+  const bimodal = levels([20, 100], [1, 160], [1, 100], [1, 160], [1, 100], [1, 160], [1, 100], [1, 300]);
+  assert.deepEqual(farValues(bimodal), [20, 22, 26]);
+});
+
+test("over 90 unchanged series, fewer than 30 % of the first month's suite runs have a far value", (t) => {
+  const histories = Array.from({ length: 20 }, (_, seed) => noisyHistory(1000 + seed, 30, SPREADS));
+  const share = histories.flatMap((history) => [...new Set(history.flatMap(farValues))]).length / (20 * 30);
+  t.diagnostic(`${share} of the suite runs`);
+  assert.ok(share < 0.3, String(share));
 });
 
 test("a slow drift is found, since the baseline does not follow it", () => {
