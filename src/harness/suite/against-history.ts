@@ -9,6 +9,7 @@ import {
   type Regression,
   type SeriesRun,
   type SeriesStanding,
+  seriesSubject,
   standingsOf,
 } from "../metrics/trends/standing.ts";
 import { formatChange, formatMetric, plural } from "../model/format.ts";
@@ -110,11 +111,11 @@ export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[]
 /** One warning for all values that have moved far from their baselines, because a noisy host moves many. */
 function farValueWarning(tracked: readonly SeriesStanding[]): readonly Evidence[] {
   const values = tracked
-    .flatMap(({ run, series, farValue }) => (farValue === null ? [] : [{ run, series, farValue }]))
+    .flatMap(({ series, farValue }) => (farValue === null ? [] : [{ series, farValue }]))
     .sort((a, b) => regressionSize(b.farValue) - regressionSize(a.farValue))
-    .map(({ run, series, farValue }) => {
+    .map(({ series, farValue }) => {
       const levels = `${levelText(farValue, "before")} to ${levelText(farValue, "after")}`;
-      return `${series.metric} of ${runSubject(run)}: ${levels} (${formatChange(farValue.after / farValue.before)})`;
+      return `${seriesSubject(series)}: ${levels} (${formatChange(farValue.after / farValue.before)})`;
     });
   const [largest, ...others] = values;
   if (largest === undefined) return [];
@@ -190,7 +191,7 @@ function regressionEvidence(
   const measured = unmeasured === null ? run : regression.latest.run;
   const opening = unmeasured === null ? "Regression" : `${unmeasured}, so an earlier regression stays open`;
   const evidence: Evidence = {
-    subject: `${series.metric} of ${runSubject(run)}`,
+    subject: seriesSubject(series),
     kind: "regression",
     summary: `${opening} in ${series.metric} of ${runSubject(measured)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
     rewording: { stored: size, shown: `${levels} (${change})` },
@@ -232,8 +233,19 @@ function thresholdEvidence(
   }
   const level = (value: number): string => formatMetric({ value, unit: measured.unit });
   const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
-  if (result.status === "PASS") return { subject, kind: "pass", summary: `${subject}: met with ${values}` };
-  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), repeat];
+  // The table of metrics shows the baseline of regressions, which has these values too.
+  const leftOut =
+    result.misses === 0
+      ? []
+      : [`this baseline leaves out ${plural(result.misses, "earlier value")} that missed the threshold`];
+  if (result.status === "PASS")
+    return {
+      subject,
+      kind: "pass",
+      summary: `${subject}: met with ${values}`,
+      ...(result.misses > 0 && { details: leftOut }),
+    };
+  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), ...leftOut, repeat];
   return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
 }
 
@@ -242,7 +254,7 @@ function uncheckedWarning(unchecked: readonly { readonly series: MetricSeries }[
   const [first] = unchecked;
   if (first === undefined) return [];
   const summary =
-    `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${first.series.metric} of ` +
-    `${runSubject(first.series)}: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host`;
+    `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${seriesSubject(first.series)}: ` +
+    `not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host`;
   return [{ subject: UNCHECKED_SUBJECT, kind: "warning", summary }];
 }

@@ -1,6 +1,7 @@
 /** The result of `suite` and `merge`, as a document. */
 
 import { join } from "node:path";
+import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.ts";
 import { buildText } from "../model/build.ts";
 import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
@@ -17,6 +18,7 @@ import {
   baselineRows,
   shownStandings,
 } from "../report/text/baselines.ts";
+import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
@@ -35,6 +37,7 @@ export function suiteRunResult(
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
+  const standings = shownStandings(suiteRun, historyIn(baselineDir));
   return {
     name: suite,
     outcome,
@@ -43,7 +46,7 @@ export function suiteRunResult(
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
-    next: stepsAfter(suiteRun, reportsDir),
+    next: stepsAfter(suiteRun, standings, reportsDir),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
       footer: [
@@ -61,7 +64,7 @@ export function suiteRunResult(
       },
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
-      ...metricSections(baselineRows(shownStandings(suiteRun, historyIn(baselineDir)))),
+      ...metricSections(baselineRows(standings)),
     ],
   };
 }
@@ -74,8 +77,14 @@ function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
 }
 
 /** The advice for the first reason, and the report of the run that it comes from. */
-function stepsAfter({ outcome, runs }: DecidedSuiteRun, reportsDir: string): readonly NextStep[] {
+function stepsAfter(
+  { outcome, runs }: DecidedSuiteRun,
+  standings: readonly SeriesStanding[],
+  reportsDir: string,
+): readonly NextStep[] {
   const subject = outcome.reasons[0]?.subject;
+  const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
+  if (regression) return [{ text: regressionAdvice(regression) }];
   const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
   const report = runs.find((run) => runSubject(run) === subject && run.outcome === wanted)?.report;
   const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];

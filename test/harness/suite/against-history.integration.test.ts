@@ -80,6 +80,21 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   assert.deepEqual(exitCodes(await runEach(fake, accepted, [25, 25, 125, 125, 125])), [0, 0, 0, 0, 1]);
 });
 
+test("the terminal and the dashboard advise a bisection only if the build changed and the host did not", async (t) => {
+  for (const [good, slow, cpu, advice] of [
+    [5, 25, null, "Find the commit between these builds"],
+    [1, 5, null, "The build is the same"],
+    [5, 25, 4_000_000, "Measure both builds under the same conditions"],
+  ] as const) {
+    const fake = fakeSuiteRunner(t);
+    await runEach(fake, FAILING, [good, good, good, good]);
+    if (cpu !== null) fake.machine = { cpu };
+    const last = (await runEach(fake, FAILING, [slow, slow, slow])).at(-1) as DecidedSuiteRun;
+    assert.match(terminalText(suiteRunResult(last, fake.reports)), new RegExp(`^next +${advice}`, "m"));
+    assert.ok(readFileSync(join(fake.reports, "index.html"), "utf8").includes(advice));
+  }
+});
+
 test("by default a regression is a warning, and an entry for another metric accepts nothing", async (t) => {
   const fake = fakeSuiteRunner(t);
   const [warned] = (await runEach(fake, TRACKED, [...GOOD, 25, 25, 25])).slice(-1) as [DecidedSuiteRun];
@@ -277,6 +292,8 @@ test("a baseline threshold is inconclusive without a baseline, and a miss never 
   assert.match(results[0]?.headline ?? "", /no baseline yet/);
   const last = results.at(-1) as DecidedSuiteRun;
   assert.match(last.headline, /baseline \+ 10%: missed with 5\.80 ms \(baseline 5\.10 ms, limit 5\.61 ms\)/);
+  const leftOutIn = ({ outcome }: DecidedSuiteRun) => /leaves out (\d+) earlier/.exec(JSON.stringify(outcome))?.[1];
+  assert.deepEqual(results.slice(3).map(leftOutIn), [undefined, "1", "2", "3", "4"], "unlike the table's baseline");
   assert.equal(last.runs[0]?.times, 3, "a miss is measured again");
   assert.match(fake.logged.at(-1) ?? "", /^MISSED .*: put\.steady\.p99 < baseline \+ 10%\n/);
   assert.doesNotMatch(last.runs[0]?.command ?? "", /baseline/);

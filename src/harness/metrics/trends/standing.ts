@@ -30,6 +30,11 @@ export interface MetricSeries {
   readonly metric: string;
 }
 
+/** The name of a series in tables and messages. A history finds the regressions that were reported by this name. */
+export function seriesSubject(series: MetricSeries): string {
+  return `${series.metric} of ${runSubject(series)}`;
+}
+
 /** One plan on one target in one suite run. */
 interface SeriesEntry {
   readonly suiteRun: SeriesRun;
@@ -212,7 +217,7 @@ function standingAcross(
 
 /** Whether the suite run of a value reported a regression in its metric, as a failure or under a waiver. */
 function reportsRegression({ suiteRun: { outcome }, run, measured }: MetricPoint): boolean {
-  const subject = `${measured.name} of ${runSubject(run)}`;
+  const subject = seriesSubject({ ...run, metric: measured.name });
   const evidence = outcome === undefined ? [] : evidenceOf(outcome);
   return evidence.some((one) => one.subject === subject && (one.waived?.kind ?? one.kind) === "regression");
 }
@@ -297,6 +302,8 @@ function replay(
 interface BaselineResult {
   readonly baseline: number;
   readonly limit: number;
+  /** The number of earlier values that are left out of `baseline`. */
+  readonly misses: number;
   readonly status: Status;
 }
 
@@ -315,7 +322,8 @@ export function evaluateAgainstBaseline(
   if (met.length === 0) return null;
   const baseline = median(met);
   const limit = baseline * factor;
-  return { baseline, limit, status: meetsThreshold({ comparison, limit }, flooredValue(measured)) ? "PASS" : "FAIL" };
+  const status = meetsThreshold({ comparison, limit }, flooredValue(measured)) ? "PASS" : "FAIL";
+  return { baseline, limit, misses: earlier.length - met.length, status };
 }
 
 /** Finds a metric by name, in its standard or older spelling. */

@@ -1,17 +1,23 @@
 /** The first screen of the dashboard: what matters most about a suite's latest run, its proof, and what to do next. */
 
-import type { MetricPoint, Regression } from "../../metrics/trends/standing.ts";
-import { isSameSource } from "../../model/build.ts";
 import { clip, formatChange, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { ABOUT_RUN, classified, decideOutcome, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
-import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "../text/metric-change.ts";
-import { acceptanceEntry, doubtText, levelStartOf, levelText, onsetText, unmeasuredText } from "../text/regression.ts";
+import {
+  acceptanceEntry,
+  doubtText,
+  levelStartOf,
+  levelText,
+  onsetText,
+  regressionAdvice,
+  unmeasuredText,
+} from "../text/regression.ts";
 import { reworded } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -65,21 +71,6 @@ function passText({ suite, shard }: SuiteRun): string {
   return `Shard ${shard.index} of ${shard.of} of the suite ${suite} passed`;
 }
 
-/** A label may change every night, so it counts only if the builds were not recorded. */
-function haveSameBuild(a: MetricPoint, b: MetricPoint): boolean {
-  if (a.run.target !== b.run.target) return false;
-  if (a.run.build !== undefined && b.run.build !== undefined) return isSameSource(a.run.build, b.run.build);
-  return testedBuild(a.run, a.suiteRun) === testedBuild(b.run, b.suiteRun);
-}
-
-function adviceOn(regression: Regression): string {
-  const { last, first, driftedTo } = regression;
-  if (haveSameBuild(last, driftedTo ?? first))
-    return "The build is the same, so find out what else changed on that day.";
-  if (doubtText(regression) !== "") return "Measure both builds under the same conditions with `faultline compare`.";
-  return "Find the commit between these builds with `faultline bisect --limit`.";
-}
-
 function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
   const { run, series, regression } = open;
   const { before, after, first } = regression;
@@ -94,7 +85,7 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
     sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${finding}: ${change}`,
     proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${doubt}.`,
     next: [
-      { text: `${adviceOn(regression)} To repeat only the latest run:`, command: run.command },
+      { text: `${regressionAdvice(regression)} To repeat only the latest run:`, command: run.command },
       {
         text: "If the change is intended, add this to the suite's `accepted`:",
         command: acceptanceEntry(series, levelStartOf(regression)),

@@ -1,7 +1,7 @@
 /** The dashboard's open regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
 
 import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts";
-import { type Regression, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { type Regression, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { Successions } from "../../metrics/trends/successions.ts";
 import { formatChange, formatCount, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
@@ -53,7 +53,7 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
 
 /** The subject of a regression's evidence in its suite run's outcome. */
 export function regressionSubject({ run, series }: OpenRegression): string {
-  return `${series.metric} of ${runSubject(run)}`;
+  return seriesSubject({ ...series, target: run.target });
 }
 
 /** The id of the chart that shows a regression, or null if it has none. */

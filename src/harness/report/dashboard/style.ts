@@ -27,7 +27,7 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 .p { background: var(--pass); color: var(--valid); } .f { background: var(--invalid); color: var(--fail-ink); font-weight: 700; }
 .k, .i { color: var(--unknown); box-shadow: inset 0 0 0 1px var(--unknown); } .s { color: var(--soft); }
 .grid td:focus-visible, .grid td.chosen { outline: 3px solid var(--get-linearizable); outline-offset: -2px; }
-.legend { display: flex; flex-wrap: wrap; gap: 2px 14px; max-width: none; } .legend b { display: inline-block; width: 20px; text-align: center; margin-right: 4px; }
+.legend { display: flex; flex-wrap: wrap; gap: 2px 14px; max-width: none; } .legend b { display: inline-block; min-width: 20px; text-align: center; margin-right: 4px; }
 .regressions { border-left: 4px solid var(--invalid); background: var(--card); padding: 10px 14px 4px; margin: 12px 0; }
 .regressions h2 { margin: 0 0 6px; } .regressions .data, .regressions p, .no-regression { max-width: none; }
 .data { max-width: 900px; } .data .name code { margin-right: 6px; } .data .heading th { overflow-wrap: anywhere; }

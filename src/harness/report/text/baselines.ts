@@ -1,10 +1,10 @@
 /** A suite run's metrics beside their baselines, as a table for the terminal, Markdown and the trend dashboard. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import { findMetric, type SeriesStanding, standingsOf } from "../../metrics/trends/standing.ts";
+import { findMetric, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
-import { runSubject, type SuiteMetric, type SuiteRun } from "../../model/suite-run.ts";
+import type { SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 import type { Text, TextBlock } from "../document/result.ts";
 import { MARK } from "./indicative.ts";
@@ -43,7 +43,7 @@ function rowOf({ run, series, baseline, regression }: SeriesStanding): BaselineR
   // An inherited regression has the baseline of another series.
   const own = regression?.inheritedAcross === null ? regression : null;
   return {
-    name: `${series.metric} of ${runSubject(run)}`,
+    name: seriesSubject(series),
     measured,
     baseline: own?.before ?? (baseline.length === 0 ? null : median(baseline)),
     isIndicative: measured !== undefined && (isNoisy || measured.caveat !== undefined),

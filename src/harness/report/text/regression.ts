@@ -2,6 +2,7 @@
 
 import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { floorOf, hostKind } from "../../metrics/trends/trends.ts";
+import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
@@ -46,6 +47,22 @@ export function doubtText({ first, host, inheritedAcross }: Regression): string 
   if (inheritedAcross === "host")
     return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
   return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+}
+
+/** How to find the cause of a regression. */
+export function regressionAdvice(regression: Regression): string {
+  const { last, first, driftedTo } = regression;
+  if (haveSameBuild(last, driftedTo ?? first))
+    return "The build is the same, so find out what else changed on that day.";
+  if (doubtText(regression) !== "") return "Measure both builds under the same conditions with `faultline compare`.";
+  return "Find the commit between these builds with `faultline bisect --limit`.";
+}
+
+/** A label may change every night, so it counts only if the builds were not recorded. */
+function haveSameBuild(a: MetricPoint, b: MetricPoint): boolean {
+  if (a.run.target !== b.run.target) return false;
+  if (a.run.build !== undefined && b.run.build !== undefined) return isSameSource(a.run.build, b.run.build);
+  return testedBuild(a.run, a.suiteRun) === testedBuild(b.run, b.suiteRun);
 }
 
 /** The suite run from which a regression's level is the new baseline, if it is accepted. A drift has no earlier one. */
