@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { shellLine } from "../base/shell-word.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
+import { loadBasePlan } from "../harness/reproduce/hunt/base-plan.ts";
 import { huntDocument } from "../harness/reproduce/hunt/document.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
 import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
@@ -20,7 +21,7 @@ import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
-import { loadPlanFile, randomSeed } from "../harness/run/plan-file.ts";
+import { randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
 import { announce } from "./shared/announce.ts";
@@ -68,8 +69,9 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const loaded =
     options.plan === undefined
       ? null
-      : await loadPlanFile(options.plan, { ...plugins, runtime, set: options.set, target: options.target });
+      : await loadBasePlan(options.plan, { ...plugins, runtime, set: options.set, target: options.target });
   const { registry } = loaded ?? plugins;
+  const warnings = loaded?.warnings ?? [];
   const targetText = options.target ?? (loaded === null ? "ts" : formatTarget(loaded.plan.target, registry.targets));
   const target = readLaunchedTarget(targetText, registry.targets, "faultline: --target");
   const seed = options.seed ?? randomSeed();
@@ -111,10 +113,11 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (plainContext) => {
     const context = namingTargets(plainContext, [targetText]);
+    for (const { summary } of warnings) context.progress.log(`warning: ${summary}`);
     if (options.plans === undefined) announce(context, [], options.budget);
     const documentOf = (result: TargetHuntResult, shards: ShardResults | null = null): ResultDocument => {
       const interruptedBy = context.interruption.by;
-      const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf });
+      const ofRuns = outcomeOfHunt(result, { interruptedBy, durationMs: performance.now(), detailsOf, warnings });
       return huntDocument(result, shards === null ? ofRuns : withShards(ofRuns, shards), {
         target: targetText,
         seed,

@@ -4,15 +4,12 @@ import { calibrate } from "../../harness/bench/compare/calibrate.ts";
 import { compare } from "../../harness/bench/compare/compare.ts";
 import { calibrationDocument, saveComparison } from "../../harness/bench/compare/document.ts";
 import type { NamedTarget } from "../../harness/bench/compare/options.ts";
-import { loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
+import { DEFAULT_SAFETY_PLAN, loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
-import { withTarget } from "../../harness/plan/overrides.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { RunError } from "../../harness/run/error.ts";
-import { refusalOf } from "../../harness/run/launch/possible.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { mayHaveLineage } from "../../harness/targets/lineage.ts";
@@ -37,7 +34,9 @@ const OPTIONS = {
   runtime: RUNTIME,
   set: SET,
   keepFaults: toggle("measure under the plan's delays that cover its measured phase (default: no faults)"),
-  safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default("safety"),
+  safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default(
+    DEFAULT_SAFETY_PLAN,
+  ),
   duration: option(
     "<time>",
     "length of each run's measured phase; shorter is noisier (default: 20s)",
@@ -69,10 +68,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError("faultline compare: expected two builds, such as ts=LAST ts, or --calibrate");
   const seed = options.seed ?? randomSeed();
   const registry = await registryOf(options);
+  const builds = { a: namedTarget(a, registry), b: namedTarget(b, registry) };
+  const targets = [builds.a.target, builds.b.target];
   const request = {
-    a: namedTarget(a, registry),
-    b: namedTarget(b, registry),
-    ...(await prepareComparison(options, { seed, registry, trust: options.trust })),
+    ...builds,
+    ...(await prepareComparison(options, { seed, registry, trust: options.trust }, targets)),
     label: options.label,
     durationMs: options.duration,
     budgetMs: options.budget ?? COMPARE_MS,
@@ -84,16 +84,6 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     pluginArguments: line.words(PLUGIN_OPTIONS),
     version: faultlineVersion(),
   };
-  // A safety plan that a target rules out would otherwise be refused only after the capacity run.
-  for (const { target } of [request.a, request.b]) {
-    const plan = withTarget(request.safety, target, request.registry);
-    const refusal = refusalOf({ plan, registry: request.registry });
-    if (refusal instanceof RunError && refusal.kind === "environment") throw refusal;
-    if (refusal !== null)
-      throw new CommandError(
-        `safety plan ${request.safety.name}: ${refusal.message}; choose another with --safety-plan`,
-      );
-  }
   const { runtime, set, keepFaults, duration } = OPTIONS;
   const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
   const bisect = mayHaveLineage(request.a.target, request.b.target)

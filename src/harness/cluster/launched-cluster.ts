@@ -281,7 +281,9 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   async setTarget(member: string, target: string | null): Promise<string> {
     const server = target === null ? this.#options.target : this.#options.others?.get(target);
     if (server === undefined) throw new Error(`the cluster was launched without ${target}`);
+    const roles = target === null ? undefined : this.#options.otherRoles?.get(target);
     this.member(member).server = server;
+    this.member(member).upgradedRole = roles?.find(({ name }) => name === this.roleName);
     return server.label;
   }
 

@@ -5,6 +5,7 @@ import { authority } from "../../base/authority.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { formatFlags } from "../targets/command-line.ts";
+import type { FoundRole } from "../targets/file/programs.ts";
 import type { Program } from "../targets/target.ts";
 import type { SpareMember } from "./cluster.ts";
 import { type Host, type RestoreJob, type Slot, throwIfExited } from "./host.ts";
@@ -24,6 +25,7 @@ export class Member implements RoleMember, SpareMember {
   readonly environment: Readonly<Record<string, string>>;
   readonly supervisor: Supervisor;
   server: Program;
+  upgradedRole: FoundRole | undefined;
   joins: readonly string[] | null = null;
   /** While true, a start makes the member a cluster of its own. */
   forcesNewCluster = false;

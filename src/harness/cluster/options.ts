@@ -19,6 +19,8 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
    * The targets that faults switch members to, keyed as the plan writes them. They must dial peers as `target` does.
    */
   readonly others?: ReadonlyMap<string, Program>;
+  /** The roles of those `others` that are target files. */
+  readonly otherRoles?: ReadonlyMap<string, readonly FoundRole[]>;
   readonly seed: number;
   /** The members' log level. Default: info. */
   readonly logLevel?: LogLevel;

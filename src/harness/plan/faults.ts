@@ -196,6 +196,19 @@ export function plannedFaults(written: readonly WrittenFault[], phases: readonly
   return withNames(timed, phases);
 }
 
+/** Replaces the target that each `upgrade` fault leads to. */
+export function withUpgradeTargets(
+  faults: readonly PlannedFault[],
+  replace: (named: string) => string,
+): readonly PlannedFault[] {
+  return faults.map((planned) => {
+    const { fault } = planned;
+    return fault.kind === UPGRADE_KIND
+      ? { ...planned, fault: { ...fault, to: replace(String(fault["to"])) } }
+      : planned;
+  });
+}
+
 /** Checks each fault against the phases, the other faults and the cluster size. */
 export function faultErrors(plan: Plan, kinds: readonly FaultSpec[]): readonly ValidationError[] {
   const { faults, phases } = plan;

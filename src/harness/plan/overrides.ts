@@ -14,7 +14,7 @@ import {
 import { traitsOf } from "../model/store-traits.ts";
 import { defaultChecks } from "./checks.ts";
 import { PlanError } from "./error.ts";
-import { UPGRADE_KIND } from "./faults.ts";
+import { UPGRADE_KIND, withUpgradeTargets } from "./faults.ts";
 import { validatePlan } from "./plan.ts";
 import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
@@ -95,9 +95,9 @@ function refuseInvalidThresholds(plan: Plan, source: string): void {
 }
 
 function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"] {
-  const isUpgrade = ({ fault }: Plan["faults"][number]): boolean => fault.kind === UPGRADE_KIND;
-  if (!faults.some(isUpgrade)) throw new PlanError(`${file}: --upgrade-to requires a plan with an upgrade fault`);
-  return faults.map((one) => (isUpgrade(one) ? { ...one, fault: { ...one.fault, to } } : one));
+  if (!faults.some(({ fault }) => fault.kind === UPGRADE_KIND))
+    throw new PlanError(`${file}: --upgrade-to requires a plan with an upgrade fault`);
+  return withUpgradeTargets(faults, () => to);
 }
 
 function withScale(plan: Plan, scale: PlanScale, kinds: PlanKinds, file: string): Plan {

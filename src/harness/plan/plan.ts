@@ -11,7 +11,7 @@ import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { PlanError } from "./error.ts";
-import { faultErrors, plannedFaults } from "./faults.ts";
+import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
 import { validationErrorsOf } from "./issues.ts";
 import { isFields, type SchemaNode, schemaAt } from "./json-schema.ts";
@@ -42,6 +42,8 @@ interface PlanEdits {
   readonly set?: readonly string[] | undefined;
   /** May replace the plan's `target`, which is undefined if absent. It is called after `set` has been applied. */
   readonly retarget?: ((named: string | undefined) => string | undefined) | undefined;
+  /** May replace the target of each `upgrade` fault. */
+  readonly locateUpgrade?: ((named: string) => string) | undefined;
 }
 
 /**
@@ -53,7 +55,7 @@ export function parsePlan(
   file: string,
   randomSeed: () => number,
   kinds: PlanKinds,
-  { set = [], retarget }: PlanEdits = {},
+  { set = [], retarget, locateUpgrade = (named) => named }: PlanEdits = {},
 ): Plan {
   const { parser, json } = planSchemas(kinds);
   const written = readPlanText(text, file);
@@ -84,7 +86,7 @@ export function parsePlan(
     keys: resolvedKeys(rest.keys, rest),
     members: memberCount(rest.target, rest.members),
     ...(plugins.length === 0 ? {} : { plugins }),
-    faults: plannedFaults(faults, rest.phases),
+    faults: withUpgradeTargets(plannedFaults(faults, rest.phases), locateUpgrade),
     seed: seed ?? randomSeed(),
     checks: [],
   };

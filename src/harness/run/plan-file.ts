@@ -29,7 +29,7 @@ import { secretsIn } from "../secrets/find.ts";
 import { addSecrets, addSecretsOfPlan } from "../secrets/known.ts";
 import { requireConfined } from "../stored/confined-path.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
-import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
+import { absoluteTarget, locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
@@ -92,18 +92,21 @@ export async function loadPlanText(
   const origin = { folder: isSet(set, "target") ? "." : folder, source, trust };
   const named = { paths: pluginsNamedIn(text, name), folder, source: name, trust };
   const registry = await loadNamedPlugins(options.registry ?? BUILT_IN, named);
+  const upgradeTo = options.upgradeTo === undefined ? undefined : absoluteTarget(options.upgradeTo, ".");
+  const overrides = { ...options, upgradeTo };
   let plan: Plan;
   try {
     const retarget = (target: string | undefined): string | undefined =>
       targetToParse(target, origin, options.target ?? null, registry);
-    const parsed = parsePlan(text, name, randomSeed, registry, { set, retarget });
-    plan = withOverrides(withAppsIn(parsed, folder), options, registry, name);
+    const locateUpgrade = (target: string): string => absoluteTarget(target, folder);
+    const parsed = parsePlan(text, name, randomSeed, registry, { set, retarget, locateUpgrade });
+    plan = withOverrides(withAppsIn(parsed, folder), overrides, registry, name);
   } catch (error) {
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.
     if (error instanceof PlanError || registry === BUILT_IN) throw error;
     throw new PluginError(`${name}: a plugin failed while the plan was validated: ${messageOf(error)}`);
   }
-  if (!trust) refuseUntrustedSources({ plan, registry }, options, source);
+  if (!trust) refuseUntrustedSources({ plan, registry }, overrides, source);
   if (!trust) refuseUntrustedApps(plan, source);
   if (trust && plan.apps !== undefined) unpackFiles(text, name, folder);
   if (!trust) refuseUntrustedEnv(plan, source);
@@ -122,14 +125,14 @@ function listsChecks(written: unknown, { plan, registry }: LoadedPlan): boolean 
   return !isFields(written["target"]) || !isDeepStrictEqual(plan.checks, defaultChecks(plan, registry));
 }
 
-/** Throws `PlanError` if the plan would build source code that the overrides do not name. */
+/** Throws `PlanError` if the plan would build source code or run a target file that no override names. */
 function refuseUntrustedSources({ plan, registry }: LoadedPlan, overrides: PlanOverrides, source: string): void {
   const initial = formatTarget(plan.target, registry.targets);
   if (overrides.target == null && isSourceTarget(initial)) refuseUntrusted(initial, source);
   const others = plan.faults.flatMap(
     ({ fault }) => registry.faults.find(({ name }) => name === fault.kind)?.programs?.(fault) ?? [],
   );
-  for (const text of others.filter(isSourceTarget))
+  for (const text of others)
     if (text !== overrides.upgradeTo) refuseUntrusted(text, source, `--upgrade-to ${shellWord(text)} or --trust`);
 }
 

@@ -1,14 +1,27 @@
 /** Loads and validates the plans, limits and thresholds of a comparison, before anything is launched. */
 
-import type { Phase, Runtime } from "../../model/plan.ts";
+import { fitWarning } from "../../model/fit.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { isFileTarget, type Phase, type Runtime, type Target } from "../../model/plan.ts";
+import { withTarget } from "../../plan/overrides.ts";
 import { RunError } from "../../run/error.ts";
-import { loadPlanFile, type PlanFileOptions, readThresholdFile } from "../../run/plan-file.ts";
+import { requireFitted } from "../../run/fit/load.ts";
+import { refusalOf, refuseImpossible } from "../../run/launch/possible.ts";
+import {
+  type LoadedPlan,
+  loadPlanFile,
+  type PlanFileOptions,
+  readPlanOnce,
+  readThresholdFile,
+} from "../../run/plan-file.ts";
 import { type ComparedPlan, comparedPlan } from "./compared-plan.ts";
 import type { Limit } from "./comparison.ts";
 import { readLimits, withDefaultLimits } from "./limits.ts";
 import { comparedPhase, measuredMs, NO_COMPARED_PHASE } from "./load.ts";
 import { readPairedThresholds } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
+
+export const DEFAULT_SAFETY_PLAN = "safety";
 
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
 interface ComparisonSources {
@@ -29,15 +42,52 @@ interface ComparisonSources {
 type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
 type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
 
-/** The plan that supplies the load, reduced to its measured phase. Rejects with `PlanError` or `RunError`. */
+/**
+ * The plan that supplies the load, reduced to its measured phase, and fitted to all of `targets`. Rejects with
+ * `PlanError` or `RunError`.
+ */
 export async function loadComparedPlan(
   { plan: argument, runtime, set, keepFaults }: ComparisonSources,
-  options: LoadOptions,
+  common: LoadOptions,
+  targets: readonly Target[] = [],
 ): Promise<LoadedComparedPlan> {
-  const { plan, registry } = await loadPlanFile(argument, { ...options, runtime, set, target: { kind: "ts" } });
-  const phase = comparedPhase(plan);
-  if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
-  return { ...comparedPlan(plan, phase, registry, keepFaults), registry };
+  const options = { ...common, runtime, set, text: await readPlanOnce(argument) };
+  const purpose = keepFaults ? "delayed-comparison" : "comparison";
+  const { loaded, changes } = await requireFitted({ argument, options, targets, purpose }, async (fittedSet) => {
+    const { plan, registry } = await loadPlanFile(argument, { ...options, set: fittedSet, target: { kind: "ts" } });
+    const phase = comparedPhase(plan);
+    if (phase === null) throw new RunError(`${argument}: ${NO_COMPARED_PHASE}`, "usage");
+    const compared = comparedPlan(plan, phase, registry, keepFaults);
+    for (const target of targets.filter(isFileTarget))
+      refuseImpossible({ plan: withTarget(compared.plan, target, registry), registry });
+    return { ...compared, registry };
+  });
+  return { ...loaded, dropped: [...fitWarning(`the plan ${loaded.plan.name}`, changes), ...loaded.dropped] };
+}
+
+/**
+ * The plan of the safety runs, fitted to all of `targets`, and the warning that reports this. A plan that a target
+ * rules out would otherwise be refused only after the capacity run.
+ */
+async function loadSafetyPlan(
+  { safetyPlan: argument, runtime }: ComparisonSources,
+  common: LoadOptions,
+  targets: readonly Target[],
+): Promise<LoadedPlan & { readonly warnings: readonly Evidence[] }> {
+  const options = { ...common, runtime, text: await readPlanOnce(argument) };
+  // The user has not chosen the default's fault, and a store that cannot take it must still be consistent without it.
+  const purpose = argument === DEFAULT_SAFETY_PLAN ? "default-safety" : "run";
+  const { loaded, changes } = await requireFitted({ argument, options, targets, purpose }, async (set) => {
+    const { plan, registry } = await loadPlanFile(argument, { ...options, set, target: { kind: "ts" } });
+    for (const target of targets) {
+      const refusal = refusalOf({ plan: withTarget(plan, target, registry), registry });
+      if (refusal instanceof RunError && refusal.kind === "environment") throw refusal;
+      if (refusal !== null)
+        throw new RunError(`safety plan ${plan.name}: ${refusal.message}; choose another with --safety-plan`, "usage");
+    }
+    return { plan, registry };
+  });
+  return { ...loaded, warnings: fitWarning(`the safety plan ${loaded.plan.name}`, changes) };
 }
 
 /**
@@ -47,20 +97,20 @@ export async function loadComparedPlan(
 export async function prepareComparison(
   sources: ComparisonSources,
   options: LoadOptions,
+  targets: readonly Target[] = [],
 ): Promise<LoadedComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
-  const { plan, phase, dropped, registry } = await loadComparedPlan(sources, options);
+  const { plan, phase, dropped, registry } = await loadComparedPlan(sources, options, targets);
   const { limits, errors } = readLimits(sources.limit ?? [], plan, phase);
   refuse("--limit", errors);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);
   const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(phase, limits));
   refuse(String(file), read.errors);
-  const { safetyPlan, runtime } = sources;
-  const safety = await loadPlanFile(safetyPlan, { ...options, registry, runtime, target: { kind: "ts" } });
+  const safety = await loadSafetyPlan(sources, { ...options, registry }, targets);
   return {
     plan,
     phase,
-    dropped,
+    dropped: [...dropped, ...safety.warnings],
     registry: safety.registry,
     safety: safety.plan,
     limits: withDefaultLimits(plan, phase, limits),

@@ -32,15 +32,19 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
     folder: uses(found, "dir") ? found.values.get("dir") : undefined,
     stopSignal: found.stopSignal,
     withDescendants: true,
-    command: (member) => commandOf(found, member, [...found.command, ...member.extraFlags]),
+    command: (member) => startCommandOf(member.upgradedRole ?? found, member),
     prepare: (member) => prepare(found, member),
     waitUntilUp: (member) => waitUntilUp(found, member),
-    responds: (member, timeoutMs) => responds(found, member, timeoutMs),
+    responds: (member, timeoutMs) => responds(member.upgradedRole ?? found, member, timeoutMs),
     metricsAt: ({ metricsPort, clientPort }) => ({
       port: uses(found, "metrics") ? metricsPort : clientPort,
       path: found.metrics,
     }),
   }));
+}
+
+function startCommandOf(found: FoundRole, member: RoleMember): Command {
+  return commandOf(found, member, [...found.command, ...member.extraFlags]);
 }
 
 function commandOf(found: FoundRole, member: RoleMember, [program = "", ...args]: CommandTemplate): Command {

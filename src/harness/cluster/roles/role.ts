@@ -1,7 +1,7 @@
 /** Every target is a list of roles, and each role a group of identical processes, its instances. */
 import type { ProcessExit } from "../../host/managed-process.ts";
 import type { Role } from "../../model/roles.ts";
-import type { UnixUser } from "../../targets/file/programs.ts";
+import type { FoundRole, UnixUser } from "../../targets/file/programs.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ClusterOptions } from "../options.ts";
 import type { Command } from "../supervisor.ts";
@@ -87,6 +87,8 @@ export interface RoleMember {
   readonly clientEndpoint: string;
   /** The build that the member starts next. */
   readonly server: Program;
+  /** The member's role in the target file that it has been upgraded to. Undefined while it runs the initial one. */
+  readonly upgradedRole: FoundRole | undefined;
   /** The peer URLs of the running cluster that the member joins. Null for a member of the initial cluster. */
   readonly joins: readonly string[] | null;
   /** The data directory's path as the process sees it. */

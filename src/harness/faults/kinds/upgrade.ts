@@ -26,7 +26,7 @@ const settings: z.ZodType<Upgrade> = withKeyAliases(
     to: z.string().meta({
       title: "a target",
       examples: ["ts"],
-      description: `The build to upgrade to, written like \`target\`: \`etcd@${NEWEST_ETCD}\`.`,
+      description: `The build to upgrade to, written like \`target\`: \`etcd@${NEWEST_ETCD}\`. From a target file, another one with the same roles.`,
     }),
     rollback: z
       .boolean()
@@ -43,7 +43,6 @@ export const UPGRADE: BuiltInFault<Upgrade> = {
     "Rolling upgrade: restarts the members one by one with another build, spread evenly over the fault's duration.",
   explains: EXPLAINS.steps,
   settings,
-  clusterNeeds: ["etcd-server"],
   minMembers: () => 1,
   programs: ({ to }) => [to],
   refuse: ({ to, back }, { initial, others }) => whyNoUpgrade(initial, others.get(to) as ServerBuild, back),
@@ -97,10 +96,12 @@ async function switchBuild(
         label = await cluster.setTarget(member, target);
       },
       after: async () => {
-        const version = await versionOf(member, context);
-        if (version === null || (into.version !== undefined && version !== into.version))
+        // A target file's store may have no Status, or report the version of etcd that it imitates.
+        const isEtcd = cluster.builds.initial.role === undefined;
+        const version = isEtcd ? await versionOf(member, context) : null;
+        if (isEtcd && (version === null || (into.version !== undefined && version !== into.version)))
           throw new Error(`${member} was started with ${label} but reports version ${version ?? "(none)"}`);
-        log(`${member} now runs ${label} and reports version ${version}`);
+        log(`${member} now runs ${label}${isEtcd ? ` and reports version ${version}` : ""}`);
         if (ended.aborted) late++;
       },
     };

@@ -234,8 +234,8 @@ async function groundOn(request: HuntRequest, registry: Registry, context: Serie
   const findBuild = runtime === "docker" ? (await import("../../run/launch/containers.ts")).findImage : findProgram;
   const find = (one: LaunchedTarget): Promise<Program> =>
     unlessInterrupted(findBuild(one, registry.targets, options), interruption, "the first run");
-  if (upgrade !== undefined && isFileTarget(target))
-    throw new RunError("--upgrade-to: a target file cannot be upgraded", "usage");
+  if (upgrade !== undefined && [target, upgrade.target].some(isFileTarget))
+    throw new RunError("--upgrade-to: a hunt cannot upgrade a target file; run the plan upgrade", "usage");
   if (base !== undefined) refuseImpossible({ plan: { ...base, faults: [] }, registry, withoutLoad: true });
   for (const one of upgrade === undefined ? [target] : [target, upgrade.target])
     refuseImpossible({ plan: emptyPlan(one, runtime, registry), registry, withoutLoad: true });

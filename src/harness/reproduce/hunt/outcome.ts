@@ -27,6 +27,8 @@ const SYMPTOMS_SHOWN_MAX = 5;
 interface HuntFacts {
   readonly interruptedBy: StopSignal | null;
   readonly durationMs: number;
+  /** The warnings about the hunt as a whole. Default: none. */
+  readonly warnings?: readonly Evidence[];
   /** The lines that say how to reproduce a group's failure. */
   readonly detailsOf: (group: Pick<FailureGroup, "first" | "shrunk">) => readonly string[];
 }
@@ -68,7 +70,15 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
   };
   const outcome = decideOutcome(
     [SUBJECT],
-    [...failures, ...doubts, ...interruptEvidence(SUBJECT, facts.interruptedBy), coverage, ...unexercised, ...others],
+    [
+      ...failures,
+      ...doubts,
+      ...interruptEvidence(SUBJECT, facts.interruptedBy),
+      coverage,
+      ...unexercised,
+      ...others,
+      ...(facts.warnings ?? []),
+    ],
   );
   // The groups keep their order, so that an unknown crash is not listed below a known violation.
   const rank = (reason: Evidence): number => (failures.includes(reason) ? failures.indexOf(reason) : failures.length);

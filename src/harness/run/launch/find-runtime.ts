@@ -8,8 +8,9 @@ import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import { findRoles } from "../../targets/file/programs.ts";
+import { type FoundRole, findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findProgram, findServers } from "../../targets/resolve.ts";
+import type { Program } from "../../targets/target.ts";
 import { RunError } from "../error.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
@@ -38,18 +39,22 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
     profile: options.profile,
     restoresBackup: options.restoresBackup,
   };
-  const described = isFileTarget(options.target) ? await findRoles(options.target, context, "process") : null;
-  const { target, others } = await findServers(options, async (one) =>
-    described !== null && one === options.target
-      ? { ...describeFound(one, registry.targets, described), command: [] }
-      : await findProgram(one, registry.targets, context),
-  );
+  const rolesOfFiles = new Map<Program, readonly FoundRole[]>();
+  const { target, others } = await findServers(options, async (one) => {
+    if (!isFileTarget(one)) return await findProgram(one, registry.targets, context);
+    const described = await findRoles(one, context, "process");
+    const program = { ...describeFound(one, registry.targets, described), command: [] };
+    rolesOfFiles.set(program, described.roles);
+    return program;
+  });
+  const roles = rolesOfFiles.get(target);
+  const otherRoles = new Map([...others].map(([name, other]) => [name, rolesOfFiles.get(other) ?? []]));
   // Disks that this host cannot provide are left out: a fault that needs one is refused, and a nemesis picks another.
   const isSmall = megabytes !== undefined && whyNoDiskFault(target, "full") === null;
   const powerLoss = needs.powerLoss === true && whyNoDiskFault(target, "power-loss") === null;
   const disks = { ...needs, powerLoss, ...(isSmall ? { megabytes } : {}) };
   const proxy = options.hasProxies ? proxyProgram(options.proxy, environment) : null;
-  const launchOptions = { ...options, target, roles: described?.roles, others, disks, proxy, keepData: options.keep };
+  const launchOptions = { ...options, target, roles, others, otherRoles, disks, proxy, keepData: options.keep };
   return {
     label: target.label,
     identity: target.identity,

@@ -26,6 +26,7 @@ import { whyNotOnRoles } from "../../plan/roles.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { descriptionOf } from "../../targets/file/kind.ts";
 import { uses } from "../../targets/file/parse.ts";
+import { whyRolesDiffer } from "../../targets/file/upgrade.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import { RunError } from "../error.ts";
@@ -74,6 +75,7 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
   const unsupported =
     whyNotOnRoles(plan, use.registry.faults) ??
     whyNoFault(target, use) ??
+    firstReason(targets.slice(1), (other) => whyNoUpgradeTo(other, use)) ??
     firstReason(targets, (launched) => whyNoCapability(launched, use));
   if (unsupported !== null) return new RunError(unsupported, "usage");
   const unavailable = whyNotInRuntime(plan) ?? firstReason(targets, (launched) => whyNoImage(launched, use));
@@ -104,6 +106,18 @@ function whyNotOnExternal({ plan, registry }: LoadedPlan): string | null {
   if (!isDeclaredDisposable(plan.target)) return null;
   if ((plan.clients.users ?? 0) > 0) return "clients.users needs a cluster that faultline launches; log in with --user";
   return whyNotOnRoles(plan, registry.faults);
+}
+
+/** What an upgrade between two target files needs. The fault itself refuses a file together with another target. */
+function whyNoUpgradeTo(other: LaunchedTarget, use: PlanUse): string | null {
+  const { plan } = use;
+  if (!isFileTarget(plan.target) || !isFileTarget(other)) return null;
+  const reason =
+    plan.runtime === "process"
+      ? (whyRolesDiffer(plan.target, other) ??
+        (use.withoutLoad ? null : whyOutsideProfile({ ...use, plan: { ...plan, target: other, checks: [] } })))
+      : "target files are upgraded only with --runtime process";
+  return reason === null ? null : `upgrade to ${other.source}: ${reason}`;
 }
 
 function whyNotInRuntime({ runtime, proxy, target, resources }: Plan): string | null {

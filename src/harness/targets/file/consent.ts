@@ -2,7 +2,7 @@
  * A target file runs commands, and a source target builds and runs code. So one that only a plan or a suite names needs
  * the user's consent, as a plugin does.
  */
-import { isAbsolute, join } from "node:path";
+import { isAbsolute, join, resolve } from "node:path";
 import { pathArgument, shellWord } from "../../../base/shell-word.ts";
 import { PlanError } from "../../plan/error.ts";
 import { isSourceTarget } from "../source/spec.ts";
@@ -14,6 +14,11 @@ export function locatedTarget(text: string, folder: string): string {
   const path = pathArgument(join(folder, text));
   // Without a leading folder, a path such as "etcd=1.yaml" would be read as another kind of target.
   return isTargetPath(path) ? path : `./${path}`;
+}
+
+/** Like `locatedTarget`, for a target that a run stores as text, and that its repeat must find from any directory. */
+export function absoluteTarget(text: string, folder: string): string {
+  return isTargetPath(text) ? resolve(folder, text) : text;
 }
 
 /** Throws `PlanError` if `text` is a target that needs consent. `source` names it, and `flags` would allow it. */

@@ -47,9 +47,9 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
   whyInvalid,
   format: ({ source, version }) => (version === undefined ? source : `${source}@${version}`),
   resolve({ name }) {
-    throw new TargetError(`${name} is a target file, which upgrades do not support: they need etcd's own flags`);
+    throw new TargetError(`${name} is a target file, and this command needs a single program with etcd's own flags`);
   },
-  describe: ({ name }) => ({ dataFormat: `target file ${name}`, capabilities: ["disk-faults", "disk-throttling"] }),
+  describe: () => ({ dataFormat: "a target file", capabilities: ["disk-faults", "disk-throttling"] }),
 };
 
 /** Whether `text` names a target file by its path. Such a file is the user's, and its commands need their consent. */

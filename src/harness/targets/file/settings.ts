@@ -4,6 +4,8 @@ import type { RoleSettings } from "../../model/roles.ts";
 import { SETTING_FLAGS, variableOf } from "../../plan/effective-settings.ts";
 import type { RoleDescription } from "./schema.ts";
 
+const ETCD_CONFIGURATION = /^(--?(listen-client-urls|config-file)|ETCD_(LISTEN_CLIENT_URLS|CONFIG_FILE))(=|$)/;
+
 /** Returns undefined if the role sets nothing that the harness depends on. */
 export function roleSettingsOf({ command, environment }: RoleDescription): RoleSettings | undefined {
   const words = command.flatMap(wordsOf);
@@ -21,6 +23,12 @@ export function roleSettingsOf({ command, environment }: RoleDescription): RoleS
     if (fromVariable !== undefined) env[variableOf(name)] = fromVariable;
   }
   return Object.keys({ ...flags, ...env }).length === 0 ? undefined : { flags, env };
+}
+
+/** Whether the role is configured as etcd's server is, and so can be expected to know etcd's other flags. */
+export function takesEtcdFlags({ command, environment }: RoleDescription): boolean {
+  const words = [...command.flatMap(wordsOf), ...Object.keys(environment)];
+  return words.some((word) => ETCD_CONFIGURATION.test(word));
 }
 
 /** An argument may be a script for `sh -c`, so it is split into words, without comments and quotes. */

@@ -38,6 +38,27 @@ test("a target file that only a plan names needs consent, and its path is relati
   await assert.rejects(load("", { target: "missing.yaml" }), /--target: missing.yaml: no such target file$/);
 });
 
+test("an upgrade to a target file needs consent too, and the same roles", async () => {
+  const upgrade = (to: string): string => `faults: [{ upgrade: { to: ${to} }, phase: s }]`;
+  await assert.rejects(load(upgrade("store.yaml"), { target: file }), /add --upgrade-to \S+store.yaml or --trust$/);
+  const plan = await load(upgrade("store.yaml"), { target: file, trust: true });
+  assert.equal(plan.faults[0]?.fault["to"], file);
+  refuseImpossible({ plan, registry: BUILT_IN });
+  const other = join(folder, "other.yaml");
+  const cases = [
+    [STORE.replace("{ name: store", "{ name: server"), /must have the same roles, not store and server$/],
+    [STORE.replace("count: 1", "count: 2"), /the role store must have the same `count` in both files$/],
+    [`${STORE}lacks: [txn.update]`, /uses what the target lacks: update/],
+  ] as const;
+  for (const [text, message] of cases) {
+    writeFileSync(other, text);
+    const refused = await load(upgrade("ts"), { target: file, upgradeTo: other });
+    assert.throws(() => refuseImpossible({ plan: refused, registry: BUILT_IN }), { message });
+  }
+  const mixed = await load(upgrade("ts"), { target: file });
+  assert.throws(() => refuseImpossible({ plan: mixed, registry: BUILT_IN }), /different data formats/);
+});
+
 test("a stored plan has no commands, needs consent again, and keeps its faults' roles", async () => {
   const plan = await load("faults: [{ pause: { member: n1 }, role: store, phase: s }]", { target: file });
   assert.equal(plan.faults[0]?.name, "pause-n1-store");

@@ -1,0 +1,36 @@
+/** How a plan was changed so that a target accepts it. Results store these records. */
+import type { Evidence } from "./outcome.ts";
+
+/** The parts of a plan that can change, in the order in which they are reported. */
+const CHANGE_KINDS = ["operation", "workload", "fault", "setting", "flag", "check", "threshold", "metric"] as const;
+
+export interface PlanChange {
+  readonly kind: (typeof CHANGE_KINDS)[number];
+  /** The part as the plan had it. */
+  readonly name: string;
+  /** What took its place. Absent if it was left out. */
+  readonly becomes?: string;
+}
+
+const LIST = new Intl.ListFormat("en-GB");
+
+/** For example "replaced put with update; left out the workload leases, the checks lease and serializable". */
+export function changesText(changes: readonly PlanChange[]): string {
+  const replaced = CHANGE_KINDS.flatMap((kind) =>
+    changes.flatMap((one) => (one.kind === kind && one.becomes !== undefined ? `${one.name} with ${one.becomes}` : [])),
+  );
+  const omitted = CHANGE_KINDS.flatMap((kind) => {
+    const names = changes.filter((one) => one.kind === kind && one.becomes === undefined).map(({ name }) => name);
+    return names.length === 0 ? [] : `the ${kind}${names.length > 1 ? "s" : ""} ${LIST.format(names)}`;
+  });
+  return [
+    ...(replaced.length === 0 ? [] : [`replaced ${replaced.join(", ")}`]),
+    ...(omitted.length === 0 ? [] : [`left out ${omitted.join(", ")}`]),
+  ].join("; ");
+}
+
+/** The warning that reports the changes to `what`, such as "the safety plan". Empty if there are none. */
+export function fitWarning(what: string, changes: readonly PlanChange[]): readonly Evidence[] {
+  if (changes.length === 0) return [];
+  return [{ subject: `fit of ${what}`, kind: "warning", summary: `Fitted ${what}: ${changesText(changes)}` }];
+}

@@ -1,0 +1,127 @@
+/** Loads a plan for targets that may refuse it as it is written. */
+import { EXIT } from "../../model/exit.ts";
+import type { PlanChange } from "../../model/fit.ts";
+import { isFileTarget, type Target } from "../../model/plan.ts";
+import { withUpgradeTargets } from "../../plan/faults.ts";
+import { isSet } from "../../plan/settings.ts";
+import { shippedFile } from "../../plan/shipped.ts";
+import { readTarget } from "../../plan/target.ts";
+import { descriptionOf } from "../../targets/file/kind.ts";
+import { takesEtcdFlags } from "../../targets/file/settings.ts";
+import { exitCodeOfError, RunError } from "../error.ts";
+import { whyImpossible } from "../launch/possible.ts";
+import { findPlan, type LoadedPlan, loadPlanFile, type PlanFileOptions } from "../plan-file.ts";
+import { type Fit, fitPlan } from "./fit.ts";
+import { changesFor, type Purpose, whyPointless } from "./purpose.ts";
+
+/** A plan is fitted only if this target, which has all of etcd, runs it. So a mistake in a plan stays an error. */
+const REFERENCE = "ts";
+
+interface FitRequest {
+  /** The plan as `loadPlanFile` takes it. A plan from a pipe needs `options.text`. */
+  readonly argument: string;
+  readonly options: PlanFileOptions;
+  /** The targets that must all get the same plan. */
+  readonly targets: readonly Target[];
+  readonly purpose: Purpose;
+}
+
+/** What a target accepts of a plan. Without changes, `settings` and `changes` are empty, and `original` is null. */
+type FittedPlan<Loaded> = {
+  readonly settings: readonly string[];
+  readonly changes: readonly PlanChange[];
+  /** The plan as it was written, on a target that accepts all of it. */
+  readonly original: LoadedPlan | null;
+} & (
+  | { readonly loaded: Loaded; readonly whyPointless: null }
+  | { readonly loaded: null; readonly whyPointless: string }
+);
+
+/**
+ * Calls `load` with the request's `--set` values. If it refuses the plan with a usage error, and a target file is among
+ * the targets, calls it again with those that fit the plan. Rejects with the first refusal if they do not suffice.
+ */
+export async function loadFitted<Loaded>(
+  request: FitRequest,
+  load: (set: readonly string[]) => Promise<Loaded>,
+): Promise<FittedPlan<Loaded>> {
+  const { argument, options, targets, purpose } = request;
+  const { set = [] } = options;
+  const unchanged = (loaded: Loaded) => ({ settings: [], changes: [], original: null, loaded, whyPointless: null });
+  if (!targets.some(isFileTarget)) return unchanged(await load(set));
+  const asWritten = await orRefusal(load(set));
+  // A store refuses an unknown flag only when it is launched. Those of a shipped plan are known to be etcd's.
+  const mayHaveForeignFlags = shippedFile(argument) === findPlan(argument) && targets.some(isForeign);
+  if (!(asWritten instanceof Error || mayHaveForeignFlags)) return unchanged(asWritten);
+  const found = await orRefusal(findFit(argument, options, targets));
+  if (found === null || found instanceof Error) {
+    if (asWritten instanceof Error) throw found === null ? asWritten : ownMistake(asWritten, found);
+    return unchanged(asWritten);
+  }
+  const { original, fit } = found;
+  if (!(asWritten instanceof Error || fit.changes.some(({ kind }) => kind === "flag"))) return unchanged(asWritten);
+  const common = { settings: fit.settings, changes: changesFor(purpose, fit), original };
+  const reason = whyPointless(purpose, original, fit);
+  if (reason !== null) return { ...common, loaded: null, whyPointless: reason };
+  const loaded = await orRefusal(load([...set, ...fit.settings]));
+  if (loaded instanceof Error) throw asWritten instanceof Error ? asWritten : loaded;
+  return { ...common, loaded, whyPointless: null };
+}
+
+/** Like `loadFitted`, for a command that has only this plan, and so refuses a pointless one with a `RunError`. */
+export async function requireFitted<Loaded>(
+  request: FitRequest,
+  load: (set: readonly string[]) => Promise<Loaded>,
+): Promise<{ readonly loaded: Loaded; readonly changes: readonly PlanChange[] }> {
+  const fitted = await loadFitted(request, load);
+  if (fitted.whyPointless === null) return fitted;
+  throw new RunError(`${request.argument} cannot be fitted to the target: ${fitted.whyPointless}`, "usage");
+}
+
+/** Null if the targets are not the problem, or if no change can help. Rejects if the plan itself is invalid. */
+export async function findFit(
+  argument: string,
+  options: PlanFileOptions,
+  wanted: readonly (Target | string)[],
+): Promise<{ readonly original: LoadedPlan; readonly fit: Fit } | null> {
+  const { set = [], upgradeTo } = options;
+  const original = await loadPlanFile(argument, {
+    ...options,
+    target: REFERENCE,
+    upgradeTo: upgradeTo && REFERENCE,
+    thresholds: [],
+    // The file of thresholds may be a pipe, which has been read.
+    thresholdFile: undefined,
+  });
+  if (whyImpossible(original) !== null) return null;
+  const { plan, registry } = original;
+  const targets = wanted.map((one) => (typeof one === "string" ? readTarget(one, registry.targets, "--target") : one));
+  const faults = withUpgradeTargets(plan.faults, (named) => upgradeTo ?? named);
+  // A flag that the user has set for this command is meant for its target.
+  const isPlansOwn = (name: string): boolean => !isSet(set, "flags") && !isSet(set, `flags.${name}`);
+  const foreignFlags = targets.some(isForeign) ? Object.keys(plan.flags ?? {}).filter(isPlansOwn) : [];
+  const fit = fitPlan({ ...original, plan: { ...plan, faults } }, targets, foreignFlags);
+  return fit === null ? null : { original, fit };
+}
+
+/** Resolves with a usage error instead of rejecting with it. */
+async function orRefusal<Value>(attempt: Promise<Value>): Promise<Value | Error> {
+  try {
+    return await attempt;
+  } catch (error) {
+    if (exitCodeOfError(error) === EXIT.usage) return error as Error;
+    throw error;
+  }
+}
+
+/** Whether the target's program would not know etcd's flags. */
+function isForeign(target: Target): boolean {
+  const serving = isFileTarget(target) ? descriptionOf(target).roles.at(-1) : undefined;
+  return serving !== undefined && !takesEtcdFlags(serving);
+}
+
+/** The errors on the target may bury the plan's own mistake among things that would have been fitted. */
+function ownMistake(onTarget: Error, onReference: Error): Error {
+  const [place = ""] = onReference.message.split(": ", 1);
+  return onTarget.message.includes(place) ? onReference : onTarget;
+}
