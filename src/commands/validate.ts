@@ -22,7 +22,7 @@ import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { loadPlanOrAdvise } from "../harness/run/target-remedy.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { asksForPrevious, LISTS } from "../harness/suite/schema.ts";
-import { budgetWarnings, entryWarnings, missingTargets } from "../harness/suite/warnings.ts";
+import { budgetWarnings, coverageWarnings, entryWarnings, missingTargets } from "../harness/suite/warnings.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { parseTargetFile } from "../harness/targets/file/parse.ts";
 import { whyTargetMissing } from "../harness/targets/missing.ts";
@@ -140,6 +140,8 @@ async function validateSuite(file: string, text: string, written: object, option
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
   const plans = entries.flatMap((entry) => {
     const { name, part, plan, registry, thresholds, limits } = entry;
+    if (entry.whyUnfit !== undefined)
+      return [{ name, checks: [], thresholds: [], metrics: [], warnings: entryWarnings(entry, suite) }];
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null)
       return LISTS.some((one) => one === part) ? [described(name, plan, thresholds, entryWarnings(entry, suite))] : [];
@@ -148,7 +150,7 @@ async function validateSuite(file: string, text: string, written: object, option
     return [{ name, checks, thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
   });
   const missing = await missingTargets(suite, process.env);
-  const warnings = [...missing.map(({ text }) => text), ...budgetWarnings(suite)];
+  const warnings = [...missing.map(({ text }) => text), ...budgetWarnings(suite), ...coverageWarnings(suite)];
   return { kind: "suite", name, plans, ...(warnings.length > 0 && { warnings }) };
 }
 

@@ -27,12 +27,14 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
     targets: entry.targets,
     optional: entry.isOptional === true,
     ...(entry.comparesPrevious && { comparePrevious: true }),
-    expectedMs: expectedMs(entry, []),
+    expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
+    ...(entry.changes && { changes: entry.changes }),
+    ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
   }));
   const rows = entries.map((entry) => [
     entry.name,
-    `${PART_LABELS[entry.part]}${entry.comparePrevious ? ", on both builds" : ""}${entry.optional ? ", optional" : ""}`,
-    timeText(entry.expectedMs),
+    `${PART_LABELS[entry.part]}${entry.comparePrevious ? ", on both builds" : ""}${entry.optional ? ", optional" : ""}${entry.changes && entry.skipped === undefined ? ", fitted" : ""}`,
+    entry.skipped === undefined ? timeText(entry.expectedMs) : "skipped",
     entry.targets.join(", "),
   ]);
   const title = only === undefined ? `suite ${name}` : `a part of suite ${name}`;

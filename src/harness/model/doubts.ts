@@ -27,6 +27,7 @@ export type DoubtCause =
   | "bug-undetected"
   | "no-result"
   | "partial-suite"
+  | "mostly-skipped"
   | "unrecorded";
 
 /** A reason why something cannot pass. `text` is for display. */
@@ -146,6 +147,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "partial-suite": {
     meaning: "Only chosen entries of a suite were run.",
     advice: "Run the suite without `--only` for its verdict.",
+  },
+  "mostly-skipped": {
+    meaning: "Most entries of a suite test what the target does not have, so they were skipped.",
+    advice: "Write a suite of plans that suit the store. `--list` shows which entries do.",
   },
   unrecorded: {
     meaning: "The result was stored by an earlier release, and its text does not tell the cause.",

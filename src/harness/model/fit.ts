@@ -2,14 +2,24 @@
 import type { Evidence } from "./outcome.ts";
 
 /** The parts of a plan that can change, in the order in which they are reported. */
-const CHANGE_KINDS = ["operation", "workload", "fault", "setting", "flag", "check", "threshold", "metric"] as const;
+export const CHANGE_KINDS = [
+  "operation",
+  "workload",
+  "fault",
+  "setting",
+  "flag",
+  "check",
+  "threshold",
+  "limit",
+  "metric",
+] as const;
 
 export interface PlanChange {
   readonly kind: (typeof CHANGE_KINDS)[number];
   /** The part as the plan had it. */
   readonly name: string;
   /** What took its place. Absent if it was left out. */
-  readonly becomes?: string;
+  readonly becomes?: string | undefined;
 }
 
 const LIST = new Intl.ListFormat("en-GB");
@@ -27,6 +37,11 @@ export function changesText(changes: readonly PlanChange[]): string {
     ...(replaced.length === 0 ? [] : [`replaced ${replaced.join(", ")}`]),
     ...(omitted.length === 0 ? [] : [`left out ${omitted.join(", ")}`]),
   ].join("; ");
+}
+
+/** Why an entry is skipped. Its `changes` are the thresholds, limits and metrics that go with it. */
+export function unfitText(reason: string, changes: readonly PlanChange[] = []): string {
+  return changes.length === 0 ? reason : `${reason}; ${changesText(changes)}`;
 }
 
 /** The warning that reports the changes to `what`, such as "the safety plan". Empty if there are none. */

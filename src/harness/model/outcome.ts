@@ -61,6 +61,7 @@ export type WaiverName =
   | "changed-conditions"
   | "retried-run"
   | "optional-entry"
+  | "unfit-entry"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */

@@ -3,6 +3,7 @@
  * line.
  */
 import { type BuildIdentity, buildText } from "./build.ts";
+import type { PlanChange } from "./fit.ts";
 import type { MetricUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
 import type { NetworkPath } from "./proxies.ts";
@@ -118,7 +119,7 @@ export interface SuiteEntry {
   readonly seed: number;
   /**
    * How the entry ended. `known` means that it failed with one of the suite's known failures, `skipped` that the time
-   * budget ran out.
+   * budget ran out or that it `isUnfit`.
    */
   readonly outcome: "passed" | "failed" | "known" | "inconclusive" | "skipped";
   readonly exitCode: number;
@@ -127,6 +128,10 @@ export interface SuiteEntry {
   readonly command: string;
   /** Path of the HTML report, relative to history.jsonl; null if it was not kept. */
   readonly report: string | null;
+  /** How the plan was fitted to the target. Absent if it ran as it was written. */
+  readonly changes?: readonly PlanChange[];
+  /** Set if the entry was skipped because the target would leave nothing of what it tests. */
+  readonly isUnfit?: true;
   /** Number of runs that this entry covers: repeats of a plan, or runs of a search with the same result. Default: 1. */
   readonly times?: number;
   /** The attempts that were retried because the host stalled, in order. `times` leaves them out. */

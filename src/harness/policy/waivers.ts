@@ -316,6 +316,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs: "An entry of a suite has `optional: true`, and did not fit into the budget.",
     limit: "Once it has run, its result counts in full. Each target needs an entry that is not optional.",
   },
+  "unfit-entry": {
+    shown: "an entry that tests what the target does not have",
+    scope: "series",
+    covers: ["no-result"],
+    becomes: "warning",
+    needs: "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests.",
+    limit: "The entry is skipped, and never counts as passed. At most half of a target's entries may be skipped.",
+  },
 
   "exempt-row": {
     shown: "a known bug, a declared deviation or a call of a later release",

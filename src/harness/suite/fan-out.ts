@@ -200,7 +200,7 @@ class SuiteShard {
   #inputOf({ job, seed, command, folder }: RunRequest): RunInput {
     const { suite, program } = this.#options;
     const { registry, ...entry } = suite.entries.find(
-      ({ part, name }) => part === job.part && name === job.entry.name,
+      ({ part, name, targets }) => part === job.part && name === job.entry.name && targets[0] === job.entry.targets[0],
     ) as Suite["entries"][number];
     const pluginArguments = [
       ...portablePlugins(registry).flatMap((file) => ["--plugin", file]),

@@ -6,6 +6,7 @@ import { shellLine } from "../../base/shell-word.ts";
 import { isReplaceable } from "../metrics/trends/successions.ts";
 import { hashedBuildText } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
+import { fitWarning, unfitText } from "../model/fit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
@@ -19,7 +20,7 @@ import { outcomeOfEntry } from "./outcome.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "./previous-evidence.ts";
 import { replacementOf } from "./replaced-builds.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
-import { detectedBug, type Job, jobsOf, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
+import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
 import type { Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
@@ -45,9 +46,10 @@ const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
 
 /** One entry for each measured plan on each target, and one for each distinct way in which a search's runs ended. */
 export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
-  return jobsOf(facts.suite, facts.attempts).flatMap((job) => {
+  return listedJobs(facts.suite, facts.attempts).flatMap((job) => {
     // The reference runs measure the host, not a target.
     if (job.part === "before" || job.part === "after") return [];
+    if (job.entry.whyUnfit !== undefined) return [unfit(job, job.entry.whyUnfit, facts)];
     if (job.ended.length === 0) return [skipped(job, facts)];
     if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
     if (job.entry.comparesPrevious) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
@@ -113,7 +115,12 @@ function measuredEntry(
   more: readonly Evidence[] = [],
 ): SuiteEntry {
   const lasting = ended.map((one) => [...lastingEvidence(one), ...replacedBuild(one, facts.attempts)]);
-  const evidence = [...mergeRuns(lasting), ...thresholdEvidence(ended), ...more];
+  const evidence = [
+    ...mergeRuns(lasting),
+    ...thresholdEvidence(ended),
+    ...more,
+    ...fitWarning("the plan", job.entry.changes ?? []),
+  ];
   const [reason] = outcomeOfEntry(evidence).reasons;
   const shown = ended.findLast((one) =>
     reason === undefined
@@ -177,6 +184,7 @@ function entryOf(
     target,
     part,
     ...fingerprintField(job),
+    ...(job.entry.changes && { changes: job.entry.changes }),
     ...(isReplaceable(target) ? { isReplaceable: true } : {}),
     version,
     ...(build === null ? {} : { build }),
@@ -217,6 +225,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     target: job.target,
     part: job.part,
     ...fingerprintField(job),
+    ...(job.entry.changes && { changes: job.entry.changes }),
     version: null,
     seed,
     outcome: "skipped",
@@ -228,6 +237,14 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     broken: [],
     figures: [],
   };
+}
+
+/** Its command is that of the plan as it was written, which shows the target's refusal. */
+function unfit(job: Job, reason: string, facts: SuiteRunFacts): SuiteEntry {
+  const headline = `Skipped: ${unfitText(reason, job.entry.changes)}`;
+  const doubt: Evidence = { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: headline };
+  const evidence = [waive("unfit-entry", doubt)];
+  return { ...skipped(job, facts), exitCode: EXIT.pass, headline, evidence, isUnfit: true };
 }
 
 /** The entry for the self-check with a deliberately buggy server. It passes if a run detects the violation. */

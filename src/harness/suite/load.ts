@@ -1,9 +1,11 @@
 /** Finds and reads a suite file, loads its plans, and applies the command line's overrides. */
 
 import { dirname, join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import { pathArgument } from "../../base/shell-word.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
+import { isFileTarget, type PlannedFault } from "../model/plan.ts";
 import { PlanError } from "../plan/error.ts";
 import { scaleOf } from "../plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
@@ -12,7 +14,10 @@ import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
 import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
 import { exitCodeOfError } from "../run/error.ts";
+import { loadFitted, orRefusal } from "../run/fit/load.ts";
+import type { Purpose } from "../run/fit/purpose.ts";
 import { accessOf } from "../run/launch/access.ts";
+import { kindOf } from "../run/launch/extra-targets.ts";
 import { whyImpossible, whyOutsideProfile } from "../run/launch/possible.ts";
 import {
   findPlan,
@@ -24,8 +29,9 @@ import {
   readThresholdFile,
 } from "../run/plan-file.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
+import { withFittedEntries } from "./fitted-entries.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
-import type { Suite } from "./suite.ts";
+import { SELF_CHECKS, type Suite, type TargetFit, usesPrevious } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
 
 /** The command-line options that affect how a suite is loaded. */
@@ -68,10 +74,21 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     trust: options.trust === true,
   });
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, runtime: options.runtime, pluginArguments };
-  if (thresholds === undefined) return suite;
-  const extended = withThresholds(suite, await readThresholdFile(thresholds));
-  if (extended.errors.length === 0) return extended.suite;
-  throw new PlanError(extended.errors.map(({ message }) => `${displayName(thresholds)}: ${message}`).join("\n"));
+  return thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
+}
+
+/** The user has named the file together with the targets, so a threshold that fitting leaves to none is an error. */
+async function withThresholdFile(suite: Suite, file: string): Promise<Suite> {
+  const texts = await readThresholdFile(file);
+  const extended = withThresholds(suite, texts);
+  const fitted = withFittedEntries(extended.suite);
+  const lost = texts.filter((text) => !fitted.entries.some(({ thresholds }) => thresholds.includes(text)));
+  const messages =
+    extended.errors.length > 0
+      ? extended.errors.map(({ message }) => message)
+      : lost.map((text) => `${text}: no plan has this metric once it is fitted to the target`);
+  if (messages.length === 0) return fitted;
+  throw new PlanError(messages.map((message) => `${displayName(file)}: ${message}`).join("\n"));
 }
 
 function findSuite(argument: string): string | null {
@@ -87,21 +104,19 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
     // The run gets this as an argument, and a file may be named like an option, such as `--trust`.
     const argument = pathArgument(isFile(beside) ? beside : request.argument);
     try {
-      const all = await Promise.all(request.targets.map((target) => load(argument, target, request, options)));
+      const all = await Promise.all(request.targets.map((target) => loadOn(target, { ...request, argument }, options)));
       if (all[0] === undefined) return "no target";
-      // The baseline of a comparison needs an image too.
-      if (options.runtime !== undefined && request.part === "compare" && request.against !== null)
-        await load(argument, request.against, request, options);
       const shipped = shippedFile(argument);
       // The releases without fingerprints could not override the runtime, so their runs are no baseline for these.
       const isRevised =
         options.runtime !== undefined ||
         (shipped !== null && shipped === findPlan(argument) && isRevisedSinceRelease(shipped));
-      const fingerprints = all.map(({ plan, registry }, i) => [
+      const fingerprints = all.map(({ fit, written }, i) => [
         request.targets[i],
-        { ...fingerprintOf(plan, registry), ...(isRevised ? { isRevised } : {}) },
+        { ...fingerprintOf(fit.plan, written.registry), ...(isRevised ? { isRevised } : {}) },
       ]);
-      return { ...all[0], argument, fingerprints: Object.fromEntries(fingerprints) };
+      const fits = Object.fromEntries(all.map(({ fit }, i) => [request.targets[i], fit]));
+      return { ...all[0].written, argument, fits, fingerprints: Object.fromEntries(fingerprints) };
     } catch (error) {
       if (exitCodeOfError(error) === EXIT.usage) return (error as Error).message.split("\n", 1)[0] as string;
       throw error;
@@ -109,38 +124,98 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   };
 }
 
-/** Loads a plan exactly as its run will, so that an invalid plan is rejected before the suite starts. */
-async function load(
-  argument: string,
+/** The entry's plan as it was written, and what the target gets of it. Rejects as `load` does. */
+async function loadOn(
   target: string,
   request: PlanRequest,
   options: LoadSuiteOptions,
-): Promise<LoadedPlan> {
+): Promise<{ readonly written: LoadedPlan; readonly fit: TargetFit }> {
+  const { registry, runtime, refusesImpossible = false } = options;
+  const sides = sidesOf(target, request, options);
+  const targets = sides.map((text) => readTarget(text, registry.targets, "suite"));
+  const isFittable = request.argument !== "" && !SELF_CHECKS.includes(request.part) && targets.some(isFileTarget);
+  const fitRequest = {
+    argument: request.argument,
+    options: planOptions(target, request, options),
+    targets,
+    purpose: purposeOf(request),
+  };
+  const loadOnAll = async (set: readonly string[]): Promise<LoadedPlan> => {
+    // An upgrade is one run, which has both of its sides.
+    const others = request.part === "upgrades" ? [] : sides.filter((side) => side !== target);
+    for (const side of others) await load(side, { ...request, set }, options, whyImpossible);
+    return await load(target, { ...request, set }, options, whyImpossible);
+  };
+  const fitted = isFittable ? await orRefusal(loadFitted(fitRequest, loadOnAll)) : null;
+  if (fitted !== null && !(fitted instanceof Error)) {
+    const { loaded, original, settings, changes, whyPointless } = fitted;
+    const written = original ?? loaded;
+    assert(written !== null, "a plan that does not run has an original");
+    if (loaded !== null) accessOf(loaded, { runtime });
+    return { written, fit: { plan: (loaded ?? written).plan, settings, changes, whyUnfit: whyPointless } };
+  }
+  const whyRefused = refusesImpossible || runtime !== undefined ? whyImpossible : whyOutsideProfile;
+  const written = await load(target, request, options, whyRefused).catch((error: Error) => {
+    throw fitted ?? error;
+  });
+  accessOf(written, { runtime });
+  // The baseline of a comparison needs an image too.
+  if (runtime !== undefined && request.part === "compare" && request.against !== null)
+    accessOf(await load(request.against, request, options, whyRefused), { runtime });
+  return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit: null } };
+}
+
+/** The builds that must get the same plan as `target`, including it. */
+function sidesOf(target: string, request: PlanRequest, { isAgainstUnknown }: LoadSuiteOptions): readonly string[] {
+  const { against } = request;
+  if (against === null || isAgainstUnknown === true || !usesPrevious(request)) return [target];
+  // All targets of such an entry are compared with the same runs of the previous build.
+  return request.comparesPrevious ? [against, ...request.targets] : [against, target];
+}
+
+function purposeOf({ part, keepFaults }: PlanRequest): Purpose {
+  if (part === "compare") return keepFaults ? "delayed-comparison" : "comparison";
+  return part === "hunts" ? "hunt" : "run";
+}
+
+/** The options with which the entry's run on `target` loads its plan. */
+function planOptions(target: string, request: PlanRequest, options: LoadSuiteOptions): PlanFileOptions {
   const { part, scale, set, against } = request;
-  const { runtime } = options;
   const isUpgrade = part === "upgrades";
-  if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
-  const read = (settings: PlanFileOptions): Promise<LoadedPlan> =>
-    argument === "" && (part === "hunts" || part === "conformance")
-      ? loadPlanText(EMPTY_PLAN, part === "hunts" ? "hunt" : part, ".", settings)
-      : loadPlanFile(argument, settings);
-  const loaded = await read({
+  return {
     registry: options.registry,
     trust: options.trust,
     target: isUpgrade && against !== null && options.isAgainstUnknown !== true ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
-    runtime,
+    runtime: options.runtime,
     seed: 0,
     set,
     scale: scaleOf(scale),
-  });
-  accessOf(loaded, { runtime });
+  };
+}
+
+/** Loads a plan exactly as its run will, so that an invalid plan is rejected before the suite starts. */
+async function load(
+  target: string,
+  request: PlanRequest,
+  options: LoadSuiteOptions,
+  whyRefused: (loaded: LoadedPlan) => string | null,
+): Promise<LoadedPlan> {
+  const { part, argument, keepFaults } = request;
+  if (part === "hunts") readLaunchedTarget(target, options.registry.targets, "a hunt");
+  const settings = planOptions(target, request, options);
+  const loaded =
+    argument === "" && (part === "hunts" || part === "conformance")
+      ? await loadPlanText(EMPTY_PLAN, part === "hunts" ? "hunt" : part, ".", settings)
+      : await loadPlanFile(argument, settings);
   // Conformance sends its own requests, also those outside the target's profile.
   if (part === "conformance") return loaded;
-  // A hunt draws its own faults, and a comparison injects none.
-  const faults = part === "hunts" || part === "compare" ? [] : loaded.plan.faults;
-  const whyRefused = options.refusesImpossible === true || runtime !== undefined ? whyImpossible : whyOutsideProfile;
-  const reason = whyRefused({ ...loaded, plan: { ...loaded.plan, faults } });
+  // A hunt draws its own faults, and a comparison injects at most the plan's delays.
+  const isInjected = ({ fault }: PlannedFault): boolean =>
+    part === "compare"
+      ? keepFaults === true && kindOf(fault.kind, loaded.registry)?.onlyDelays === true
+      : part !== "hunts";
+  const reason = whyRefused({ ...loaded, plan: { ...loaded.plan, faults: loaded.plan.faults.filter(isInjected) } });
   if (reason !== null) throw new PlanError(reason);
   return loaded;
 }

@@ -5,14 +5,14 @@ import { withTimeouts } from "../metrics/metrics.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
-import type { PlanSettings, SuitePlan } from "./suite.ts";
+import { type PlanSettings, plansOf, type SuitePlan } from "./suite.ts";
 import { recipientsAmong, trackedMetrics } from "./thresholds.ts";
 
 /** Adds each of the suite's metrics to the own lists of the `plans` entries that have it. */
 export function withSuiteMetrics(entries: readonly SuitePlan[], ofSuite: readonly string[]): readonly SuitePlan[] {
   const eligible = entries.filter(({ part }) => part === "plans");
   const recipients = ofSuite.map((name) =>
-    recipientsAmong(eligible, ({ plan }, listMetrics) => listMetrics(plan).has(name)),
+    recipientsAmong(eligible, (entry, listMetrics) => plansOf(entry).some((plan) => listMetrics(plan).has(name))),
   );
   return entries.map((entry) => {
     const added = ofSuite.filter((_, index) => recipients[index]?.includes(entry));

@@ -97,10 +97,10 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
 
 /** The journal may redact a secret in a name, but a run counts only under the names that the suite uses. */
 function withOriginalNames(attempt: Attempt, { entries, against }: Suite): Attempt {
-  const entry = entries.find(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
-  const targets = attempt.isPrevious && against !== null ? [against] : entry?.targets;
-  const target = targets?.find((name) => redact({ target: name }).target === attempt.target);
-  return { ...attempt, plan: entry?.name ?? attempt.plan, target: target ?? attempt.target };
+  const own = entries.filter(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
+  const targets = attempt.isPrevious && against !== null ? [against] : own.flatMap((entry) => entry.targets);
+  const target = targets.find((name) => redact({ target: name }).target === attempt.target);
+  return { ...attempt, plan: own[0]?.name ?? attempt.plan, target: target ?? attempt.target };
 }
 
 async function hasSameBuilds(attempts: readonly Attempt[], options: Omit<SuiteRunOptions, "run">): Promise<boolean> {

@@ -1,5 +1,6 @@
 /** Decides a suite run's outcome from its entries and from evidence about the whole run: shards, history, signals. */
 
+import { groupBy } from "../../base/group-by.ts";
 import { EXIT } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import {
@@ -23,7 +24,7 @@ export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 
 /**
  * Decides a suite run's outcome. `expected` and `evidence` concern the suite run as a whole; each of its entries needs
- * a result as well, unless it was optional and skipped.
+ * a result as well, unless a waiver lets it be skipped.
  */
 export function decideSuiteRun(
   suiteRun: UndecidedSuiteRun,
@@ -35,7 +36,7 @@ export function decideSuiteRun(
   const required = runs.filter((run) => run.outcome !== "skipped" || run.exitCode !== EXIT.pass);
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
-    [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...noiseWarning(runs)],
+    [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...unfitEvidence(suiteRun), ...noiseWarning(runs)],
   );
   const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
   return { ...suiteRun, exitCode: outcome.exitCode, headline: suiteHeadline(runs, outcome, warnings.length), outcome };
@@ -72,6 +73,33 @@ function partialEvidence({ only }: UndecidedSuiteRun): readonly Evidence[] {
   if (only === undefined) return [];
   const summary = `A partial run (only ${only.join(", ")}) does not count as the whole suite`;
   return [{ subject: "whole suite", kind: "inconclusive", cause: "partial-suite", summary }];
+}
+
+/** A pass would say little about a target that skipped most entries. A later shard has only a part of them. */
+function unfitEvidence({ runs, shard }: UndecidedSuiteRun): readonly Evidence[] {
+  if ((shard?.index ?? 1) > 1) return [];
+  // An optional entry that had no time has tested nothing either, so it cannot make up for a skipped one.
+  const isOutOfTime = (run: SuiteEntry): boolean =>
+    run.outcome === "skipped" && run.exitCode === EXIT.pass && run.isUnfit !== true;
+  const counted = runs.filter((run) => run.part !== "mustFail" && !isOutOfTime(run));
+  return mostlySkipped(counted).map(({ target, text }) => ({
+    subject: `coverage of ${target}`,
+    kind: "inconclusive",
+    cause: "mostly-skipped",
+    summary: text,
+  }));
+}
+
+/** The targets for which more than half of the entries are unfit. The lines of one search count as one entry. */
+export function mostlySkipped(
+  entries: readonly Pick<SuiteEntry, "plan" | "target" | "isUnfit">[],
+): readonly { readonly target: string; readonly text: string }[] {
+  return [...groupBy(entries, ({ target }) => target)].flatMap(([target, own]) => {
+    const total = new Set(own.map(({ plan }) => plan)).size;
+    const unfit = new Set(own.filter(({ isUnfit }) => isUnfit).map(({ plan }) => plan)).size;
+    const text = `${unfit} of the ${total} entries for ${target} test what it does not have`;
+    return 2 * unfit > total ? [{ target, text }] : [];
+  });
 }
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {

@@ -18,12 +18,16 @@ import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
 
 /** One plan of a suite, with the options that `faultline run` will get for it. */
-export type PlanRequest = Pick<SuitePlan, "part" | "argument" | "scale" | "set" | "targets"> & Pick<Suite, "against">;
+export type PlanRequest = Pick<
+  SuitePlan,
+  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious"
+> &
+  Pick<Suite, "against">;
 
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
 export type PlanFinder = (
   request: PlanRequest,
-) => Promise<Pick<SuitePlan, "plan" | "fingerprints" | "registry" | "argument"> | string>;
+) => Promise<Pick<SuitePlan, "plan" | "fits" | "fingerprints" | "registry" | "argument"> | string>;
 
 /** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
 interface SuiteSource {
@@ -213,12 +217,12 @@ async function planOf(
     ...(budget === undefined ? {} : { budget }),
   };
   const set = settingTexts(entry.set);
-  const found = await find({ part, argument, scale, set, targets, against });
   const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
   const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
   const optional = entry.optional === true ? { isOptional: true as const } : {};
   const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
   const switches = { ...bugs, ...faults, ...optional, ...previous };
+  const found = await find({ part, argument, scale, set, targets, against, ...switches });
   return typeof found === "string"
     ? found
     : { part, name, scale, set, targets, thresholds, limits, metrics, ...switches, ...found };

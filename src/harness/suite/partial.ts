@@ -12,12 +12,12 @@ export const PARTIAL_FOLDER = "partial";
 /** The named entries without the self-checks. None is optional any more. Throws `PlanError` for an unknown name. */
 export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const listed = suite.entries.filter(({ part }) => !SELF_CHECKS.includes(part));
-  const all = listed.map(({ name }) => name);
+  const all = [...new Set(listed.map(({ name }) => name))];
   const unknown = names.find((name) => !all.includes(name));
   if (unknown !== undefined)
     throw new PlanError(
       `--only: the suite ${suite.name} has no entry "${unknown}" (${all.join(", ")})${suggestion(unknown, all)}`,
     );
   const entries = listed.filter(({ name }) => names.includes(name)).map(({ isOptional: _, ...entry }) => entry);
-  return { ...suite, entries, only: entries.map(({ name }) => name) };
+  return { ...suite, entries, only: all.filter((name) => names.includes(name)) };
 }

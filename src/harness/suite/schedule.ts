@@ -37,7 +37,12 @@ export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
 /**
  * All jobs in execution order. A plan runs on all of its targets in a row, so that they see similar host conditions.
  */
-export function jobsOf({ entries }: Suite, attempts: readonly Attempt[]): readonly Job[] {
+export function jobsOf(suite: Suite, attempts: readonly Attempt[]): readonly Job[] {
+  return listedJobs(suite, attempts).filter(({ entry }) => entry.whyUnfit === undefined);
+}
+
+/** Like `jobsOf`, including the jobs that never run because they do not fit their target. */
+export function listedJobs({ entries }: Suite, attempts: readonly Attempt[]): readonly Job[] {
   return entries.flatMap((entry) =>
     entry.targets.map((target) => {
       const { part, name } = entry;
@@ -96,7 +101,7 @@ export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[
 
 /** The estimated duration of the remaining runs, when `leftMs` of the budget is left. A search uses all of it. */
 export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
-  if (suite.entries.some(({ part }) => part === "search")) return leftMs;
+  if (jobsOf(suite, attempts).some(({ part }) => part === "search")) return leftMs;
   const open = jobsOf(suite, attempts).filter(needsRun);
   const needsMs = open.reduce(
     (sum, { entry, ended }) => sum + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),

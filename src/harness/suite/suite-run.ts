@@ -127,7 +127,9 @@ export class SuiteRunner {
     this.#options = options;
     this.#share = shareOf(options.suite, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
-    this.#gate = { failsOnRegression, accepted, thresholds: entries.flatMap(baselineThresholds) };
+    // An entry that was fitted is listed once for each target, but its thresholds apply to all of them.
+    const thresholds = new Map(entries.flatMap(baselineThresholds).map((one) => [`${one.plan}\n${one.text}`, one]));
+    this.#gate = { failsOnRegression, accepted, thresholds: [...thresholds.values()] };
     this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];

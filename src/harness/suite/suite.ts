@@ -1,4 +1,5 @@
 /** The model of a parsed suite: plans that each run on several targets, within a time budget. */
+import type { PlanChange } from "../model/fit.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Acceptance, PlanFingerprint } from "../model/suite-run.ts";
 import type { Registry } from "../registry.ts";
@@ -59,15 +60,21 @@ export interface Suite {
 
 export interface SuitePlan {
   readonly part: Part;
-  /** The plan's name. It is unique within the suite, except that a self-check may share a name with another plan. */
+  /** The plan's name. With a target, it is unique within the suite, except that a self-check may share it. */
   readonly name: string;
   /** The plan argument for `faultline run`: a file, or the name of a shipped plan. Empty if the entry has no plan. */
   readonly argument: string;
   readonly scale: ScaleFlags;
   /** Values of `--set`. */
   readonly set: readonly string[];
-  /** The plan after scaling, as loaded for its first target. */
+  /** The plan after scaling, as loaded for its first target. While there are `fits`, it is as it was written. */
   readonly plan: Plan;
+  /** What each target gets of the plan. Present only until `withFittedEntries` has applied them. */
+  readonly fits?: Readonly<Record<string, TargetFit>>;
+  /** How the entry was fitted to its target, of which it then has only one. */
+  readonly changes?: readonly PlanChange[];
+  /** Why the entry is skipped: its target would leave nothing of what it tests. */
+  readonly whyUnfit?: string;
   /** What the plan measures on each target, which may decide the cluster's size. */
   readonly fingerprints: Readonly<Record<string, PlanFingerprint>>;
   /** The registry that `plan` was parsed with. */
@@ -93,6 +100,25 @@ export interface SuitePlan {
 /** Whether the entry needs the previous build. */
 export function usesPrevious({ part, comparesPrevious }: Pick<SuitePlan, "part" | "comparesPrevious">): boolean {
   return part === "upgrades" || part === "compare" || comparesPrevious === true;
+}
+
+/** An entry's plan on one of its targets. */
+export interface TargetFit {
+  /** The plan that runs. If none does, the one that was written. */
+  readonly plan: Plan;
+  /** Values of `--set`, after the entry's own. */
+  readonly settings: readonly string[];
+  readonly changes: readonly PlanChange[];
+  readonly whyUnfit: string | null;
+}
+
+export function isChanged({ settings, whyUnfit }: TargetFit): boolean {
+  return settings.length > 0 || whyUnfit !== null;
+}
+
+/** The entry's plan as it was written, and as it was fitted. A threshold or a metric may refer to any of them. */
+export function plansOf({ plan, fits = {} }: SuitePlan): readonly Plan[] {
+  return [plan, ...Object.values(fits).flatMap((fit) => (isChanged(fit) ? [fit.plan] : []))];
 }
 
 /** What a run needs to know of its plan. Unlike a registry, it can be sent to another process. */

@@ -5,7 +5,7 @@ import { nearest } from "../../base/nearest.ts";
 import { knownMetrics, scheduledMetrics } from "../metrics/known.ts";
 import { parseThreshold, refersToBaseline } from "../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../model/suite-run.ts";
-import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
+import { type Part, type PlanSettings, plansOf, type Suite, type SuitePlan } from "./suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
 interface ThresholdError {
@@ -57,7 +57,8 @@ export function thresholdError(
   entries: readonly SuitePlan[],
   listMetrics: typeof knownMetrics = knownMetrics,
 ): string | null {
-  const metricsOf = (some: readonly SuitePlan[]) => new Map(some.flatMap(({ plan }) => [...listMetrics(plan)]));
+  const metricsOf = (some: readonly SuitePlan[]) =>
+    new Map(some.flatMap(plansOf).flatMap((plan) => [...listMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
   if (typeof read !== "string") return null;
   if (!refersToBaseline(text)) return read;

@@ -6,11 +6,12 @@ import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import { canReplace } from "../metrics/trends/successions.ts";
+import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
-import { type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
+import { plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
@@ -62,13 +63,15 @@ function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
   }));
 }
 
-function comparisonErrors({ plan, limits }: SuitePlan, i: number): readonly ValidationError[] {
+function comparisonErrors(entry: SuitePlan, i: number): readonly ValidationError[] {
+  const { plan, limits } = entry;
   const phase = comparedPhase(plan);
   if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
-  return readLimits(limits, plan, phase).errors.map(({ index, message }) => ({
-    path: ["compare", i, "limits", index],
-    message,
-  }));
+  const isInvalidOn = (one: Plan, index: number): boolean =>
+    readLimits(limits, one, comparedPhase(one) ?? phase).errors.some((error) => error.index === index);
+  return readLimits(limits, plan, phase)
+    .errors.filter(({ index }) => plansOf(entry).every((one) => isInvalidOn(one, index)))
+    .map(({ index, message }) => ({ path: ["compare", i, "limits", index], message }));
 }
 
 function againstErrors(
@@ -87,7 +90,7 @@ function againstErrors(
 }
 
 function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
-  const known = plans.map(({ plan }) => [...knownMetrics(plan).keys()]);
+  const known = plans.map((entry) => plansOf(entry).flatMap((plan) => [...knownMetrics(plan).keys()]));
   const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
   const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
   const { key, names } = listedMetrics(data);

@@ -1,6 +1,7 @@
 /** What is known to keep a suite from passing before its first run. */
 import { sum } from "../../base/sum.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
+import { changesText, unfitText } from "../model/fit.ts";
 import { plural } from "../model/format.ts";
 import { loadDurationMs } from "../model/plan.ts";
 import { withTarget } from "../plan/overrides.ts";
@@ -8,6 +9,7 @@ import { readTarget } from "../plan/target.ts";
 import { whyImpossible } from "../run/launch/possible.ts";
 import { planWarnings } from "../run/plan-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
+import { mostlySkipped } from "./outcome.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
 import { type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
 import { unknownClassWarnings } from "./validate.ts";
@@ -45,12 +47,24 @@ export function suiteWarnings(suite: Suite): readonly string[] {
   const ofEntries = suite.entries
     .filter(({ part }) => !SELF_CHECKS.includes(part))
     .flatMap((entry) => entryWarnings(entry, suite).map((warning) => `${entry.name}: ${warning}`));
-  return [...budgetWarnings(suite), ...ofEntries];
+  return [...budgetWarnings(suite), ...ofEntries, ...coverageWarnings(suite)];
+}
+
+/** Warns of each target for which most entries are skipped. */
+export function coverageWarnings({ entries, only }: Suite): readonly string[] {
+  const listed = entries
+    .filter(({ part }) => !SELF_CHECKS.includes(part) && only === undefined)
+    .flatMap(({ name, targets, whyUnfit }) =>
+      targets.map((target) => ({ plan: name, target, ...(whyUnfit !== undefined && { isUnfit: true as const }) })),
+    );
+  return mostlySkipped(listed).map(({ text }) => `the suite cannot pass, because ${text}`);
 }
 
 /** The warnings of an entry's plan on any of its targets, with the thresholds that the suite adds. */
 export function entryWarnings(entry: SuitePlan, { known, against }: Suite): readonly string[] {
-  const { part, name, registry } = entry;
+  const { part, name, registry, changes, whyUnfit } = entry;
+  if (whyUnfit !== undefined) return [`skipped on ${entry.targets.join(", ")}: ${unfitText(whyUnfit, changes)}`];
+  const fitted = changes === undefined ? [] : [`fitted to ${entry.targets.join(", ")}: ${changesText(changes)}`];
   const targets = entry.comparesPrevious && against !== null ? [...entry.targets, against] : entry.targets;
   const added = entry.thresholds.filter((text) => !refersToBaseline(text));
   const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
@@ -61,7 +75,7 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
     const refusal = whyImpossible({ plan, registry });
     return refusal === null ? planWarnings(plan, registry) : [`it cannot run on ${text}: ${refusal}`];
   });
-  return [...new Set(ofTargets), ...unknownClassWarnings(known, name)];
+  return [...fitted, ...new Set(ofTargets), ...unknownClassWarnings(known, name)];
 }
 
 /** Warns if required runs cannot start even though launching and checking take no time. */

@@ -45,8 +45,9 @@ test("a release is missing unless Go can build it, and no program of the file is
 });
 
 test("a plan that only the second target refuses is named", async () => {
-  const suite = await suiteWith({ targets: ["ts", "grpc-proxy"], plans: ["quickstart"] });
-  assert.match(suiteWarnings(suite).join("\n"), /^quickstart: it cannot run on grpc-proxy: .*$/);
+  const plans = [{ plan: "quickstart", set: { peerTls: true } }];
+  const suite = await suiteWith({ targets: ["ts", "grpc-proxy"], plans });
+  assert.match(suiteWarnings(suite).join("\n"), /^quickstart: it cannot run on grpc-proxy: peerTls .*$/);
 });
 
 test("the shipped suites have no warning until their budget is too short, and then name one that fits", async () => {

@@ -78,6 +78,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "replaced-runs": { from: REPLACEABLE, to: "warning" },
   "retried-run": { from: RETRIED, to: "warning" },
   "optional-entry": { from: ["no-result"], to: "warning" },
+  "unfit-entry": { from: ["no-result"], to: "warning" },
   "rate-probe": { from: UNTUNED, to: "warning" },
   "unrelated-result": { from: UNRELATED, to: "warning" },
   "discarded-run": { from: ["no-result"], to: "warning" },

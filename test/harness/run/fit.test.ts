@@ -86,10 +86,19 @@ test("a fault that waits for a renamed one still follows it", async () => {
   assert.equal(loaded.faults[1].after, "kill-n1");
 });
 
+test("faults that overlap move to different members", async () => {
+  const { loaded } = await fitted("five-members", "kine-postgres");
+  assert.deepEqual(
+    loaded.faults.map(({ name }) => name),
+    ["kill-n1", "kill-n2"],
+  );
+});
+
 test("a plan is pointless without all its faults, or without the workload that it tests", async () => {
   const cases = [
     ["quickstart", "kine", /none of its faults is possible .*kine connects to no other process/],
     ["locks", "kine", /the workload that it tests is impossible \(locks: outside the profile kubernetes/],
+    ["five-members", "kine", /it asks for 5 members, and the target file has 1/],
     ["operations", "kine", /\(api: /],
     ["lease-churn", replicated("lease"), /\(leases: the store lacks lease\.grant/],
     ["bugs/etcd-15247", replicated("lease"), /\(leases: /],

@@ -8,9 +8,10 @@ import type { Environment, Samples } from "../../model/samples.ts";
 export function isActionable({ kind, waived, isRemark }: Evidence): boolean {
   if (kind !== "warning" || isRemark) return false;
   if (waived === undefined) return true;
-  // Every result counts its waivers. These also leave something to do: investigate, or raise the budget.
+  // Every result counts its waivers. These also leave something to do: investigate, or run what was skipped.
   const isOtherViolation = waived.by === "unrelated-result" && waived.kind === "violation";
-  return waived.kind === "regression" || isOtherViolation || waived.by === "optional-entry";
+  const isSkipped = waived.by === "optional-entry" || waived.by === "unfit-entry";
+  return waived.kind === "regression" || isOtherViolation || isSkipped;
 }
 
 /** Divides a run's `environment.warnings`. The notes are the detail of `limitText`, and of a rate that is marked ≥. */

@@ -12,6 +12,7 @@ import {
   type Fault,
   isFileTarget,
   memberCount,
+  memberNames,
   type Phase,
   type Plan,
   type PlannedFault,
@@ -39,7 +40,6 @@ const SUBSTITUTES: Readonly<Record<string, readonly OperationClass[]>> = {
 };
 /** Stores for Kubernetes list and watch only below a leading slash. */
 const KUBERNETES_ROOT = "/registry/";
-const FIRST_MEMBER = "n1";
 /** How a parsed plan says that a setting of `clients` is switched off, by the setting's path. */
 const CLIENTS_WITHOUT: Readonly<Record<string, object>> = {
   "clients.users": { users: undefined },
@@ -68,7 +68,7 @@ export function fitPlan(loaded: LoadedPlan, targets: readonly Target[], foreignF
 }
 
 /** Whether the plan's store reports the metric at all. `knownMetrics` answers the same for the plan's load. */
-function isMeasurable(metric: string, { target }: Plan): boolean {
+export function isMeasurable(metric: string, { target }: Plan): boolean {
   const measure = measureOf(metric);
   if (measure === undefined || !isFileTarget(target)) return true;
   if (measure.isEtcdGauge) return target.roles.some(({ hasLeader }) => hasLeader);
@@ -76,7 +76,7 @@ function isMeasurable(metric: string, { target }: Plan): boolean {
 }
 
 /** Whether a run of `plan` can decide the threshold. */
-function isDecidable(text: string, plan: Plan): boolean {
+export function isDecidable(text: string, plan: Plan): boolean {
   const threshold = parseThreshold(text, knownMetrics(plan));
   return typeof threshold !== "string" && isMeasurable(threshold.figure, plan);
 }
@@ -85,6 +85,12 @@ function isDecidable(text: string, plan: Plan): boolean {
 function memberKeyOf(fault: Fault): string | null {
   if (fault["member"] !== undefined) return "member";
   return isRaftRole(fault["isolate"]) ? "isolate" : null;
+}
+
+/** Whether both faults are scheduled for the same time. One that waits for a trigger has no such time. */
+function overlap(a: PlannedFault, b: PlannedFault): boolean {
+  if (a.phase !== b.phase || a.after !== undefined || b.after !== undefined) return false;
+  return a.atMs < b.atMs + b.durationMs && b.atMs < a.atMs + a.durationMs;
 }
 
 class Fitter {
@@ -233,7 +239,7 @@ class Fitter {
     const kept = new Map<number, PlannedFault>();
     for (const [index, planned] of faults.entries()) {
       const whyNot = (variant: PlannedFault): string | null => this.#whyNotInjected([...kept.values(), variant]);
-      const variants = this.#variantsOf(planned);
+      const variants = this.#variantsOf(planned, [...kept.values()]);
       const fitted = variants.find((variant) => whyNot(variant) === null);
       if (fitted !== undefined) kept.set(index, fitted);
       else this.#lostFaults.set(planned.name, String(whyNot(variants.at(-1) ?? planned)));
@@ -258,14 +264,15 @@ class Fitter {
     const { name, after = "", role, fault } = fitted;
     const newName = names.get(name) ?? name;
     if (role !== before.role) this.#set(`${path}.role`, role);
-    if (fault !== before.fault) this.#set(`${path}.${fault.kind}.${memberKeyOf(before.fault)}`, FIRST_MEMBER);
+    const key = memberKeyOf(before.fault) ?? "";
+    if (fault !== before.fault) this.#set(`${path}.${fault.kind}.${key}`, fault[key]);
     if ((names.get(after) ?? after) !== after) this.#set(`${path}.after`, names.get(after));
     if (newName !== name) this.#report({ kind: "fault", name, becomes: newName });
-    else if (fitted !== before) this.#report({ kind: "fault", name, becomes: `${name} on ${role ?? FIRST_MEMBER}` });
+    else if (fitted !== before) this.#report({ kind: "fault", name, becomes: `${name} on ${role ?? fault[key]}` });
   }
 
-  /** The fault as it is, on the etcd members behind the serving role, and on the first member. */
-  #variantsOf(planned: PlannedFault): readonly PlannedFault[] {
+  /** The fault as it is, on the etcd members behind the serving role, and on the first member that `kept` spare. */
+  #variantsOf(planned: PlannedFault, kept: readonly PlannedFault[]): readonly PlannedFault[] {
     const { fault } = planned;
     const roles = this.#targets.flatMap((target) => (isFileTarget(target) ? target.roles : []));
     const onRoles = roles.filter(({ hasLeader }) => hasLeader).map(({ name }) => ({ ...planned, role: name }));
@@ -277,7 +284,10 @@ class Fitter {
       thresholds.some(({ figure }) => measureOf(figure)?.isGrowth);
     const key = memberKeyOf(fault);
     if (key === null || hidesGrowth) return variants;
-    return [...variants, { ...planned, fault: { ...fault, [key]: FIRST_MEMBER } }];
+    const taken = kept.filter((other) => overlap(planned, other)).flatMap((other) => Object.values(other.fault));
+    const members = memberNames(Math.min(...this.#plans.map((plan) => plan.members)));
+    const member = members.find((name) => !taken.includes(name));
+    return member === undefined ? variants : [...variants, { ...planned, fault: { ...fault, [key]: member } }];
   }
 
   #whyNotInjected(faults: readonly PlannedFault[]): string | null {

@@ -12,7 +12,7 @@ import { exitCodeOfError, RunError } from "../error.ts";
 import { whyImpossible } from "../launch/possible.ts";
 import { findPlan, type LoadedPlan, loadPlanFile, type PlanFileOptions } from "../plan-file.ts";
 import { type Fit, fitPlan } from "./fit.ts";
-import { changesFor, type Purpose, whyPointless } from "./purpose.ts";
+import { changesFor, type Purpose, whyOtherSize, whyPointless } from "./purpose.ts";
 
 /** A plan is fitted only if this target, which has all of etcd, runs it. So a mistake in a plan stays an error. */
 const REFERENCE = "ts";
@@ -61,7 +61,7 @@ export async function loadFitted<Loaded>(
   const { original, fit } = found;
   if (!(asWritten instanceof Error || fit.changes.some(({ kind }) => kind === "flag"))) return unchanged(asWritten);
   const common = { settings: fit.settings, changes: changesFor(purpose, fit), original };
-  const reason = whyPointless(purpose, original, fit);
+  const reason = whyOtherSize(original.plan, options.scale?.members, targets) ?? whyPointless(purpose, original, fit);
   if (reason !== null) return { ...common, loaded: null, whyPointless: reason };
   const loaded = await orRefusal(load([...set, ...fit.settings]));
   if (loaded instanceof Error) throw asWritten instanceof Error ? asWritten : loaded;
@@ -105,7 +105,7 @@ export async function findFit(
 }
 
 /** Resolves with a usage error instead of rejecting with it. */
-async function orRefusal<Value>(attempt: Promise<Value>): Promise<Value | Error> {
+export async function orRefusal<Value>(attempt: Promise<Value>): Promise<Value | Error> {
   try {
     return await attempt;
   } catch (error) {

@@ -1,5 +1,7 @@
 /** Decides whether a fitted plan still tests what the original did, and which of its changes matter. */
 import type { PlanChange } from "../../model/fit.ts";
+import { plural } from "../../model/format.ts";
+import { type Plan, roleOf, type Target } from "../../model/plan.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import { kindOf } from "../launch/extra-targets.ts";
 import type { LoadedPlan } from "../plan-file.ts";
@@ -22,6 +24,7 @@ const IGNORED: Readonly<Record<Purpose, readonly PlanChange["kind"][]>> = {
 
 /** This workload has no check of its own: it only makes the rest of the load harder to serve. */
 const BACKGROUND_WORKLOAD = "compactions";
+const USUAL_MEMBERS = 3;
 
 export function changesFor(purpose: Purpose, { changes }: Fit): readonly PlanChange[] {
   return changes.filter(({ kind }) => !IGNORED[purpose].includes(kind));
@@ -40,6 +43,16 @@ export function whyPointless(purpose: Purpose, original: LoadedPlan, fit: Fit): 
   const [reason] = faults.flatMap(({ name }) => fit.lostFaults.get(name) ?? []);
   const hasLostAll = reason !== undefined && faults.every(({ name }) => fit.lostFaults.has(name));
   return hasLostAll ? `none of its faults is possible (${reason})` : null;
+}
+
+/**
+ * A plan tests its size if that is `overridden`, or larger than usual. Returns why a target file rules that size out,
+ * or null if none does.
+ */
+export function whyOtherSize(plan: Plan, overridden: number | undefined, targets: readonly Target[]): string | null {
+  if (overridden === undefined && plan.members <= USUAL_MEMBERS) return null;
+  const other = targets.flatMap((target) => roleOf(target)?.count ?? []).find((count) => count !== plan.members);
+  return other === undefined ? null : `it asks for ${plural(plan.members, "member")}, and the target file has ${other}`;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The format of a line of the suite history. */
 import { z } from "zod";
+import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
 import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
@@ -34,6 +35,8 @@ const entry = z.object({
   headline: text,
   command: text,
   report: innerPath.nullable(),
+  changes: z.array(z.object({ kind: z.enum(CHANGE_KINDS), name: text, becomes: text.optional() })).optional(),
+  isUnfit: z.literal(true).optional(),
   times: number.optional(),
   superseded: otherRuns.optional(),
   previous: z.object({ target: text, runs: otherRuns, pairs: z.array(z.array(pairedMetric)) }).optional(),
