@@ -11,7 +11,7 @@ members: 1
 keys: { count: 20 }
 checks: [linearizable]
 phases:
-  - { name: steady, open: { ratePerSecond: 100 }, duration: 1s, mix: { get-serializable: 1 } }
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 1s, mix: { get-linearizable: 1, put: 1 } }
 `;
 const SUITE = "name: gate\nbudget: 10m\nmustFail: null\nplans: [{ plan: small.yaml, comparePrevious: true }]\n";
 
@@ -31,6 +31,6 @@ test("every output of a suite shows the values of both builds", async (t) => {
   for (const text of [stdout, ...files.map((file) => readFileSync(file, "utf8"))])
     assert.match(
       text.replace(/\s+/g, " "),
-      /in 3 of 3 runs: get-serializable\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/,
+      /in 3 of 3 runs: [\w-]+\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/,
     );
 });
