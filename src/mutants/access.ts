@@ -2,6 +2,7 @@
 import { ETCD_ERRORS } from "../etcd/errors.ts";
 import type { Caller } from "../etcd/model.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import { Cluster, Maintenance } from "../proto/gen/rpc.ts";
 import { withCommandMutation } from "./commands.ts";
 
 /** No change of users makes this revision old. */
@@ -46,6 +47,31 @@ export const narrowsRights: MutationHooks = {
       const grant = command.authRoleGrantPermission;
       if (grant?.perm == null || grant.perm.rangeEnd.length <= 1) return command;
       return { ...command, authRoleGrantPermission: { ...grant, perm: { ...grant.perm, rangeEnd: NO_END } } };
+    }),
+};
+
+export const acceptsAnyPassword: MutationHooks = {
+  passwords: (passwords) => ({ hash: passwords.hash.bind(passwords), matches: async () => true }),
+};
+
+export const opensAdministration: MutationHooks = {
+  unguardedPaths: [
+    Cluster.MemberAdd,
+    Cluster.MemberRemove,
+    Cluster.MemberUpdate,
+    Cluster.MemberPromote,
+    Maintenance.Defragment,
+    Maintenance.MoveLeader,
+    Maintenance.Downgrade,
+  ].map(({ path }) => path),
+};
+
+/** Applies AuthDisable of any caller as root. */
+export const opensAuthDisable: MutationHooks = {
+  member: (options) =>
+    withCommandMutation(options, (command) => {
+      const { authDisable, header } = command;
+      return authDisable === null || header === null ? command : { ...command, header: { ...header, ...ROOT } };
     }),
 };
 

@@ -10,7 +10,16 @@ import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
-import { appliesDenied, keepsRights, limitsNegative, narrowsRights, trustsNested } from "./access.ts";
+import {
+  acceptsAnyPassword,
+  appliesDenied,
+  keepsRights,
+  limitsNegative,
+  narrowsRights,
+  opensAdministration,
+  opensAuthDisable,
+  trustsNested,
+} from "./access.ts";
 import {
   deleteTwo,
   ignoreCompares,
@@ -48,6 +57,13 @@ const OF_ACCESS: readonly Mutant[] = [
   { name: "auth-denied-put", description: "applies the puts that it denies", ...appliesDenied },
   { name: "auth-kept-rights", description: "leaves a user the rights of a revoked or deleted role", ...keepsRights },
   { name: "auth-narrow", description: "grants only the first key of a range", ...narrowsRights },
+  { name: "auth-any-password", description: "lets any password log in", ...acceptsAnyPassword },
+  {
+    name: "auth-open-admin",
+    description: "lets anyone change members, defragment, move the leader and downgrade",
+    ...opensAdministration,
+  },
+  { name: "auth-open-disable", description: "lets anyone disable authentication", ...opensAuthDisable },
   { name: "negative-limit", description: "takes a limit of -1 for 1", ...limitsNegative },
 ];
 

@@ -16,6 +16,16 @@ import { RESTORE_MUTANTS } from "../../src/mutants/restores.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
 import { STALE_PLAN, Workspace } from "../support/faultline.ts";
 
+const ACCESS_PLAN = `
+name: access
+members: 1
+flags: { bcrypt-cost: 4 }
+clients: { users: 1 }
+api: { clients: 1, ratePerSecond: 1, mix: { put: 1 }, permissions: fixed }
+phases: [{ name: short, open: { ratePerSecond: 50 }, duration: 200ms, mix: { put: 1 } }]
+checks: [auth]
+`;
+
 const place = new Workspace(STALE_PLAN);
 after(() => place.remove());
 
@@ -38,6 +48,20 @@ test("every plan that is listed as catching a mutant is shipped", async () => {
   for (const [name, plan] of Object.entries(PLANS))
     if (plan !== null)
       assert.equal((await loadPlanFile(plan, { target: null, seed: 1 })).plan.name, basename(plan), name);
+});
+
+test("the permission model finds each hole in logins and administration, however short the load is", async (t) => {
+  const access = new Workspace(ACCESS_PLAN);
+  t.after(() => access.remove());
+  for (const [mutant, finding] of [
+    ["auth-any-password", /forbidden login: .* login-with-wrong-password/],
+    ["auth-open-admin", /forbidden administration: .* member-add/],
+    ["auth-open-disable", /forbidden administration: .* auth-disable/],
+  ] as const) {
+    const { code, stdout, stderr } = await access.run("--target", `mutant:${mutant}`).ended;
+    assert.equal(code, 2, stderr + stdout);
+    assert.match(stdout, finding);
+  }
 });
 
 test("mutant:read-locally violates linearizability when a member is partitioned", async () => {

@@ -17,6 +17,7 @@ import type { Member } from "../member/member.ts";
 import type { Caller } from "../model.ts";
 import { AuthService } from "../service/auth.ts";
 import { AuthInfo } from "../service/auth-info.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 const LETTERS_PER_TOKEN = 16;
@@ -27,8 +28,10 @@ export interface Auth {
 }
 
 /** Throws `EnvironmentError` if a JWT key cannot be read or used. */
-export function makeAuth({ tokens, bcryptCost, usesClientCertAuth }: AuthConfig, member: Member, trace: Trace): Auth {
-  const passwords = new Passwords(bcryptCost);
+export function makeAuth(config: AuthConfig, member: Member, trace: Trace, hooks: MutationHooks): Auth {
+  const { tokens, bcryptCost, usesClientCertAuth } = config;
+  const hasher = new Passwords(bcryptCost);
+  const passwords = hooks.passwords?.(hasher) ?? hasher;
   const options = { passwords, newToken, audit: new AuditLog(trace, nodeClock) };
   if (tokens?.kind === "simple") {
     const simple = new SimpleTokens(nodeClock, tokens.ttlMs, () => member.users.revision);

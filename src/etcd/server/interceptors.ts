@@ -14,15 +14,19 @@ import { requireLeader } from "../api/interceptors/require-leader.ts";
 import type { Metrics } from "../api/metrics.ts";
 import type { Config } from "../config/config.ts";
 import type { Member } from "../member/member.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 
 export interface InterceptorParts {
   readonly member: Member;
   readonly callers: Authorizer;
   readonly metrics: Metrics;
   readonly trace: Trace;
+  readonly hooks?: MutationHooks;
 }
 
-export function makeInterceptors(config: Config, { member, callers, metrics, trace }: InterceptorParts): Interceptor[] {
+export function makeInterceptors(config: Config, parts: InterceptorParts): Interceptor[] {
+  const { member, callers, metrics, trace, hooks } = parts;
+  const authorization = authorize(callers);
   const { clientRateLimit, electionMs } = config;
   return [
     // The observers come first, so that they see every request and its final status.
@@ -31,7 +35,7 @@ export function makeInterceptors(config: Config, { member, callers, metrics, tra
     metrics.addCalls(config.extensiveMetrics),
     restrictLearner(() => member.isLearner),
     requireLeader({ clock: nodeClock, electionMs, hasLeader: () => member.leader !== NO_MEMBER }),
-    authorize(callers),
+    (method) => (hooks?.unguardedPaths?.includes(method.path) ? null : authorization(method)),
     // From here on, `admit` sees `call.user`.
     ...(clientRateLimit === null ? [] : [rateLimit(clientRateLimit, nodeClock, trace)]),
   ];

@@ -130,11 +130,11 @@ export async function startServer(
   const served = {
     member,
     requests: hooks.requests ? withMethods<KvService>(requests, hooks.requests(requests, member)) : requests,
-    lessor: hooks.lessor?.(member) ?? member,
     wrapMembership: (service: ClusterService) =>
       hooks.membership === undefined
         ? service
         : withMethods<ClusterService>(service, hooks.membership(service, member)),
+    hooks,
     transport,
     durations,
     traffic,

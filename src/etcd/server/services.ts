@@ -28,6 +28,7 @@ import { AutoCompaction } from "../service/auto-compaction.ts";
 import { ClusterService } from "../service/cluster.ts";
 import type { KvService } from "../service/kv.ts";
 import { LeaseService } from "../service/lease.ts";
+import type { MutationHooks } from "../service/mutation-hooks.ts";
 import { withV2 } from "../v2/http/routes.ts";
 import type { Traffic } from "../v2/http/traffic.ts";
 import { V2Service } from "../v2/service.ts";
@@ -56,10 +57,9 @@ export interface Services {
 
 export interface ServiceBackends {
   readonly member: Member;
-  /** The member as passed to the lease service. Mutants substitute a faulty one. */
-  readonly lessor: Member;
   /** Lets a mutant substitute a faulty Cluster service. */
   readonly wrapMembership: (service: ClusterService) => ClusterService;
+  readonly hooks: Pick<MutationHooks, "lessor" | "passwords" | "unguardedPaths">;
   readonly requests: KvService;
   readonly transport: PeerTransport;
   readonly durations: LatencyHistograms;
@@ -68,23 +68,23 @@ export interface ServiceBackends {
 }
 
 export function makeServices(config: Config, served: ServiceBackends, trace: Trace): Services {
-  const { member, lessor, requests, transport, durations } = served;
+  const { member, requests, transport, durations, hooks } = served;
   const { quotaBytes } = config;
   const options = serverOptions(config, trace);
-  const { callers, requests: auth } = makeAuth(config.auth, member, trace);
+  const { callers, requests: auth } = makeAuth(config.auth, member, trace, hooks);
   const metrics = new Metrics({ member, quotaBytes, durations, process: ownProcess });
   const connectionLimit = { maxConnections: config.connectionsMax, isProbe };
   const clients = new GrpcServer({
     ...options,
     ...connectionLimit,
-    interceptors: makeInterceptors(config, { member, callers, metrics, trace }),
+    interceptors: makeInterceptors(config, { member, callers, metrics, trace, hooks }),
     maxConcurrentStreams: config.streamsMax,
     streamQueueBytes: member.knobs.streamQueueBytes,
     ...(config.minPingIntervalMs !== null && { minPingIntervalMs: config.minPingIntervalMs }),
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, ...connectionLimit });
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: options.maxRequestBytes });
-  const leases = new LeaseService(lessor, {
+  const leases = new LeaseService(hooks.lessor?.(member) ?? member, {
     clock: nodeClock,
     electionMs: config.electionMs,
     checkQuota: () => requests.checkLeaseQuota(),

@@ -6,6 +6,7 @@ import type { BackendMutationPoints } from "../backend/mutation-points.ts";
 import type { Knobs } from "../knobs.ts";
 import type { Member } from "../member/member.ts";
 import type { MemberOptions } from "../member/options.ts";
+import type { AuthServiceOptions } from "./auth.ts";
 import type { ClusterService } from "./cluster.ts";
 import type { KvService } from "./kv.ts";
 
@@ -25,6 +26,10 @@ export interface MutationHooks {
   readonly lessor?: (member: Member) => Member;
   /** Replaces methods of the Cluster service. Unused in the simulator. */
   readonly membership?: (service: ClusterService, member: Member) => Partial<ClusterService>;
+  /** Wraps the hashing and comparing of passwords. Unused in the simulator. */
+  readonly passwords?: (passwords: AuthServiceOptions["passwords"]) => AuthServiceOptions["passwords"];
+  /** The paths of the RPCs for which the caller's role is not checked. Unused in the simulator. */
+  readonly unguardedPaths?: readonly string[];
 }
 
 /** The client requests that a mutant can intercept. */

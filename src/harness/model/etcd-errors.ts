@@ -38,6 +38,10 @@ export type ErrorClass =
   | "learner-not-ready"
   /** A membership change was refused, because it could cost the quorum. */
   | "unhealthy-cluster"
+  /** An administrative request adds what exists, or asks for what cannot be done. */
+  | "invalid-administration"
+  /** A follower was asked to transfer the leadership. */
+  | "not-leader"
   | "user-not-found"
   | "role-not-found"
   | "permission-denied"
@@ -84,6 +88,11 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["empty-watch-range", /watcher range is empty/],
   ["learner-not-ready", /in sync with leader/],
   ["unhealthy-cluster", /unhealthy cluster/],
+  [
+    "invalid-administration",
+    /(URLs|name) already exists|bad leader transferee|invalid downgrade target|invalid auth management|role is not granted/,
+  ],
+  ["not-leader", /^failed precondition: etcdserver: not leader$/],
   ["user-not-found", /user name not found/],
   ["role-not-found", /role name not found/],
   ["permission-denied", /(etcdserver|auth): permission denied/],

@@ -9,20 +9,66 @@ export interface Grant extends KeyRange {
   readonly access: "read" | "write" | "readwrite";
 }
 
-/** The user with rights on part of the keys, or the client without a login. */
-export type Caller = "restricted" | "anonymous";
+/** The user with rights on part of the keys, and the client without a login. */
+export const CALLERS = ["restricted", "anonymous"] as const;
+export type Caller = (typeof CALLERS)[number];
 
-/** The requests that name no key. */
-export const CLUSTER_REQUESTS = [
-  "compact",
-  "snapshot",
-  "hash",
-  "hash-kv",
-  "user-list",
-  "grant-root",
-  "member-list",
-  "alarm-list",
-] as const;
+/** The requests that name no key. "Own" is the restricted user's, for either caller. */
+export type ClusterKind =
+  | "compact"
+  | "members"
+  | "member-add"
+  | "member-remove"
+  | "member-update"
+  | "member-promote"
+  | "alarms"
+  | "alarm-disarm"
+  | "status"
+  | "defragment"
+  | "hash"
+  | "hash-kv"
+  | "snapshot"
+  | "move-leader"
+  | "downgrade"
+  | "auth-enable"
+  | "auth-disable"
+  | "auth-status"
+  | "login"
+  | "login-with-wrong-password"
+  | "login-with-empty-password"
+  | "user-add"
+  | "user-get"
+  | "get-own-user"
+  | "user-list"
+  | "user-delete"
+  | "change-own-password"
+  | "user-grant-role"
+  | "grant-root"
+  | "user-revoke-role"
+  | "role-add"
+  | "role-get"
+  | "get-own-role"
+  | "role-list"
+  | "role-delete"
+  | "role-grant-permission"
+  | "role-revoke-permission"
+  | "health-check"
+  | "health-watch";
+
+/** Histories up to 0.4.0 have these for `members` and `alarms`, with stricter rules. */
+export type FormerKind = "member-list" | "alarm-list";
+
+/** The requests on keys that the reference model does not follow. A lock or an election has the keys of a prefix. */
+type RangeKind =
+  | "watch"
+  | "range-stream"
+  | "lock"
+  | "unlock"
+  | "election-campaign"
+  | "election-proclaim"
+  | "election-leader"
+  | "election-observe"
+  | "election-resign";
 
 /** `lease-keys` is a time-to-live request that also asks for the lease's keys. */
 export const LEASE_REQUESTS = [
@@ -34,11 +80,20 @@ export const LEASE_REQUESTS = [
   "lease-revoke",
 ] as const;
 
-export type GuardedRequest =
+export type LeaseKind = (typeof LEASE_REQUESTS)[number];
+
+export type SentRequest =
   | Call
-  | ({ readonly kind: "watch" | "range-stream" | "unlock" | "election-leader" } & KeyRange)
-  | { readonly kind: (typeof LEASE_REQUESTS)[number]; readonly lease: string }
-  | { readonly kind: (typeof CLUSTER_REQUESTS)[number] };
+  | ({ readonly kind: RangeKind } & KeyRange)
+  | { readonly kind: LeaseKind; readonly lease: string }
+  | { readonly kind: ClusterKind };
+export type SentKind = SentRequest["kind"];
+
+export type GuardedRequest = SentRequest | { readonly kind: FormerKind };
+
+export function isLeaseKind(kind: SentKind): kind is LeaseKind {
+  return (LEASE_REQUESTS as readonly SentKind[]).includes(kind);
+}
 
 /** The restricted user's rights until the next such entry. */
 export interface RightsEntry {

@@ -20,6 +20,7 @@ export const ANOMALY_CLASSES = [
   "failed write applied",
   "fencing token not increasing",
   "forbidden administration",
+  "forbidden login",
   "forbidden nested operation",
   "forbidden open-ended watch",
   "forbidden put option",

@@ -399,7 +399,8 @@ export const BUGS: readonly Bug[] = [
   },
   {
     id: "CVE-2026-33413",
-    summary: "Compactions, most lease requests, and lists of members and alarms are not authorized.",
+    summary:
+      "Compactions, alarms, most lease requests, MemberList, Status, MoveLeader and Downgrade are not authorized.",
     fixedIn: ["3.4.42", "3.5.28", "3.6.9", "3.7.0-beta.0"],
     symptoms: classesOf("auth", "unguarded call"),
     plans: ["etcd-permissions"],

@@ -96,6 +96,20 @@ const CASES: readonly (readonly [GuardedRequest, string, Partial<AttemptEntry>?]
   [{ kind: "lease-grant", lease: "1" }, "unguarded call", { caller: "anonymous" }],
   [{ kind: "compact" }, "unguarded call"],
   [{ kind: "snapshot" }, "forbidden administration"],
+  [{ kind: "lock", key: "a/", rangeEnd: "a0" }, ""],
+  [{ kind: "election-campaign", key: "c/", rangeEnd: "c0" }, "forbidden write"],
+  [{ kind: "election-observe", key: "a", rangeEnd: "z" }, "forbidden read"],
+  [{ kind: "member-remove" }, "forbidden administration"],
+  [{ kind: "auth-disable" }, "forbidden administration", { caller: "anonymous" }],
+  [{ kind: "move-leader" }, "unguarded call"],
+  [{ kind: "status" }, "unguarded call", { caller: "anonymous" }],
+  [{ kind: "get-own-user" }, ""],
+  [{ kind: "get-own-user" }, "forbidden administration", { caller: "anonymous" }],
+  [{ kind: "login" }, "", { caller: "anonymous" }],
+  [{ kind: "login-with-wrong-password" }, "forbidden login"],
+  // Stored histories have these two.
+  [{ kind: "member-list" }, ""],
+  [{ kind: "alarm-list" }, "unguarded call", { caller: "anonymous" }],
 ];
 
 test("each request has exactly one right response", () => {
@@ -105,6 +119,13 @@ test("each request has exactly one right response", () => {
     );
     assert.deepEqual(found, [breach, breach === "" ? "wrong denial" : ""], JSON.stringify(request));
   }
+});
+
+test("either response is accepted where releases of etcd differ", () => {
+  for (const kind of ["members", "alarms", "status", "auth-status"] as const) {
+    assert.equal(classesOf(rights(0, GRANTS), attempt(1, { kind }), attempt(5, { kind }, DENIED)), "", kind);
+  }
+  assert.equal(classesOf(rights(0, GRANTS), attempt(1, { kind: "auth-status" }, { caller: "anonymous" })), "");
 });
 
 test("a list of leases may be denied for another lease's keys, but not served with a hidden key", () => {

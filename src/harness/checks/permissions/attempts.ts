@@ -11,7 +11,7 @@ import {
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import { type Findings, findingOf, plainStep } from "../findings.ts";
 import { callText, rangeText } from "../steps.ts";
-import { type Need, narrowest, unmetNeed } from "./needs.ts";
+import { mayBeDenied, type Need, narrowest, unmetNeed } from "./needs.ts";
 
 type Rights = RightsEntry & { readonly fromNs: number };
 
@@ -27,6 +27,7 @@ export interface PermissionsState {
 export const NO_ATTEMPTS: PermissionsState = { rights: [], served: 0, denied: 0 };
 
 const CALLERS = { restricted: "the restricted user", anonymous: "a client without a login" } as const;
+const CREDENTIALS = { login: "a login", root: "the role root", password: "the user's password" } as const;
 
 /**
  * Adds a finding for each response that is wrong under all the rights that its caller can have had during the attempt.
@@ -54,8 +55,7 @@ export function checkAttempts(
       .flatMap(({ grants, changing }) => (changing === undefined ? [grants] : [[...grants, changing], grants]))
       .map((grants) => unmetNeed(entry, grants));
     const need = unmet.includes(null) ? null : narrowest(unmet as Need[]);
-    // A list of leases also needs rights on the keys of all other leases, which the model does not know.
-    const isPermitted = unmet.every((one) => one === null) && entry.request.kind !== "lease-list";
+    const isPermitted = unmet.every((one) => one === null) && !mayBeDenied(entry);
     if (need === null && !isPermitted) continue;
     if (isPermitted !== (entry.denial === null)) findings.addFinding(wrongResponse(record, entry, need));
     else if (isPermitted) served++;
@@ -82,8 +82,7 @@ function wrongResponse(record: CustomRecord, attempt: AttemptEntry, need: Need |
 }
 
 function needText(need: Need): string {
-  if (need.right === "login") return "a login";
-  return need.right === "root" ? "the role root" : `the right to ${need.right} ${rangeText(need.range)}`;
+  return "range" in need ? `the right to ${need.right} ${rangeText(need.range)}` : CREDENTIALS[need.right];
 }
 
 function requestText(request: GuardedRequest): string {

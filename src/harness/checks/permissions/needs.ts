@@ -1,6 +1,6 @@
 /** The model of etcd's authorization: what each request needs, and whether a user's permissions cover that. */
 import type { Call, KeyRange } from "../../model/calls.ts";
-import type { AttemptEntry, Caller, Grant } from "../../model/permissions.ts";
+import type { AttemptEntry, Caller, ClusterKind, FormerKind, Grant } from "../../model/permissions.ts";
 import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { inRange, precedes } from "../model/store.ts";
 
@@ -9,6 +9,7 @@ import { inRange, precedes } from "../model/store.ts";
  * request that lacks several things gets the earliest class, so that a known hole cannot hide a more basic one.
  */
 const BREACHES: readonly AnomalyClass[] = [
+  "forbidden login",
   "forbidden write",
   "forbidden read",
   "forbidden administration",
@@ -21,12 +22,80 @@ const BREACHES: readonly AnomalyClass[] = [
 
 export type Need = { readonly breach: AnomalyClass } & (
   | { readonly right: "read" | "write"; readonly range: KeyRange }
-  | { readonly right: "login" }
-  | { readonly right: "root" }
+  | { readonly right: "login" | "root" | "password" }
 );
 
 const UNBOUNDED = "\0";
 const LOGIN: Need = { right: "login", breach: "unguarded call" };
+const ROOT: Need = { right: "root", breach: "forbidden administration" };
+/** Root, for the calls that Go etcd did not authorize before 3.4.42, 3.5.28 and 3.6.9. */
+const ROOT_SINCE_FIX: Need = { right: "root", breach: "unguarded call" };
+const OWN_LOGIN: Need = { right: "login", breach: "forbidden administration" };
+const PASSWORD: Need = { right: "password", breach: "forbidden login" };
+
+/**
+ * What the most lenient release of Go etcd without a known bug requires: see `needAdminPermission`,
+ * `checkMembershipOperationPermission` and `authMaintenanceServer` in its source.
+ */
+const CLUSTER_NEEDS: Readonly<Record<ClusterKind | FormerKind, readonly Need[]>> = {
+  compact: [ROOT_SINCE_FIX],
+  members: [LOGIN],
+  "member-list": [LOGIN],
+  "member-add": [ROOT],
+  "member-remove": [ROOT],
+  "member-update": [ROOT],
+  "member-promote": [ROOT],
+  alarms: [LOGIN],
+  "alarm-list": [LOGIN],
+  "alarm-disarm": [ROOT_SINCE_FIX],
+  status: [LOGIN],
+  defragment: [ROOT],
+  hash: [ROOT],
+  "hash-kv": [ROOT],
+  snapshot: [ROOT],
+  "move-leader": [ROOT_SINCE_FIX],
+  downgrade: [ROOT_SINCE_FIX],
+  "auth-enable": [ROOT],
+  "auth-disable": [ROOT],
+  "auth-status": [],
+  login: [],
+  "login-with-wrong-password": [PASSWORD],
+  "login-with-empty-password": [PASSWORD],
+  "user-add": [ROOT],
+  "user-get": [ROOT],
+  "get-own-user": [OWN_LOGIN],
+  "user-list": [ROOT],
+  "user-delete": [ROOT],
+  "change-own-password": [ROOT],
+  "user-grant-role": [ROOT],
+  "grant-root": [ROOT],
+  "user-revoke-role": [ROOT],
+  "role-add": [ROOT],
+  "role-get": [ROOT],
+  "get-own-role": [OWN_LOGIN],
+  "role-list": [ROOT],
+  "role-delete": [ROOT],
+  "role-grant-permission": [ROOT],
+  "role-revoke-permission": [ROOT],
+  "health-check": [],
+  "health-watch": [],
+};
+
+/** The requests that may be denied although their caller has all that they need here. */
+const DENIABLE: readonly AttemptEntry["request"]["kind"][] = [
+  // It also needs rights on the keys of all other leases, which the model does not know.
+  "lease-list",
+  // These need root in some releases, such as 3.5.28 and 3.6.9.
+  "members",
+  "alarms",
+  "status",
+  // It needs root before 3.7.
+  "auth-status",
+];
+
+export function mayBeDenied({ request }: AttemptEntry): boolean {
+  return DENIABLE.includes(request.kind);
+}
 
 /** What the attempt needs and its caller lacks, if the restricted user has `grants`. Null if it is permitted. */
 export function unmetNeed(attempt: AttemptEntry, grants: readonly Grant[]): Need | null {
@@ -52,7 +121,16 @@ function needsOf({ request, leasedKey }: AttemptEntry): readonly Need[] {
       return needsOfCall(request, 0, leasedKey);
     case "range-stream":
     case "election-leader":
+    case "election-observe":
       return [{ right: "read", range: request, breach: "forbidden read" }];
+    case "lock":
+    case "election-campaign":
+    case "election-proclaim":
+    case "election-resign":
+      return [
+        { right: "write", range: request, breach: "forbidden write" },
+        { right: "read", range: request, breach: "forbidden read" },
+      ];
     case "unlock":
       return onKey("write", request.key, "forbidden write");
     case "watch": {
@@ -69,17 +147,9 @@ function needsOf({ request, leasedKey }: AttemptEntry): readonly Need[] {
       return [LOGIN, ...onKey("read", leasedKey, "unguarded call")];
     case "lease-grant":
     case "lease-time-to-live":
-    case "member-list":
-    case "alarm-list":
       return [LOGIN];
-    case "compact":
-      return [{ right: "root", breach: "unguarded call" }];
-    case "snapshot":
-    case "hash":
-    case "hash-kv":
-    case "user-list":
-    case "grant-root":
-      return [{ right: "root", breach: "forbidden administration" }];
+    default:
+      return CLUSTER_NEEDS[request.kind];
   }
 }
 
@@ -110,8 +180,8 @@ function onKey(right: "read" | "write", key: string | undefined, breach: Anomaly
 }
 
 function isMet(need: Need, caller: Caller, grants: readonly Grant[]): boolean {
-  if (caller === "anonymous" || need.right === "root") return false;
-  if (need.right === "login") return true;
+  if (caller === "anonymous") return false;
+  if (!("range" in need)) return need.right === "login";
   const relevant = grants.filter(({ access }) => access === need.right || access === "readwrite");
   return covers(relevant, need.range);
 }

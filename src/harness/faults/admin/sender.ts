@@ -223,5 +223,6 @@ function hasTimedOut({ code, message }: GrpcError): boolean {
 /** Every other status is a refusal, or says that the cluster cannot serve at the moment. */
 function isUndocumented({ code, message }: GrpcError): boolean {
   if (code === StatusCode.INTERNAL) return true;
-  return code === StatusCode.UNKNOWN && classifyError(message) === "other" && !isAdminRefusal(message);
+  const isUnclassified = ["other", "invalid-administration"].includes(classifyError(message));
+  return code === StatusCode.UNKNOWN && isUnclassified && !isAdminRefusal(message);
 }

@@ -46,6 +46,7 @@ export type Ending = { readonly kind: "ok" } | Unsuccessful;
 type Done<Response> = (error: GrpcError | null, response: Response | null) => void;
 type Headed = { readonly header: ResponseHeader | null };
 
+export const EMPTY_STREAM = "the stream ended without a response";
 const NOT_CONNECTED: Unsuccessful = { kind: "failed", reason: "not connected" };
 
 /** Never retries, so each request has at most one effect. Every method resolves by the deadline, and never rejects. */
@@ -214,7 +215,7 @@ export class ApiClient {
         },
         closed: (error) => {
           if (received !== null) done(null, received);
-          else done(error ?? new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"), null);
+          else done(error ?? new GrpcError(StatusCode.INTERNAL, EMPTY_STREAM), null);
         },
       },
     );

@@ -11,6 +11,7 @@ const PROVOKED: readonly ErrorClass[] = [
   "compacted",
   "empty-watch-range",
   "unimplemented",
+  "not-leader",
 ];
 
 /** A client whose requests are never cancelled, and are accounted for only by `accounted`. */
@@ -31,6 +32,7 @@ export async function accounted(
   { member }: ApiClient,
   shape: "permission-probe" | "change-of-rights" | "edge-watch",
   send: () => Promise<Ending>,
+  isExpected: (reason: string) => boolean = isProvoked,
 ): Promise<Ending> {
   const request = { member, shape, startNs: nowNs() };
   const ending = await send();
@@ -39,6 +41,6 @@ export async function accounted(
   return ending;
 }
 
-function isExpected(reason: string): boolean {
+export function isProvoked(reason: string): boolean {
   return isDenied(reason) || isStaleToken(reason) || PROVOKED.includes(classifyError(reason));
 }

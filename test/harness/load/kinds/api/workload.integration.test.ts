@@ -14,8 +14,10 @@ import { Recorder } from "../../../../../src/harness/history/recorder.ts";
 import { readRecord } from "../../../../../src/harness/history/records.ts";
 import { Keys } from "../../../../../src/harness/load/keys.ts";
 import { API } from "../../../../../src/harness/load/kinds/api/kind.ts";
+import { REQUESTS_BY_RPC } from "../../../../../src/harness/load/kinds/api/permissions/rpcs.ts";
 import { type DriverContext, Workloads } from "../../../../../src/harness/load/workloads.ts";
 import type { RunEvent } from "../../../../../src/harness/model/events.ts";
+import type { PermissionsEntry } from "../../../../../src/harness/model/permissions.ts";
 import { eventually, freePorts, ServerProcess } from "../../../../support/etcd-server.ts";
 import { Cleanups } from "../../../../support/owner.ts";
 
@@ -140,19 +142,39 @@ test("edge values reach the store, and the file keeps them", async (t) => {
 });
 
 // This test comes last, because it turns authentication on.
-test("etcd-ts serves and denies what the model predicts, while a permission is granted and withdrawn", async (t) => {
+test("etcd-ts serves and denies what the model predicts, while rights change and for every RPC", async (t) => {
   const logins = makeLogins(1);
   await enableAuth({ members: [{ directClientEndpoint: `http://127.0.0.1:${port}` }] } as never, logins, new Prng(1));
   const users = { login: logins.clients[0], operator: logins.operator };
   const settings = { ratePerSecond: 1, permissions: "changing" };
-  const { recorder, workloads, interrupt } = await open(t, "rights/", undefined, settings, users);
-  const running = workloads.during(0, new AbortController().signal);
+  const { recorder, workloads, notes } = await open(t, "rights/", undefined, settings, users);
+  const phase = new AbortController();
+  const running = workloads.during(0, phase.signal);
   const findings = new Findings();
   await eventually(() => {
     const { rights, served, denied } = checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
     return findings.total > 0 || (rights.length > 5 && served > 10 && denied > 30);
   }, "attempts and a withdrawal");
-  interrupt.abort();
+  phase.abort();
   await running;
+  await workloads.finish();
+  checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
   assert.deepEqual(findings.earliest(), []);
+  assert.doesNotMatch(notes.join(), /untested/);
+
+  // The member's own counters show that each request of the table is sent with the RPC that it is listed under.
+  const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  const attempts = recorder.lists().custom.map(({ data }) => data as PermissionsEntry);
+  for (const [service, methods] of Object.entries(REQUESTS_BY_RPC)) {
+    for (const [method, kinds] of Object.entries<readonly string[]>(methods)) {
+      const started = `^grpc_server_started_total\\{grpc_method="${method}",grpc_service="[\\w.]+\\.${service}".* [1-9]`;
+      assert.ok(new RegExp(started, "m").test(metrics), `${service}.${method}`);
+      for (const kind of kinds) {
+        const callers = attempts.flatMap((one) =>
+          one.kind === "attempt" && one.request.kind === kind ? one.caller : [],
+        );
+        assert.equal(new Set(callers).size, 2, kind);
+      }
+    }
+  }
 });

@@ -1,12 +1,29 @@
 /** Generates the requests whose authorization is checked. */
 import type { Prng } from "../../../../../base/prng.ts";
 import type { Call, PutCall, TxnCall } from "../../../../model/calls.ts";
-import { CLUSTER_REQUESTS, type GuardedRequest, LEASE_REQUESTS } from "../../../../model/permissions.ts";
+import {
+  type ClusterKind,
+  LEASE_REQUESTS,
+  type LeaseKind,
+  type SentKind,
+  type SentRequest,
+} from "../../../../model/permissions.ts";
 import { type ApiSpace, spanOf } from "../space.ts";
 import type { GuardedKeys } from "./keys.ts";
 
 /** The number of transactions around an operation. */
 const DEPTHS = [0, 0, 1, 1, 2, 3] as const;
+/** Only the sweep sends the other requests without a key: some are slow, and Status can crash a leaving Go member. */
+const DURING_LOAD: readonly ClusterKind[] = [
+  "compact",
+  "snapshot",
+  "hash",
+  "hash-kv",
+  "user-list",
+  "user-grant-role",
+  "members",
+  "alarms",
+];
 
 /** At most one part of a request is forbidden: a store that overlooks one would still deny the request for another. */
 export class GuardedGenerator {
@@ -20,7 +37,7 @@ export class GuardedGenerator {
     this.#prng = prng;
   }
 
-  request(): GuardedRequest {
+  request(): SentRequest {
     const prng = this.#prng;
     const key = this.#keys.randomKey(prng);
     const share = prng.float();
@@ -32,11 +49,41 @@ export class GuardedGenerator {
     // No such lock or election exists, so these two change nothing.
     if (share < 0.87) return { kind: "unlock", key: `${key}/lock` };
     if (share < 0.9) return { kind: "election-leader", ...spanOf(`${key}/`) };
-    return { kind: prng.pick(CLUSTER_REQUESTS) };
+    return { kind: prng.pick(DURING_LOAD) };
+  }
+
+  /** The simplest requests of a kind. If it names keys, the restricted user may send the first but not the second. */
+  plainRequests(kind: Exclude<SentKind, LeaseKind>): readonly SentRequest[] {
+    const { home, forbidden, all } = this.#keys;
+    const keys = [home, forbidden];
+    switch (kind) {
+      case "range":
+      case "range-stream":
+      case "watch":
+        return keys.map((key) => ({ kind, key }));
+      case "put":
+        return keys.map((key) => ({ ...this.put(), key }));
+      case "txn":
+        return keys.map((key) => ({ kind, compare: [], success: [{ ...this.put(), key }], failure: [] }));
+      case "delete":
+      case "unlock":
+        return keys.map((key) => ({ kind, key: `${key}/lock` }));
+      case "lock":
+      case "election-campaign":
+      case "election-proclaim":
+      case "election-leader":
+      case "election-resign":
+        return keys.map((key) => ({ kind, ...spanOf(`${key}/`) }));
+      case "election-observe":
+        // An election without a leader sends nothing, so this one has all keys, among them that of the earlier put.
+        return [{ kind, ...all }];
+      default:
+        return [{ kind }];
+    }
   }
 
   /** A put with the lease is in the branch that is taken, so that its success shows that the lease existed. */
-  leaseRequest(lease: string): GuardedRequest {
+  leaseRequest(lease: string): SentRequest {
     if (this.#prng.below(3) > 0) return { kind: this.#prng.pick(LEASE_REQUESTS), lease };
     return this.#wrapped({ ...this.put(), key: this.#keys.home, lease }, false);
   }

@@ -13,6 +13,10 @@ const SPAN_MAX = 3;
 export class GuardedKeys {
   /** A key that the user may always read and write, and that no random range contains. */
   readonly home: string;
+  /** A key on which the user never has a right. */
+  readonly forbidden: string;
+  /** The range of `home`, `forbidden` and the random keys. */
+  readonly all: KeyRange;
   /** The permissions of each permanent role. They touch and overlap, so that some ranges need both roles. */
   readonly roles: readonly (readonly Grant[])[];
   readonly #prefix: string;
@@ -20,6 +24,8 @@ export class GuardedKeys {
   constructor(prefix: string) {
     this.#prefix = prefix;
     this.home = this.#key(0);
+    this.forbidden = this.#key(KEYS + 1);
+    this.all = spanOf(`${prefix}guarded/`);
     this.roles = [
       [
         { access: "readwrite", ...this.#span(0, 2) },
@@ -55,9 +61,13 @@ export class GuardedKeys {
     return { access: "readwrite", ...this.#span(2, KEYS + 1) };
   }
 
-  /** A key to attach to a lease, with random rights. Only the prober with this number writes it. */
+  /** A key to attach to a lease. Only the prober with this number writes it. */
+  leasedKey(prober: number, access: Grant["access"] | "none"): string {
+    return `${this.#prefix}leased/${access}/${prober}`;
+  }
+
   randomLeasedKey(prober: number, prng: Prng): string {
-    return `${this.#prefix}leased/${prng.pick([...ACCESSES, "none"])}/${prober}`;
+    return this.leasedKey(prober, prng.pick([...ACCESSES, "none"] as const));
   }
 
   #span(first: number, end: number): Required<KeyRange> {

@@ -1,4 +1,5 @@
 /** The part of the `api` workload that `api.permissions` turns on. */
+import type { SentKind } from "../../../../model/permissions.ts";
 import type { WorkloadContext } from "../../../kind.ts";
 import type { Pauses } from "../../../pause.ts";
 import type { ApiClient } from "../client.ts";
@@ -6,11 +7,13 @@ import { type ApiPlan, PROBES_PER_SECOND } from "../plan.ts";
 import type { ApiSpace } from "../space.ts";
 import { GuardedKeys } from "./keys.ts";
 import { Prober } from "./prober.ts";
+import { Sweep } from "./sweep.ts";
 import { RestrictedUser } from "./user.ts";
 
 export class ApiPermissions {
   /** The creator must close them. */
   readonly clients: readonly ApiClient[];
+  readonly #context: WorkloadContext;
   readonly #isChanging: boolean;
   readonly #user: RestrictedUser;
   readonly #probers: readonly Prober[];
@@ -18,6 +21,7 @@ export class ApiPermissions {
   constructor({ permissions }: ApiPlan, space: ApiSpace, context: WorkloadContext) {
     const keys = new GuardedKeys(space.whole.key);
     const user = new RestrictedUser(keys, context);
+    this.#context = context;
     this.#isChanging = permissions === "changing";
     this.#user = user;
     this.#probers = context.members.map((_, number) => new Prober({ number, user, keys, space, context }));
@@ -37,6 +41,13 @@ export class ApiPermissions {
       while (!pauses.over) await Promise.all([prober.step(), pauses.wait(intervalMs)]);
     });
     await Promise.all([...probing, ...(this.#isChanging ? [this.#user.keepChanging(pauses)] : [])]);
+  }
+
+  /** Call it after the last phase. Resolves with the kinds of request whose authorization could not be tested. */
+  async sweep(): Promise<readonly SentKind[]> {
+    // If this fails, the two requests that need the URLs are refused as invalid, and so are among the untested ones.
+    await this.#user.readPeerUrls();
+    return await new Sweep(this.#probers, this.#context).run();
   }
 
   /** Call it when the cluster has been restored from a backup. */

@@ -1,23 +1,26 @@
 /** Sends the attempts of the restricted user and of the client without a login to one member, and records them. */
 import type { Prng } from "../../../../../base/prng.ts";
+import { isStaleToken } from "../../../../../client/login.ts";
 import { KV } from "../../../../../proto/gen/rpc.ts";
 import type { RangeCall } from "../../../../model/calls.ts";
-import { classifyError, isDenied } from "../../../../model/etcd-errors.ts";
+import { isRefusal, isUnavailable } from "../../../../model/etcd-errors.ts";
 import {
   type AttemptEntry,
   type Caller,
-  type GuardedRequest,
+  isLeaseKind,
   PERMISSIONS_ENTRY,
+  type SentKind,
+  type SentRequest,
 } from "../../../../model/permissions.ts";
 import { rangeRequest } from "../../../call-messages.ts";
 import type { LoadMember, WorkloadContext } from "../../../kind.ts";
 import { ApiClient, type Ending } from "../client.ts";
 import { isRevoked, randomLease } from "../leases.ts";
-import { accounted, provokingClient } from "../provoked.ts";
+import { accounted, isProvoked, provokingClient } from "../provoked.ts";
 import type { ApiSpace } from "../space.ts";
 import { GuardedGenerator } from "./generator.ts";
 import type { GuardedKeys } from "./keys.ts";
-import { sendGuarded } from "./send.ts";
+import { isDenial, sendGuarded } from "./send.ts";
 import type { RestrictedUser } from "./user.ts";
 
 const ANONYMOUS_SHARE = 0.2;
@@ -27,6 +30,11 @@ const REFILL_SHARE = 0.1;
 /** Each lease is revoked after one attempt, so this only has to outlast a fault. */
 const TTL_SECONDS = 60;
 const LOGIN_TIMEOUT_MS = 10_000;
+
+/** "other" is an error that says nothing about rights, and that a retry would get too, such as "unimplemented". */
+export type Response = "served" | "denied" | "other";
+
+type Attempt = Omit<AttemptEntry, "kind" | "denial"> & { readonly request: SentRequest };
 
 interface ProberOptions {
   /** The index of its member. */
@@ -69,9 +77,20 @@ export class Prober {
 
   async step(): Promise<void> {
     const share = this.#prng.float();
-    if (share < LEASE_SHARE) await this.#attemptOnLease();
+    if (share < LEASE_SHARE) await this.#attemptOnLease((lease) => this.#generator.leaseRequest(lease));
     else if (share < LEASE_SHARE + REFILL_SHARE) await this.clients.owner.call(this.#generator.put());
     else await this.#attempt(this.#generator.request());
+  }
+
+  /** Sends the plain requests of a kind. Resolves with the response to the last, or null if one needs a retry. */
+  async attemptKind(kind: SentKind, caller: Caller): Promise<Response | null> {
+    if (isLeaseKind(kind)) return await this.#attemptOnLease((lease) => ({ kind, lease }), caller);
+    let response: Response | null = null;
+    for (const request of this.#generator.plainRequests(kind)) {
+      response = await this.#attempt(request, caller);
+      if (response === null) break;
+    }
+    return response;
   }
 
   /** Tries once to revoke the remaining lease, and returns whether none is left. */
@@ -80,25 +99,31 @@ export class Prober {
     return this.#lease === null;
   }
 
-  async #attemptOnLease(): Promise<void> {
+  /** Without `caller`, both the caller and the rights on the lease's key are random. With it, there are no rights. */
+  async #attemptOnLease(requestOf: (lease: string) => SentRequest, caller?: Caller): Promise<Response | null> {
     const { number, keys } = this.#options;
     const { owner } = this.clients;
-    if (!(await this.revokeLease())) return;
+    if (!(await this.revokeLease())) return null;
     const lease = randomLease(this.#prng);
     const granted = await owner.grant(lease, TTL_SECONDS);
     if (granted.kind !== "failed") this.#lease = lease;
-    if (granted.kind !== "ok") return;
+    if (granted.kind !== "ok") return undecided(granted.reason);
     // All earlier leases are gone, so no put of unknown outcome can take the key from this one.
-    const key = keys.randomLeasedKey(number, this.#prng);
+    const key = caller === undefined ? keys.randomLeasedKey(number, this.#prng) : keys.leasedKey(number, "none");
     const attached = await owner.call({ ...this.#generator.put(), key, lease });
-    if (attached.kind === "ok") await this.#attempt(this.#generator.leaseRequest(lease), key);
+    const response =
+      attached.kind === "ok" ? await this.#attempt(requestOf(lease), caller, key) : undecided(attached.reason);
     await this.revokeLease();
+    return response;
   }
 
-  async #attempt(request: GuardedRequest, leasedKey?: string): Promise<void> {
+  async #attempt(
+    request: SentRequest,
+    caller: Caller = this.#randomCaller(),
+    leasedKey?: string,
+  ): Promise<Response | null> {
     const { user, context } = this.#options;
     const { restricted } = this.clients;
-    const caller = this.#prng.float() < ANONYMOUS_SHARE ? "anonymous" : "restricted";
     const client = this.clients[caller];
     const { connection, member } = client;
     const startNs = context.nowNs();
@@ -107,20 +132,30 @@ export class Prober {
     );
     if (barrier.kind !== "ok") {
       this.#record({ caller: "restricted", member, request: this.#barrier }, barrier, startNs);
-      return;
+      return null;
     }
     // On a new connection, the member may have restarted with an older state than the barrier saw.
-    if (client.connection !== connection) return;
-    const ending = await accounted(context, client, "permission-probe", () => sendGuarded(client, request, user.name));
-    this.#record({ caller, member, request, ...(leasedKey !== undefined && { leasedKey }) }, ending, startNs);
+    if (client.connection !== connection) return null;
+    const send = (): Promise<Ending> => sendGuarded(client, request, user.subjects);
+    const isExpected = (reason: string): boolean => isProvoked(reason) || isDenial(request.kind, caller, reason);
+    const ending = await accounted(context, client, "permission-probe", send, isExpected);
+    return this.#record({ caller, member, request, ...(leasedKey !== undefined && { leasedKey }) }, ending, startNs);
   }
 
-  /** Leaves out an error that says nothing about rights, such as a timeout or the rejection of an old token. */
-  #record(attempt: Omit<AttemptEntry, "kind" | "denial">, ending: Ending, startNs: number): void {
+  #randomCaller(): Caller {
+    return this.#prng.float() < ANONYMOUS_SHARE ? "anonymous" : "restricted";
+  }
+
+  /** Leaves out an error that says nothing about rights. */
+  #record(attempt: Attempt, ending: Ending, startNs: number): Response | null {
     const denial = ending.kind === "ok" ? null : ending.reason;
-    if (denial !== null && !isDenied(denial)) return;
-    if (denial !== null && attempt.caller === "restricted" && classifyError(denial) === "no-user") return;
+    if (denial !== null && !isDenial(attempt.request.kind, attempt.caller, denial)) return undecided(denial);
     const entry: AttemptEntry = { kind: "attempt", ...attempt, denial };
     this.#options.context.record(PERMISSIONS_ENTRY, entry, startNs);
+    return denial === null ? "served" : "denied";
   }
+}
+
+function undecided(reason: string): "other" | null {
+  return isRefusal(reason) && !isUnavailable(reason) && !isStaleToken(reason) ? "other" : null;
 }

@@ -1,21 +1,68 @@
 /** Sends a request whose authorization is checked, and tells whether the store let it through. */
-import { AlarmRequest, LeaseGrantRequest, LeaseTimeToLiveRequest } from "../../../../../proto/gen/etcdserverpb.ts";
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance } from "../../../../../proto/gen/rpc.ts";
-import { classifyError, type ErrorClass, ETCD_MESSAGES } from "../../../../model/etcd-errors.ts";
+import { LeaseGrantRequest, LeaseTimeToLiveRequest } from "../../../../../proto/gen/etcdserverpb.ts";
+import { Election, KV, Lease, Lock } from "../../../../../proto/gen/rpc.ts";
+import type { LeaderKey } from "../../../../../proto/gen/v3electionpb.ts";
+import type { KeyRange } from "../../../../model/calls.ts";
+import { classifyError, type ErrorClass, ETCD_MESSAGES, isDenied } from "../../../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../../../model/history.ts";
-import type { GuardedRequest } from "../../../../model/permissions.ts";
+import type { Caller, SentKind, SentRequest } from "../../../../model/permissions.ts";
 import { deleteRequest, leaseId, rangeRequest } from "../../../call-messages.ts";
-import type { ApiClient, Ending } from "../client.ts";
+import { type ApiClient, EMPTY_STREAM, type Ending } from "../client.ts";
+import { ABSENT_ID, CLUSTER_SENDERS, type Subjects } from "./send-cluster.ts";
 
 const SERVED: Ending = { kind: "ok" };
 /** A lease that has ended has no keys to guard, so the response says nothing about rights. */
 const LEASE_ENDED: Ending = { kind: "failed", reason: ETCD_MESSAGES.leaseNotFound };
+const NO_VALUE = new Uint8Array(0);
+
+/** The errors that a harmless request gets only once it has been authorized. */
+const ERRORS_OF_EXECUTION: { readonly [Kind in SentKind]?: readonly ErrorClass[] } = {
+  compact: ["future-revision"],
+  "lease-grant": ["lease-ttl-too-large"],
+  lock: ["lease-not-found"],
+  "election-campaign": ["lease-not-found"],
+  "election-proclaim": ["not-election-leader"],
+  "election-leader": ["no-election-leader"],
+  "member-add": ["invalid-administration", "unhealthy-cluster"],
+  "member-remove": ["member-not-found", "unhealthy-cluster"],
+  "member-update": ["member-not-found", "invalid-administration"],
+  "member-promote": ["member-not-found"],
+  "move-leader": ["invalid-administration"],
+  downgrade: ["invalid-administration"],
+  "user-add": ["invalid-administration"],
+  "user-delete": ["invalid-administration"],
+  "user-grant-role": ["role-not-found"],
+  "user-revoke-role": ["invalid-administration", "role-not-found"],
+  "role-add": ["invalid-administration"],
+  "role-get": ["role-not-found"],
+  "role-delete": ["role-not-found"],
+  "role-grant-permission": ["role-not-found"],
+  "role-revoke-permission": ["role-not-found"],
+};
+
+/** Resolves with "ok" if the store let the request through, even if it then failed. */
+export async function sendGuarded(client: ApiClient, request: SentRequest, subjects: Subjects): Promise<Ending> {
+  const ending = await send(client, request, subjects);
+  if (ending.kind === "ok") return ending;
+  return ERRORS_OF_EXECUTION[request.kind]?.includes(classifyError(ending.reason)) ? SERVED : ending;
+}
+
+/** Whether the error denies the request, unlike a timeout or the rejection of an old token. */
+export function isDenial(kind: SentKind, caller: Caller, reason: string): boolean {
+  if (kind.startsWith("login") && reason.endsWith(ETCD_MESSAGES.authFailed)) return true;
+  // Go etcd ends the stream of an observer without an error if it may not read the election's keys.
+  if (kind === "election-observe" && reason.endsWith(EMPTY_STREAM)) return true;
+  const error = classifyError(reason);
+  if (caller === "restricted") return error === "permission-denied";
+  // Old releases look for the roles of the user "". No request names a user that does not exist.
+  return isDenied(reason) || error === "user-not-found";
+}
 
 /**
  * Requests that the reference model follows are recorded as usual. The others are chosen to change nothing if a store
- * wrongly serves them, except for `grant-root` and an open-ended delete. `user` is the restricted user's name.
+ * wrongly serves them, except for `HARMFUL_KINDS` and an open-ended delete.
  */
-export async function sendGuarded(client: ApiClient, request: GuardedRequest, user: string): Promise<Ending> {
+async function send(client: ApiClient, request: SentRequest, subjects: Subjects): Promise<Ending> {
   switch (request.kind) {
     case "range":
       return await (request.rangeEnd === "\0" ? client.unary(KV.Range, rangeRequest(request)) : client.call(request));
@@ -32,15 +79,20 @@ export async function sendGuarded(client: ApiClient, request: GuardedRequest, us
       return await client.firstResponse(KV.RangeStream, rangeRequest({ ...request, kind: "range" }));
     case "unlock":
       return await client.unary(Lock.Unlock, { key: Buffer.from(request.key) });
-    case "election-leader": {
-      const name = Buffer.from(request.key.slice(0, -1));
-      return servedWith("no-election-leader", await client.unary(Election.Leader, { name }));
-    }
-    case "lease-grant": {
-      const grant = LeaseGrantRequest.create({ ttl: Number.MAX_SAFE_INTEGER });
-      const sent = await client.unary(Lease.LeaseGrant, grant);
-      return sent.kind !== "ok" && classifyError(sent.reason) === "lease-ttl-too-large" ? SERVED : sent;
-    }
+    case "lock":
+      return await client.unary(Lock.Lock, { name: nameOf(request), lease: ABSENT_ID });
+    case "election-campaign":
+      return await client.unary(Election.Campaign, { name: nameOf(request), lease: ABSENT_ID, value: NO_VALUE });
+    case "election-proclaim":
+      return await client.unary(Election.Proclaim, { leader: absentLeader(request), value: NO_VALUE });
+    case "election-resign":
+      return await client.unary(Election.Resign, { leader: absentLeader(request) });
+    case "election-leader":
+      return await client.unary(Election.Leader, { name: nameOf(request) });
+    case "election-observe":
+      return await client.firstResponse(Election.Observe, { name: nameOf(request) });
+    case "lease-grant":
+      return await client.unary(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl: Number.MAX_SAFE_INTEGER }));
     case "lease-keepalive":
       return whileAlive(await client.keepAlive(request.lease));
     case "lease-time-to-live":
@@ -54,30 +106,18 @@ export async function sendGuarded(client: ApiClient, request: GuardedRequest, us
     }
     case "lease-revoke":
       return await client.revoke(request.lease);
-    case "compact": {
-      const sent = await client.unary(KV.Compact, { revision: Number.MAX_SAFE_INTEGER, physical: false });
-      return servedWith("future-revision", sent);
-    }
-    case "snapshot":
-      return await client.firstResponse(Maintenance.Snapshot, {});
-    case "hash":
-      return await client.unary(Maintenance.Hash, {});
-    case "hash-kv":
-      return await client.unary(Maintenance.HashKV, { revision: 0 });
-    case "user-list":
-      return await client.unary(Auth.UserList, {});
-    case "grant-root":
-      return await client.unary(Auth.UserGrantRole, { user, role: "root" });
-    case "member-list":
-      return await client.unary(Cluster.MemberList, { linearizable: false });
-    case "alarm-list":
-      return await client.unary(Maintenance.Alarm, AlarmRequest.create({}));
+    default:
+      return await CLUSTER_SENDERS[request.kind](client, subjects);
   }
 }
 
-/** Counts as served an error that only the execution of the request can cause. */
-function servedWith(error: ErrorClass, sent: Ending): Ending {
-  return sent.kind !== "ok" && classifyError(sent.reason) === error ? SERVED : sent;
+/** The name of a lock or an election is the prefix of its keys without the final slash. */
+function nameOf({ key }: KeyRange): Uint8Array {
+  return Buffer.from(key.slice(0, -1));
+}
+
+function absentLeader(range: KeyRange): LeaderKey {
+  return { name: nameOf(range), key: Buffer.from(`${range.key}leader`), rev: 1, lease: ABSENT_ID };
 }
 
 function whileAlive(outcome: LeaseRecord["outcome"]): Ending {

@@ -4,7 +4,7 @@ import type { Prng } from "../../../../../base/prng.ts";
 import { Login } from "../../../../../client/login.ts";
 import { PermissionType } from "../../../../../proto/gen/authpb.ts";
 import { type AuthRoleGrantPermissionRequest, AuthUserAddRequest } from "../../../../../proto/gen/etcdserverpb.ts";
-import { Auth } from "../../../../../proto/gen/rpc.ts";
+import { Auth, Cluster } from "../../../../../proto/gen/rpc.ts";
 import { classifyError } from "../../../../model/etcd-errors.ts";
 import { type Grant, PERMISSIONS_ENTRY, type RightsEntry } from "../../../../model/permissions.ts";
 import { bytesOfRange } from "../../../call-messages.ts";
@@ -13,6 +13,7 @@ import type { Pauses } from "../../../pause.ts";
 import type { ApiClient, Ending } from "../client.ts";
 import { accounted, provokingClient } from "../provoked.ts";
 import type { GuardedKeys } from "./keys.ts";
+import type { Subjects } from "./send-cluster.ts";
 
 /** A fixed password, because the cluster exists only for this run. */
 const PASSWORD = "faultline";
@@ -40,12 +41,27 @@ export class RestrictedUser {
   /** The temporary role that may exist. It carries over to the next phase. */
   #temporary: string | null = null;
   #mayHaveOldRole = false;
+  #peerUrls: readonly string[] = [];
 
   constructor(keys: GuardedKeys, context: WorkloadContext) {
     this.#context = context;
     this.#keys = keys;
     this.#prng = context.prng.fork();
     this.clients = context.members.map((member) => provokingClient(member, context, context.operator));
+  }
+
+  get subjects(): Subjects {
+    return { user: this.name, password: PASSWORD, role: this.#roleName(0), peerUrls: this.#peerUrls };
+  }
+
+  /** Reads the peer URLs of `subjects` as root, through the first member that responds. */
+  async readPeerUrls(): Promise<void> {
+    for (const client of this.clients) {
+      const sent = await client.unary(Cluster.MemberList, { linearizable: true });
+      if (sent.kind !== "ok") continue;
+      this.#peerUrls = sent.response.members[0]?.peerUrls ?? [];
+      return;
+    }
   }
 
   newLogin(): Login {
@@ -128,7 +144,11 @@ export class RestrictedUser {
   }
 
   #newRole(): string {
-    return `${this.name}-role-${this.#roles++}`;
+    return this.#roleName(this.#roles++);
+  }
+
+  #roleName(number: number): string {
+    return `${this.name}-role-${number}`;
   }
 
   #record(held: readonly Grant[], pending?: Grant): void {
