@@ -20,6 +20,7 @@ import { argument, option, toggle, type Values } from "./shared/option.ts";
 import { longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const OPTIONS = {
@@ -72,6 +73,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     resume,
     pluginArguments: line.words(PLUGIN_OPTIONS),
   };
+  const whyNot = "in which bisect cannot fetch its builds: compare two of them with `faultline fixed`";
+  await enterPrivateNetwork([loaded], { reportsDir: options.out, whyNot });
   return await withSeriesContext("stopping", async (context) => {
     // A regression is measured with a load that is derived from the plan.
     announce(context, limit === undefined ? [loaded] : []);

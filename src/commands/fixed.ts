@@ -22,6 +22,7 @@ import { argument, option, repeatable, type Values } from "./shared/option.ts";
 import { outOption, RUNTIME, SET } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const OPTIONS = {
@@ -73,6 +74,8 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   const known = { failure: recordedFailures(options.plan)?.[0] ?? null, oldRate: options.oldRate ?? null };
   const pluginArguments = line.words(PLUGIN_OPTIONS);
   const trials = { registry, reportsDir: options.out, pluginArguments, endsAt: endingAt(known.failure) };
+  const both = [plans.old, plans.new].map((one) => ({ plan: one, registry }));
+  await enterPrivateNetwork(both, { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: plans.new, registry }]);
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.

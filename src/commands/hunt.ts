@@ -16,11 +16,13 @@ import {
   PLAN_NAME_PREFIX,
   savedPlanFile,
   type TargetHuntResult,
+  typicalPlans,
 } from "../harness/reproduce/hunt/hunt-target.ts";
 import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
+import { dropsPackets } from "../harness/run/launch/private-network.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
@@ -32,6 +34,7 @@ import { countUpTo, imposedRuntime, JOBS, longBudgetOption, outOption, SET, seed
 import { outputOptions } from "./shared/outputs.ts";
 import { fanOutRuntime, fansOut, PARALLEL_OPTIONS } from "./shared/parallel-options.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
+import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { namingTargets, withSeriesContext } from "./shared/series-context.ts";
 
 const PLANS_MAX = 1_000_000;
@@ -46,6 +49,7 @@ const OPTIONS = {
   seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
   upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),
   includeKnownBugs: toggle("trigger the target's known bugs often, and fail for them"),
+  blackholes: toggle("let half of the partitions drop packets (`as: blackhole`); default if --plan has such a fault"),
   findings: option("<file>", "continue the hunts that this file records, and add this one to it"),
   skipShrinking: toggle("spend the whole budget on random plans"),
   jobs: JOBS,
@@ -97,7 +101,10 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
         ? undefined
         : { text: upgradeTo, target: readLaunchedTarget(upgradeTo, registry.targets, "faultline: --upgrade-to") },
     includeKnownBugs: options.includeKnownBugs,
+    drawsBlackholes: options.blackholes === true || (loaded !== null && dropsPackets(loaded)),
   };
+  const whyNot = isInPods ? "which pods cannot join: hunt without --runtime kubernetes" : undefined;
+  await enterPrivateNetwork(typicalPlans(request, registry), { reportsDir: options.out, derivesPlans: true, whyNot });
   const trials = { registry, reportsDir: options.out, pluginArguments: line.words(PLUGIN_OPTIONS) };
   const reproduction = (example: Example): readonly Labelled[] => reproductionOf(example, options.out, line, isInPods);
   const detailsOf = (example: Example): readonly string[] =>
@@ -138,8 +145,8 @@ function reproductionOf(
   line: CommandLine<typeof OPTIONS>,
   isInPods: boolean,
 ): readonly Labelled[] {
-  const { target, plan: base, runtime, set, upgradeTo, includeKnownBugs } = OPTIONS;
-  const choices = line.words({ target, plan: base, runtime, set, upgradeTo, includeKnownBugs });
+  const { target, plan: base, runtime, set, upgradeTo, includeKnownBugs, blackholes } = OPTIONS;
+  const choices = line.words({ target, plan: base, runtime, set, upgradeTo, includeKnownBugs, blackholes });
   // A seed can give another plan here than in a pod, which may lack the privileges for disk faults.
   const args =
     !isInPods && isRepeatedBySeed(plan)

@@ -7,6 +7,7 @@ import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
+import { HandedOver, OUTER_NETWORK_VARIABLE } from "./shared/handover.ts";
 import { printable } from "./shared/printable.ts";
 
 const COMMANDER_PREFIX = /^error: /;
@@ -186,9 +187,12 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
   const onUncaught = (error: unknown): void => publish(...uncaughtFailure(error, argv));
   process.once("uncaughtExceptionMonitor", onUncaught);
   try {
+    const outerNetwork = process.env[OUTER_NETWORK_VARIABLE];
+    if (outerNetwork !== undefined) (await import("./shared/private-network.ts")).takeOver(outerNetwork);
     await program.parseAsync(argv, { from: "user" });
     return exitCode;
   } catch (error) {
+    if (error instanceof HandedOver) return error.exitCode;
     // Commander has already printed its own message. It also throws for --help and --version, which are not errors.
     const isCommanderError = error instanceof CommanderError;
     if (isCommanderError && error.exitCode === 0) return EXIT.pass;

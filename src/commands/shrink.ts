@@ -23,6 +23,7 @@ import { terminalText } from "./shared/outcome-text.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
 import { printable } from "./shared/printable.ts";
+import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { commandText } from "./shared/program-text.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
@@ -70,6 +71,7 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   });
   if (isExternal(plan.target))
     throw new CommandError("shrink starts a new cluster for each run: pass a --target that faultline can launch");
+  await enterPrivateNetwork([{ plan, registry }], { reportsDir: options.out ?? "reports", derivesPlans: true });
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [], options.budget);
     const { interruption } = context;

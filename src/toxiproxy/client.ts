@@ -1,5 +1,6 @@
 /** The harness's client for the Toxiproxy HTTP API. */
 import { Toxiproxy } from "toxiproxy-node-client";
+import type { ConnectionPorts } from "./connection.ts";
 import type { EventsPage } from "./events.ts";
 import type { TrafficJson } from "./traffic.ts";
 
@@ -169,6 +170,11 @@ export class ToxiproxyClient {
       if (error instanceof ToxiproxyRequestError && error.status === 404) return null;
       throw error;
     }
+  }
+
+  /** The open connections of each proxy, by name. Only the embedded server has this endpoint. */
+  async connections(): Promise<Readonly<Record<string, readonly ConnectionPorts[]>>> {
+    return (await this.#toxiproxy.api.get<Record<string, ConnectionPorts[]>>(`${this.url}/x/connections`)).data;
   }
 
   #stallUrl(proxy: string): string {

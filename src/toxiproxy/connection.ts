@@ -26,12 +26,21 @@ export interface ConnectionOptions {
   readonly closed: (connection: Connection) => void;
 }
 
+/** The ports that identify a connection's two sockets, for a packet filter. */
+export interface ConnectionPorts {
+  readonly clientPort: number;
+  /** The proxy's end of the connection to the upstream, and the upstream's. */
+  readonly sourcePort: number;
+  readonly upstreamPort: number;
+}
+
 /** The client's socket, the socket dialled to the upstream, and a `Link` for each direction. */
 export class Connection {
   readonly #options: ConnectionOptions;
   readonly #client: Socket;
   #server: Socket | null = null;
   readonly #links = new Map<Direction, Link>();
+  #ports: ConnectionPorts | null = null;
   #open = 0;
   #stalled: boolean;
   #resets = false;
@@ -47,6 +56,11 @@ export class Connection {
 
   link(direction: Direction): Link | undefined {
     return this.#links.get(direction);
+  }
+
+  /** Null until the dial has succeeded. */
+  get ports(): ConnectionPorts | null {
+    return this.#ports;
   }
 
   /** Stops forwarding data and EOFs. Both sockets stay open. */
@@ -94,6 +108,8 @@ export class Connection {
       server.destroy();
       return;
     }
+    const { localPort: sourcePort = 0, remotePort: upstreamPort = 0 } = server;
+    this.#ports = { clientPort: client.remotePort ?? 0, sourcePort, upstreamPort };
     const { toxics, clock, prng, opened } = this.#options;
     const [upstream, downstream] = [toxics("upstream"), toxics("downstream")];
     this.#resets = [...upstream, ...downstream].some((toxic) => toxic.kind.resetsConnection);

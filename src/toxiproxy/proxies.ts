@@ -1,5 +1,6 @@
 /** The server's collection of proxies. */
 import { Prng } from "../base/prng.ts";
+import type { ConnectionPorts } from "./connection.ts";
 import type { Context } from "./context.ts";
 import { ApiError, missingField, proxyExists, proxyNotFound } from "./errors.ts";
 import { asArray, asObject, booleanField, type JsonObject, stringField } from "./json.ts";
@@ -36,6 +37,11 @@ export class Proxies {
   /** The traffic counts of each proxy, by name (an extension). */
   traffic(): Readonly<Record<string, TrafficJson>> {
     return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.traffic()]));
+  }
+
+  /** The open connections of each proxy, by name (an extension). */
+  connections(): Readonly<Record<string, readonly ConnectionPorts[]>> {
+    return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.connections()]));
   }
 
   /** The proxy with this name. Throws ApiError 404 if there is none. */

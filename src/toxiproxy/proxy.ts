@@ -2,7 +2,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { Prng } from "../base/prng.ts";
 import { formatAddress, resolveAddress } from "./address.ts";
-import { Connection } from "./connection.ts";
+import { Connection, type ConnectionPorts } from "./connection.ts";
 import type { Context } from "./context.ts";
 import { toxicExists, toxicNotFound } from "./errors.ts";
 import type { JsonObject } from "./json.ts";
@@ -123,6 +123,11 @@ export class ToxicProxy {
   /** The traffic since the proxy was created, including open connections (an extension). */
   traffic(): TrafficJson {
     return this.#traffic.json(this.#connections);
+  }
+
+  /** The ports of the open connections (an extension). */
+  connections(): readonly ConnectionPorts[] {
+    return [...this.#connections].flatMap(({ ports }) => ports ?? []);
   }
 
   get stalled(): boolean {

@@ -28,6 +28,7 @@ import {
 } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
+import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
@@ -84,6 +85,7 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
       ...(isExternal(target.plan.target) ? line.words(ACCESS_OPTIONS) : []),
       ...line.words(PLUGIN_OPTIONS),
     ]);
+  await enterPrivateNetwork(targets, { reportsDir });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budgetMs);
     const names = targets.map(({ name }) => name);

@@ -23,6 +23,7 @@ import {
 } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
+import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { targetsOf, targetsOption } from "./options.ts";
 
@@ -68,6 +69,7 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
     if (connections < plan.members)
       throw new CommandError(`--connections: ${name} needs at least ${plan.members}, one for each member`);
   const command = line.repeat();
+  await enterPrivateNetwork(targets, { reportsDir });
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
     const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
     const hasPeerProxies = targets.some(({ plan }) => hasProxies(plan));

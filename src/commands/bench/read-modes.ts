@@ -1,7 +1,7 @@
 /** `faultline bench read-modes`: its options and its output. */
 
 import { InvalidArgumentError } from "commander";
-import { benchmarkReadModes } from "../../harness/bench/read-modes/benchmark.ts";
+import { benchmarkReadModes, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
 import { overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
 import { defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
@@ -15,6 +15,7 @@ import { argument, option, type Values } from "../shared/option.ts";
 import { outOption, RUNTIME, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
+import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption } from "./options.ts";
@@ -66,6 +67,8 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   const config = withinBudget({ targets, members, delaysMs, workload }, budget);
   const command = line.repeat({ targets: targets.join(","), members: members.join(",") });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
+  // This also reports settings that do not fit one of the clusters, before the first run.
+  await enterPrivateNetwork(readModePlans(config, registry), { reportsDir: out });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
     const overrun = overrunWarning(config, budget);

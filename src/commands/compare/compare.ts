@@ -7,6 +7,7 @@ import type { NamedTarget } from "../../harness/bench/compare/options.ts";
 import { DEFAULT_SAFETY_PLAN, loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
+import { withTarget } from "../../harness/plan/overrides.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
@@ -20,6 +21,7 @@ import { argument, option, repeatable, toggle, type Values } from "../shared/opt
 import { LABEL, outOption, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf, registryOf } from "../shared/plugin-options.ts";
+import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 
@@ -89,6 +91,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const bisect = mayHaveLineage(request.a.target, request.b.target)
     ? (limit: string) => commandText(["bisect", options.plan, "--good", a, "--bad", b, "--limit", limit, ...settings])
     : undefined;
+  const plans = targets.flatMap((target) =>
+    [request.plan, request.safety].map((plan) => withTarget(plan, target, request.registry)),
+  );
+  const loaded = plans.map((plan) => ({ plan, registry: request.registry }));
+  await enterPrivateNetwork(loaded, { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
@@ -100,6 +107,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
 async function runCalibration(options: Options): Promise<ResultDocument> {
   const seed = options.seed ?? randomSeed();
   const compared = await loadComparedPlan(options, { seed, ...(await pluginsOf(options)) });
+  await enterPrivateNetwork([compared], { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {
     for (const { summary } of compared.dropped) context.progress.log(`warning: ${summary}`);
     const calibration = await calibrate({

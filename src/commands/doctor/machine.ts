@@ -1,4 +1,4 @@
-/** The host checks of `faultline doctor`: Node, cores, memory, disk and ports. */
+/** The host checks of `faultline doctor`: Node, cores, memory, disk, ports and network namespaces. */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -6,6 +6,7 @@ import { reserveInstances } from "../../harness/cluster/roles/layout.ts";
 import { serverRole } from "../../harness/cluster/roles/server-role.ts";
 import { filesystemOf, measureSyncs } from "../../harness/host/environment.ts";
 import { Ports } from "../../harness/host/ports.ts";
+import { obstacleTo } from "../../harness/host/private-network.ts";
 import { formatDuration } from "../../harness/model/format.ts";
 import type { Prerequisite } from "./finding.ts";
 
@@ -18,7 +19,20 @@ const SYNC_P99_WANTED_NS = 10e6;
 
 /** Runs the host checks. Measures fsync latency under `reportsDir` for at most a second, and leaves no files behind. */
 export async function checkMachine(reportsDir: string): Promise<readonly Prerequisite[]> {
-  return [checkNode(), checkCores(), checkMemory(), checkDisk(reportsDir), await checkPorts()];
+  return [checkNode(), checkCores(), checkMemory(), checkDisk(reportsDir), await checkPorts(), checkNamespace()];
+}
+
+function checkNamespace(): Prerequisite {
+  const noDrops = obstacleTo("drop");
+  const obstacle = noDrops ?? obstacleTo("redirect");
+  const about = { name: "nftables", needed: false, figures: {} };
+  const enables = "`as: blackhole` in faults, and `peerDialing: redirect` in target files";
+  if (obstacle === null)
+    return { ...about, state: "ok", found: "in a private network namespace", enables, remedy: null };
+  const { problem, remedy } = obstacle;
+  if (noDrops !== null) return { ...about, state: "missing", found: problem, enables, remedy };
+  const found = `can drop packets in a private network namespace, but ${problem}`;
+  return { ...about, state: "poor", found, enables: "`peerDialing: redirect` in target files", remedy };
 }
 
 /** Reports Node's version. The result is always "ok", because main.ts exits earlier on an unsupported version. */

@@ -43,6 +43,7 @@ import {
 import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { print } from "../shared/print.ts";
+import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { DURATION, RATE } from "../shared/scale-options.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
 import { readListenAddress, serveMetrics } from "./metrics-server.ts";
@@ -134,6 +135,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const plans = variants.map(({ plan }) => plan);
   const metrics = chooseMetrics(plans, options.metric);
   const keep = options.keep === true;
+  const whyNot = options.metricsListen && "in which Prometheus cannot reach --metrics-listen: remove it, or use --csv";
+  const asRun = variants.map(({ plan, registry }) => ({ plan: onSamePath(plan, plans), registry }));
+  await enterPrivateNetwork(asRun, { reportsDir: out, profile: options.profile, whyNot });
   const server = options.metricsListen && (await serveMetrics(options.metricsListen));
   return await withSeriesContext("healing faults, stopping and saving partial results", async (context) => {
     // A single run dates its lines from the start of its load, and a series from its own start.

@@ -3,6 +3,7 @@
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import type { ProcessUsage } from "../host/pid.ts";
+import { isInPrivateNetwork } from "../host/private-network.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import type { BuildName, ServerBuild } from "../targets/target.ts";
@@ -14,9 +15,16 @@ import type { HttpResponse } from "./member-http.ts";
 import type { MetadataLedger } from "./metadata/ledger.ts";
 import type { Scrape } from "./scrape.ts";
 
+const ONLY_LOOPBACK =
+  "This command runs in a private network namespace. A service outside it, even on 127.0.0.1, cannot be reached: make it a role, or use its Unix socket.";
+
 /** The cluster could not be started. The message includes the end of the failed process's log. */
 export class LaunchError extends EnvironmentError {
   override readonly name = "LaunchError";
+
+  constructor(message: string) {
+    super(isInPrivateNetwork() ? `${message}\n${ONLY_LOOPBACK}` : message);
+  }
 }
 
 export interface ClusterMember {

@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
-import { type ProcessUsage, processUsage } from "../host/pid.ts";
+import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import type {
@@ -26,7 +26,8 @@ import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { waitUntilReady } from "./ready.ts";
 import { proxiesFor } from "./roles/layout.ts";
-import type { LaunchRole } from "./roles/role.ts";
+import { groupOf } from "./roles/redirects.ts";
+import type { Instance, LaunchRole } from "./roles/role.ts";
 import { parseScrape, type Scrape } from "./scrape.ts";
 
 /** The time between SIGTERM and SIGKILL when members are stopped gracefully at the end of the run. */
@@ -197,8 +198,13 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     if (this.#role.described === undefined || !this.#role.hasPeers) return [];
     const running = this.#all.filter(({ supervisor }) => supervisor.localPid !== null);
     const connections = running.map(async (member) => {
-      const ports = await remotePortsOf(member.supervisor.localPids);
-      const peers = running.filter((peer) => peer !== member && ports.includes(peer.instance.peerPort));
+      // A redirected socket shows the address that it has dialled, so only a process that has left the group counts.
+      const group = groupOf(member.instance, this.host.instances);
+      const pids = member.supervisor.localPids.filter((pid) => group === null || hasOtherGroup(pid, group));
+      const ports = await remotePortsOf(pids);
+      const isDialled = ({ peerPort, clientPort }: Instance): boolean =>
+        ports.includes(peerPort) || (group !== null && ports.includes(clientPort));
+      const peers = running.filter((peer) => peer !== member && isDialled(peer.instance));
       return peers.map((peer) => ({ from: member.name, to: peer.name }));
     });
     return (await Promise.all(connections)).flat();

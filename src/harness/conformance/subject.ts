@@ -113,7 +113,7 @@ export async function withSubject<Result>(
     const kill = (): void => warn("there was no time to remove them");
     return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
   }
-  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption };
+  const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, sparesLinks: true };
   return await withManagedCluster(launch, async (managed) => {
     const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
     const store = storeAt(endpoints, true);

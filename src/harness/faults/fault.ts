@@ -47,6 +47,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   usesInstruments?(settings: Partial<Settings>): boolean;
   /** Whether the fault needs what Shopify's Toxiproxy lacks. `settings` may be empty, as for `memberFlags`. */
   usesEmbeddedProxy?(settings: Partial<Settings>): boolean;
+  /** @internal For a fault that has the setting `as`: whether it needs the packet filter of a private network. */
+  dropsPackets?(settings: Settings): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /**
@@ -183,6 +185,8 @@ export interface ActiveFault {
    * the reason if not, or with undefined if they cannot tell. It decides when `verify` has not finished.
    */
   verifyAtEnd?(): Promise<string | null | undefined>;
+  /** @internal Called after the undo steps: how long TCP may take to retransmit the packets that the fault dropped. */
+  silenceMs?(): number;
   /** Called after all undo steps have succeeded. */
   afterHeal?(): Promise<void>;
 }

@@ -130,7 +130,9 @@ export class Injection {
       record({ atNs: nowNs(), kind: "note", text: `${fault}: could not be healed: ${failure}` });
     const healed = failures.length === 0;
     if (healed && this.#effect !== null) {
-      record({ atNs: nowNs(), kind: "fault-healed", fault });
+      const silenceMs = this.#effect.silenceMs?.();
+      const silence = silenceMs !== undefined && { silenceNs: Math.round(silenceMs * 1e6) };
+      record({ atNs: nowNs(), kind: "fault-healed", fault, ...silence });
       if (!isInterrupted) await this.#effect.afterHeal?.();
     }
     const impact = (await this.#impact?.end(loadOver)) ?? [];

@@ -158,6 +158,12 @@ function procFields(pid: number, file = "stat"): (number: number) => string {
   return (number) => fields[number - 3] ?? "";
 }
 
+/** Whether the process is running, and its new sockets belong to another group than this one. */
+export function hasOtherGroup(pid: number, group: number): boolean {
+  const fileSystemGroup = /^Gid:.*\s(\d+)$/m.exec(procFile(pid, "status"))?.[1];
+  return fileSystemGroup !== undefined && Number(fileSystemGroup) !== group;
+}
+
 /** A file in /proc/PID; empty if it cannot be read. */
 export function procFile(pid: number, name: string): string {
   try {

@@ -112,7 +112,8 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "fault-stepped"; readonly fault: string; readonly member: string; readonly standing: Standing }
   /** After a fault, these members have applied what the others had. */
   | { readonly kind: "caught-up"; readonly members: readonly string[] }
-  | { readonly kind: "fault-healed"; readonly fault: string }
+  /** After a fault that dropped packets, its connections may stay silent for `silenceNs`, until TCP retransmits. */
+  | { readonly kind: "fault-healed"; readonly fault: string; readonly silenceNs?: number }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
   /** The lock sites at which a fault made members sleep, or killed one. */

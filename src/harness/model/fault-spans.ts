@@ -24,6 +24,12 @@ export function faultSpans(events: readonly RunEvent[]): readonly FaultSpan[] {
   return spans.reverse();
 }
 
+/** When the last fault that has healed, or the silence of TCP after it, ends. Null if none has healed. */
+export function lastEffectNs(events: readonly RunEvent[]): number | null {
+  const ends = events.flatMap((event) => (event.kind === "fault-healed" ? event.atNs + (event.silenceNs ?? 0) : []));
+  return ends.length === 0 ? null : ends.reduce((latest, endNs) => Math.max(latest, endNs));
+}
+
 /** The last injection or heal before some moment. It need not be the cause of what happened then. */
 export interface PrecedingFault {
   readonly fault: string;

@@ -23,6 +23,8 @@ export interface Role {
   readonly hasLeader: boolean;
   /** Whether the processes connect to each other. */
   readonly hasPeers: boolean;
+  /** Set if packet filter rules send their connections to the proxies (`peerDialing: redirect`). */
+  readonly isRedirected?: true;
   /** The other roles that the processes connect to. */
   readonly links: readonly string[];
   /** For a cluster that is already running: the actions that the file has commands for. */

@@ -25,11 +25,17 @@ export function withKeyAliases<Schema extends z.ZodObject, const Keys extends Sp
   });
 }
 
-/** An enum of the keys of `released`, whose output is the corresponding released value. */
-export function enumWithAliases<const Values extends Spellings>(released: Values): z.ZodType<Values[keyof Values]> {
+/**
+ * An enum of the keys of `released`, whose output is the corresponding released value. Random settings take one of the
+ * `examples`, if there are any.
+ */
+export function enumWithAliases<const Values extends Spellings>(
+  released: Values,
+  examples?: readonly (keyof Values & string)[],
+): z.ZodType<Values[keyof Values]> {
   return z
     .enum(Object.keys(released))
-    .meta(aliasesOf(released))
+    .meta({ ...aliasesOf(released), ...(examples && { examples: [...examples] }) })
     .transform((word) => released[word] as Values[keyof Values]);
 }
 

@@ -179,7 +179,7 @@ export async function readThresholdFile(file: string): Promise<readonly string[]
 /** The file that `loadPlanFile` reads for `argument`, or null if there is none. */
 export function findPlan(argument: string): string | null {
   if (argument === "") return null;
-  if (argument === STANDARD_INPUT) return argument;
+  if (argument === STANDARD_INPUT || PIPED_INPUTS.has(argument)) return argument;
   if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
   const recorded = requireConfined(argument, RUN_FILES.plan);
   return existsSync(recorded) ? recorded : shippedFile(argument);
@@ -191,10 +191,21 @@ export async function readPlanOnce(argument: string): Promise<string | undefined
   return file === null ? undefined : await readInputFile(file);
 }
 
+/** The texts that cannot be read a second time, by file. A command that executes itself again passes them on. */
+export const PIPED_INPUTS: Map<string, string> = new Map();
+
+/** Another process has other descriptors, whatever files they stand for. */
+function isPiped(file: string): boolean {
+  if (file === STANDARD_INPUT || /^\/(dev|proc\/self)\/fd\//.test(file)) return true;
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === false;
+}
+
 /** Reads a plan, suite or threshold file, or standard input ("-"). Rejects with `PlanError`. */
 export async function readInputFile(file: string): Promise<string> {
   try {
-    return await readTextFile(file, PLAN_MAX_BYTES);
+    const text = PIPED_INPUTS.get(file) ?? (await readTextFile(file, PLAN_MAX_BYTES));
+    if (isPiped(file)) PIPED_INPUTS.set(file, text);
+    return text;
   } catch (error) {
     if (error instanceof TextError) throw new PlanError(error.message);
     const { code, message } = error as NodeJS.ErrnoException;

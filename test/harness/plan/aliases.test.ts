@@ -58,7 +58,10 @@ test("an error points at the key as it was written, and offers only standard spe
   assert.throws(() => read(RELEASED.replace("way: in", "way: up")), {
     message: 'p:11:50 faults.0.partition.way: "up" is not one of in, out',
   });
-  assert.throws(() => read(RELEASED.replace("as: break", "as: tear")), /one of drop, reject, reset, truncate$/);
+  assert.throws(
+    () => read(RELEASED.replace("as: break", "as: tear")),
+    /one of drop, reject, reset, truncate, blackhole$/,
+  );
 });
 
 test("an alias works in a single fault that stands for a list of one", () => {

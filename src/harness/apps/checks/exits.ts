@@ -5,7 +5,7 @@ import type { CheckKind } from "../../checks/kind.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { faultTimes } from "../metrics/holds.ts";
+import { faultEffects } from "../metrics/holds.ts";
 import { longestTtlMs, recoveryMs } from "../metrics/locks.ts";
 import { type App, instanceNames } from "../model/app.ts";
 import { type AppRecord, recordsOfKind } from "../model/checks.ts";
@@ -18,7 +18,7 @@ export const APP_EXITS: CheckKind = appCheck({
   description: "An application's instances exit only by a fault, or as its `exits` allows.",
   requires: ["command", () => true],
   check({ app, records, events }) {
-    const faults = faultTimes(events);
+    const faults = faultEffects(events);
     // A candidate may learn this long after a fault that the fault has cost it its session.
     const recoveryNs = recoveryMs(longestTtlMs(records)) * 1e6;
     const isExpected = (code: number, atNs: number): boolean =>

@@ -6,9 +6,10 @@ import type { CheckKind } from "../../checks/kind.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { lastEffectNs } from "../../model/fault-spans.ts";
 import { formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { faultTimes, holdsByLock, isOpen } from "../metrics/holds.ts";
+import { faultEffects, holdsByLock, isOpen } from "../metrics/holds.ts";
 import { failoversOf, type Lock, type LockHold, locksOf, longestTtlMs, recoveryMs } from "../metrics/locks.ts";
 import type { App } from "../model/app.ts";
 import { type AppRecord, fixedWithinMs, type Leads, recordsOfKind } from "../model/checks.ts";
@@ -89,7 +90,7 @@ export function isAwaitingHolder(
   const records = endedAt(recorded, nowNs);
   const held = holdsByLock(records);
   if (held.size === 0) {
-    const sinceNs = (events.findLast(({ kind }) => kind === "fault-healed") ?? records[0])?.atNs ?? 0;
+    const sinceNs = lastEffectNs(events) ?? records[0]?.atNs ?? 0;
     return desertedNs(app, records) === null && nowNs - sinceNs <= limitNs(app, longestTtlMs(records));
   }
   const vacant = [...held].filter(([, holds]) => !holds.some(isOpen));
@@ -124,7 +125,7 @@ function vacanciesOf(
   const loadEndNs = events.findLast(({ kind }) => kind === "phase-ended")?.atNs ?? endNs;
   // A new leader of the store renews every lease, so a limit that follows the TTL starts again.
   const renewals = fixedWithinMs(app.leads) === undefined ? events.filter(({ kind }) => kind === "leader") : [];
-  const excused = [...faultTimes(events), ...renewals.map(({ atNs }) => ({ startNs: atNs, endNs: atNs }))];
+  const excused = [...faultEffects(events), ...renewals.map(({ atNs }) => ({ startNs: atNs, endNs: atNs }))];
   // An application that never releases voluntarily holds a leadership, which always needs a holder.
   const isLeadership = !locks.some(hasVoluntaryRelease);
   return locks.flatMap((lock) => {

@@ -7,7 +7,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import type { Finding } from "../../model/verdict.ts";
-import { faultTimes } from "../metrics/holds.ts";
+import { faultEffects } from "../metrics/holds.ts";
 import { type AppRecordOf, recordsOfKind, type ViewLag } from "../model/checks.ts";
 import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
 
@@ -49,7 +49,7 @@ function lagsOutsideFaults(
   { instance, lags }: AppRecordOf<"lag-measured">,
 ): ViewLag[] {
   const others = [...instances].filter((name) => name !== instance);
-  const faults = faultTimes(events).filter(
+  const faults = faultEffects(events).filter(
     ({ members }) => members.length === 0 || members.some((member) => !others.includes(member)),
   );
   const dialled = recordsOfKind(records, "connected").flatMap((record) =>

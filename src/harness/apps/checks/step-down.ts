@@ -2,7 +2,7 @@
 
 import type { Span } from "../../metrics/intervals.ts";
 import { type ClaimedHold, type Loss, lossNs } from "../metrics/claims.ts";
-import { faultTimes } from "../metrics/holds.ts";
+import { faultEffects } from "../metrics/holds.ts";
 import { disturbs, type Lock } from "../metrics/locks.ts";
 import { type Leads, STEP_DOWN_MS } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
@@ -24,12 +24,12 @@ export const REASON_TEXTS: Readonly<Record<Reason, string>> = {
 /** Finds the reasons to step down in one application's history. */
 export class StepDownReasons {
   readonly #history: AppHistory;
-  readonly #faults: ReturnType<typeof faultTimes>;
+  readonly #faults: ReturnType<typeof faultEffects>;
   readonly #whyUnobserved: string | null;
 
   constructor(history: AppHistory) {
     this.#history = history;
-    this.#faults = faultTimes(history.events);
+    this.#faults = faultEffects(history.events);
     this.#whyUnobserved = whyUnobserved(history.records);
   }
 

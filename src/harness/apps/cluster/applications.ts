@@ -69,9 +69,20 @@ export interface AppCluster extends LaunchedCluster {
   trafficOf(instance: string): InstanceTraffic;
   /** The URL of the proxy on each of the instance's links, by member. */
   linkUrlsOf(instance: string): ReadonlyMap<string, string>;
+  /** The near end of the instance's link to a member, which its proxy follows. */
+  gatewayOf(instance: string, member: string): GatewayPorts;
+  /** The API of the members' proxies, which follow those of the links. */
+  readonly storeProxyUrl: string;
   /** Returns a function that says how the instance has reached a member past its proxies since now, or null. */
   watchBypass(instance: string): () => Promise<string | null>;
   announceRevocation(instance: string, lease: bigint, ttlMs: number): void;
+}
+
+export interface GatewayPorts {
+  /** The port of the instance's own endpoint. Absent for a member that has joined since the launch. */
+  readonly port: number | undefined;
+  /** The ports at both ends of each open connection, including those to the member's advertised URL. */
+  readonly connections: readonly (readonly [number, number])[];
 }
 
 export function isAppCluster(cluster: LaunchedCluster): cluster is AppCluster {

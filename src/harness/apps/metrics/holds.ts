@@ -89,3 +89,11 @@ export function faultTimes(events: readonly RunEvent[]): readonly (Span & Pick<F
     endNs: toNs ?? Number.POSITIVE_INFINITY,
   }));
 }
+
+/** Like `faultTimes`, for what a fault excuses: one that dropped packets lasts until TCP has retransmitted them. */
+export function faultEffects(events: readonly RunEvent[]): ReturnType<typeof faultTimes> {
+  const delayed = (event: RunEvent): RunEvent =>
+    event.kind === "fault-healed" ? { ...event, atNs: event.atNs + (event.silenceNs ?? 0) } : event;
+  // The order stays, so that each injection keeps its own heal.
+  return faultTimes(events.map(delayed));
+}

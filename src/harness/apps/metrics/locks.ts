@@ -7,7 +7,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { type AppRecord, RECOVERY_MARGIN_MS, recordsOfKind } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
 import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
-import { endsUnseen, faultTimes, type Hold, holdsByLock } from "./holds.ts";
+import { endsUnseen, faultEffects, type Hold, holdsByLock } from "./holds.ts";
 
 export interface LockHold extends ClaimedHold {
   /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */
@@ -37,7 +37,7 @@ export function locksOf(
   held: Iterable<readonly [name: string | undefined, holds: readonly Hold[]]> = holdsByLock(records),
 ): readonly Lock[] {
   const claims = new Claims(records);
-  const faults = faultTimes(events);
+  const faults = faultEffects(events);
   const isTapped = whyUnobserved(records) === null;
   const grants = groupBy(recordsOfKind(records, "lease-granted"), ({ lease }): string | null => lease);
   const anyTtlMs = longestTtlMs(records);
@@ -100,7 +100,7 @@ export function disturbs(fault: Span, held: Span, ttlMs: number | null): boolean
  */
 export function failoversOf(records: readonly AppRecord[], events: readonly RunEvent[]): readonly number[] {
   if (records.some(({ kind }) => kind === "dropped")) return [];
-  const faults = faultTimes(events);
+  const faults = faultEffects(events);
   return locksOf(records, events).flatMap(({ holds, demand, isObserved }) =>
     holds.slice(1).flatMap((next, i) => {
       const { startNs, endNs, acquired, isVoluntary } = holds[i] as LockHold;

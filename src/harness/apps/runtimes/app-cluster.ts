@@ -3,7 +3,7 @@ import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "
 import { join } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { makeSelfSigned } from "../../../env/node/self-signed.ts";
-import { allMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { allMemberNames, initialMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { Host } from "../../cluster/host.ts";
 import { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
@@ -14,7 +14,7 @@ import { type ProcessExit, readLogEnd } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
 import { remotePortsOf } from "../../host/sockets.ts";
 import type { LaunchOptions, LocalNetwork } from "../../runtimes/process/local-host.ts";
-import type { AppCluster, AppEvent, CommandOptions } from "../cluster/applications.ts";
+import type { AppCluster, AppEvent, CommandOptions, GatewayPorts } from "../cluster/applications.ts";
 import { instanceNames } from "../model/app.ts";
 import { Gateway, type Listeners } from "./gateway.ts";
 import { appRole, CA_FILE, commandOf, type FoundApp, type InstanceValues, STORE } from "./role.ts";
@@ -175,6 +175,17 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
   linkUrlsOf(instance: string): ReadonlyMap<string, string> {
     const { linkPorts } = this.member(instance).instance;
     return new Map(this.#site.store.members.map(({ name }) => [name, localUrl(linkPorts.get(name) as number)]));
+  }
+
+  gatewayOf(instance: string, member: string): GatewayPorts {
+    const { gateway, endpoints } = this.stateOf(instance);
+    const endpoint = endpoints[initialMemberNames(this.#site.store).indexOf(member)];
+    const port = endpoint === undefined ? undefined : Number(new URL(endpoint).port);
+    return { port, connections: gateway.connectionsTo(member) };
+  }
+
+  get storeProxyUrl(): string {
+    return this.#site.store.proxyUrl;
   }
 
   /** The instance's own process, or with it all that stem from it. */

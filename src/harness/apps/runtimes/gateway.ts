@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type SecureContext, TLSSocket } from "node:tls";
-import type { InstanceTraffic } from "../cluster/applications.ts";
+import type { GatewayPorts, InstanceTraffic } from "../cluster/applications.ts";
 import type { TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
 import { Tap } from "./tap/tap.ts";
 
@@ -67,7 +67,8 @@ export class Gateway implements InstanceTraffic {
   listener: TrafficListener = () => undefined;
   readonly leases: Set<bigint> = new Set();
   readonly #tls: SecureContext | null;
-  readonly #sockets = new Set<Socket>();
+  /** The open connections, each with the member that it leads to. */
+  readonly #sockets = new Map<Socket, string>();
   /** The faults that wait for a response to lose. */
   readonly #waiting = new Set<(isLost: boolean) => void>();
 
@@ -79,11 +80,18 @@ export class Gateway implements InstanceTraffic {
     return this.#sockets.size;
   }
 
+  /** Implements `GatewayPorts.connections`. */
+  connectionsTo(member: string): GatewayPorts["connections"] {
+    return [...this.#sockets].flatMap(([{ remotePort, localPort }, to]) =>
+      to === member && remotePort !== undefined && localPort !== undefined ? [[remotePort, localPort] as const] : [],
+    );
+  }
+
   /** Serves one of the instance's connections to `member` through the proxy at `port`. */
   serve(raw: Socket, member: string, port: number): void {
     const tap = new Tap((event) => this.#read(event, raw));
     this.opened++;
-    this.#sockets.add(raw);
+    this.#sockets.set(raw, member);
     this.listener({ kind: "connected", member });
     raw.once("close", () => {
       this.#sockets.delete(raw);
@@ -105,7 +113,7 @@ export class Gateway implements InstanceTraffic {
   }
 
   reset(): void {
-    for (const socket of this.#sockets) reset(socket);
+    for (const socket of this.#sockets.keys()) reset(socket);
   }
 
   loseResponse(signal: AbortSignal): Promise<boolean> {

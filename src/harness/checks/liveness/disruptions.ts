@@ -1,7 +1,7 @@
 /** Derives from a run's events who must serve, and when: what its faults explain, and the recovery time after them. */
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
-import { DELAY, type ExplainableError } from "../../model/consequence.ts";
+import { DELAY, type ExplainableError, explainsNothing } from "../../model/consequence.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { PlannedFault } from "../../model/plan.ts";
 import { Availability, excusesAnyError, slowsLinks } from "../../policy/availability.ts";
@@ -95,7 +95,10 @@ class Timeline {
   readonly #awayLeaders = new SpansByKey<string>();
   /** The recovery after the latest change. The next change replaces what is left of it. */
   #recovery: Span | null = null;
-  /** When the faults so far were in place. A graceful stop hands over the leadership seconds after its signal. */
+  /**
+   * When the changes so far were complete. A graceful stop hands over the leadership seconds after its signal, and
+   * members whose packets were dropped meet again only when TCP retransmits.
+   */
   #placedNs = Number.NEGATIVE_INFINITY;
   #hasExcusedQuorum = false;
   #leader: string | null = null;
@@ -116,6 +119,7 @@ class Timeline {
     const state = this.#state;
     const healsLinks = event.kind === "fault-healed" && slowsLinks(state.faults.get(event.fault));
     const changesLinks = healsLinks || (event.kind === "fault-injected" && slowsLinks(event.consequence));
+    if (event.kind === "fault-healed") this.#recordSilence(event);
     const isChange = state.advance(event);
     if (event.kind === "fault-injected") this.#placedNs = Math.max(this.#placedNs, event.placedNs ?? event.atNs);
     if (isChange) this.#recover(this.#startOfChange(event), event.atNs);
@@ -149,6 +153,20 @@ class Timeline {
       lostNs: this.#state.lostNs,
       unhealed: [...this.#state.faults.keys()],
     };
+  }
+
+  /** Call while the fault is still active. The silence of one member's clients excuses no other member. */
+  #recordSilence({ fault, atNs, silenceNs }: Extract<RunEvent, { kind: "fault-healed" }>): void {
+    const consequence = this.#state.faults.get(fault);
+    if (silenceNs === undefined || (consequence !== undefined && explainsNothing(consequence))) return;
+    if (consequence?.clients === undefined) {
+      this.#placedNs = Math.max(this.#placedNs, atNs + silenceNs);
+      return;
+    }
+    const recovery = { startNs: atNs, endNs: atNs + silenceNs + this.#recoveryNs };
+    for (const member of consequence.clients) this.#excused.add(member, recovery);
+    this.#cluster.add("fault", recovery);
+    this.#floor.recordChange({ startNs: atNs, endNs: atNs + silenceNs });
   }
 
   #recordState(atNs: number): void {

@@ -86,7 +86,7 @@ function valuesOf({ instance: self, instances, dataDir }: RoleMember): ReadonlyM
 /** The URL at which `from` reaches its peer `to`, or at which `to` announces itself if both are the same. */
 function dialUrl(from: Instance, to: Instance): string {
   const dialPort = from.dialPorts.get(to.name);
-  if (dialPort === undefined || to.role.peerDialing === "socks5") return peerUrlOf(to);
+  if (dialPort === undefined || to.role.peerDialing !== "direct") return peerUrlOf(to);
   return `http://${authority(from.proxyHost, dialPort)}`;
 }
 

@@ -7,6 +7,8 @@ import { clientProxy, type ProxySpec, peerProxy } from "../proxies.ts";
 import type { Instance, LaunchRole } from "./role.ts";
 
 const HOST = "127.0.0.1";
+/** A redirected connection arrives at 127.0.0.1 or at ::1. Its proxy is in a namespace that has no other address. */
+const ANY_HOST = "0.0.0.0";
 
 /**
  * Reserves the ports of every process and of its proxies, on 127.0.0.1. Within a role, the spares come last. With
@@ -30,7 +32,8 @@ export async function reserveInstances(
   for (const role of roles) {
     const names = memberNames(role.count + role.spares).map((name) => `${role.namePrefix}${name}`);
     const linked = instances.filter((other) => role.links.includes(other.role.name)).map(({ name }) => name);
-    for (const [i, name] of names.entries())
+    for (const [i, name] of names.entries()) {
+      const peers = role.hasPeers ? names.filter((other) => other !== name) : [];
       instances.push({
         name,
         role,
@@ -42,9 +45,11 @@ export async function reserveInstances(
         metricsPort: await ports.reserve(),
         proxiedClientPort: (role === serving ? fixed[i] : undefined) ?? (await ports.reserve()),
         socksPort: await ports.reserve(),
-        dialPorts: await reserveEach(role.hasPeers ? names.filter((other) => other !== name) : []),
+        dialPorts: await reserveEach(peers),
         linkPorts: await reserveEach(linked),
+        ...(role.peerDialing === "redirect" && { peerClientPorts: await reserveEach(peers) }),
       });
+    }
   }
   return instances;
 }
@@ -57,31 +62,41 @@ export function withoutProxies(instances: readonly Instance[]): readonly Instanc
       ...instance,
       proxiedClientPort: instance.clientPort,
       dialPorts: new Map(),
+      peerClientPorts: undefined,
       linkPorts: new Map(linked.map(({ name, clientPort }) => [name, clientPort])),
       routedPeerUrl: directPeerUrl(instance),
     };
   });
 }
 
-/** A proxy in front of each process, and one for each process that it dials. */
+/** A proxy in front of each process, and one for each port that it dials. */
 export function routesOf(instances: readonly Instance[]): readonly (ProxySpec & { readonly listenPort: number })[] {
   return instances.flatMap((from) => {
-    const route = (name: string, listenPort: number, upstream: string) =>
-      ({ name, listenPort, listen: authority(from.proxyHost, listenPort), upstream }) as const;
+    const route = (name: string, listenHost: string, listenPort: number | undefined, upstream: string) =>
+      listenPort === undefined ? [] : [{ name, listenPort, listen: authority(listenHost, listenPort), upstream }];
+    const dialHost = from.peerClientPorts === undefined ? from.proxyHost : ANY_HOST;
     return [
-      route(clientProxy(from.name), from.proxiedClientPort, authority(from.host, from.clientPort)),
+      ...route(clientProxy(from.name), from.proxyHost, from.proxiedClientPort, authority(from.host, from.clientPort)),
       ...instances.flatMap(({ name, host, peerPort, clientPort }) => {
-        const listenPort = from.dialPorts.get(name) ?? from.linkPorts.get(name);
-        const upstream = authority(host, from.dialPorts.has(name) ? peerPort : clientPort);
-        return listenPort === undefined ? [] : [route(peerProxy(from.name, name), listenPort, upstream)];
+        const proxy = peerProxy(from.name, name);
+        return [
+          ...route(proxy, dialHost, from.dialPorts.get(name), authority(host, peerPort)),
+          ...route(proxy, dialHost, from.linkPorts.get(name), authority(host, clientPort)),
+          ...route(toClientPort(proxy), dialHost, from.peerClientPorts?.get(name), authority(host, clientPort)),
+        ];
       }),
     ];
   });
 }
 
+/** Names the proxy for a peer's client port, beside the `peerProxy` for its peer port. */
+function toClientPort(proxy: string): string {
+  return `${proxy}-client`;
+}
+
 /** Implements `LaunchedCluster.proxiesFor`. The clients of a process include the other roles that dial it. */
 export function proxiesFor(proxy: string, instances: readonly Instance[]): readonly string[] {
-  const own = routesOf(instances).some(({ name }) => name === proxy) ? [proxy] : [];
+  const own = routesOf(instances).flatMap(({ name }) => (name === proxy || name === toClientPort(proxy) ? name : []));
   const served = instances.find(({ name }) => clientProxy(name) === proxy)?.name ?? "";
   const dialling = instances.filter(({ linkPorts }) => linkPorts.has(served));
   return [...own, ...dialling.map(({ name }) => peerProxy(name, served))];
@@ -90,7 +105,7 @@ export function proxiesFor(proxy: string, instances: readonly Instance[]): reado
 /** The peer URL that a process advertises. It is not a proxy's address, so member IDs do not depend on the proxies. */
 export function peerUrlOf(instance: Instance): string {
   const { role, routedPeerUrl } = instance;
-  if (role.peerDialing === "direct") return directPeerUrl(instance);
+  if (role.peerDialing !== "socks5") return directPeerUrl(instance);
   return routedPeerUrl ?? `${role.peerScheme}://${socksAuthority(instance)}`;
 }
 

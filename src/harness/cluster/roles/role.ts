@@ -13,8 +13,8 @@ export interface LaunchRole extends Role {
   readonly spares: number;
   /** What precedes n1, n2 and so on in the processes' names. Empty for the one role that serves the clients. */
   readonly namePrefix: string;
-  /** "socks5": all processes use the same peer URLs, which a dialer or the network routes through the proxies. */
-  readonly peerDialing: "direct" | "socks5";
+  /** Unless "direct", all processes use the same peer URLs, which a dialer or the network routes to the proxies. */
+  readonly peerDialing: "direct" | "socks5" | "redirect";
   readonly peerScheme: "http" | "https";
   /** The role as plans name it. Absent for a built-in target. */
   readonly described?: Role;
@@ -71,6 +71,8 @@ export interface Instance {
   readonly dialPorts: ReadonlyMap<string, number>;
   /** The same for the processes of other roles that it dials. */
   readonly linkPorts: ReadonlyMap<string, number>;
+  /** The same for its peers' client ports. Present only if its connections are redirected (redirects.ts). */
+  readonly peerClientPorts?: ReadonlyMap<string, number> | undefined;
   /** The peer URL, if it needs no SOCKS5: the network routes it through the caller's proxy, or there is none. */
   readonly routedPeerUrl?: string;
   /** Where the process listens, if its ports are published at other addresses. */

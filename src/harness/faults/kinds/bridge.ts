@@ -5,7 +5,7 @@ import { allMemberNames, isMember } from "../../cluster/cluster.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { waitForLeader } from "../members/leaders.ts";
-import { cutMode } from "../network/cut.ts";
+import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import { bridge } from "../network/isolate.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
@@ -21,6 +21,7 @@ export const BRIDGE: BuiltInFault<PartitionSettings> = {
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   explains: EXPLAINS.links,
   settings,
+  dropsPackets: isBlackhole,
   clusterNeeds: ["leader", "peers"],
   ranges: { weight: 2.5, settings: drawCut },
   minMembers: () => 3,

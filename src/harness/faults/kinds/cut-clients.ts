@@ -2,10 +2,9 @@
 
 import { z } from "zod";
 import type { MemberChoice } from "../../model/plan.ts";
-import { enumWithAliases } from "../../plan/aliases.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
-import { CUT_MODES, CUT_MODES_TEXT, Cut, type CutMode, cutModeText } from "../network/cut.ts";
+import { CUT_MODES_TEXT, type CutMode, cutModes, cutModeText, cutOf, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, flapText, withEvery } from "../network/flap.ts";
 import { clientLinks } from "../network/links.ts";
 
@@ -18,7 +17,7 @@ interface CutClients {
 const settings: z.ZodType<CutClients> = z
   .strictObject({
     member: oneMember,
-    as: enumWithAliases(CUT_MODES).prefault("drop").describe(CUT_MODES_TEXT),
+    as: cutModes.prefault("drop").describe(CUT_MODES_TEXT),
     every,
   })
   .transform(withEvery);
@@ -29,6 +28,7 @@ export const CUT_CLIENTS: BuiltInFault<CutClients> = {
   description: "Partitions a member from its clients. Its peer links stay up.",
   explains: "The errors and waits of that member's clients.",
   settings,
+  dropsPackets: isBlackhole,
   ranges: {
     weight: 2,
     needsRunning: "at-start",
@@ -39,7 +39,7 @@ export const CUT_CLIENTS: BuiltInFault<CutClients> = {
   validate: validateMember,
   async inject({ member: choice, as, everyMs }, context) {
     const member = await chooseMember(choice, context);
-    const cut = new Cut(context, as, clientLinks(member));
+    const cut = cutOf(context, as, clientLinks(member));
     await cut.place();
     return {
       members: [member],

@@ -5,7 +5,7 @@ import { endsOf } from "../../model/topology.ts";
 import { linkName } from "../../plan/topology.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { cutMode } from "../network/cut.ts";
+import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import { namedLink, selectionErrors } from "../network/selection.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
@@ -32,6 +32,7 @@ export const CUT_LINK: BuiltInFault<CutLink> = {
   description: "Cuts one link. Both ends still reach all other members.",
   explains: EXPLAINS.links,
   settings,
+  dropsPackets: isBlackhole,
   clusterNeeds: ["peers"],
   ranges: {
     countsOn: "voters",

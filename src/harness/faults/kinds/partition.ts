@@ -10,7 +10,7 @@ import { withKeyAliases } from "../../plan/aliases.ts";
 import { whyNoLinks } from "../../plan/roles.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
-import { cutMode } from "../network/cut.ts";
+import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import type { Isolation } from "../network/isolate.ts";
 import { GROUP_CHOICES, type GroupChoice, isolate } from "../network/isolate.ts";
@@ -58,6 +58,7 @@ export const PARTITION: BuiltInFault<Partition> = {
   explains:
     "If it is steady and cuts both directions, the errors and waits of the smaller side, and everything if no quorum remains. Otherwise, what [its links](checks.md#network-faults) explain. A target file's `isolate` command leaves the floor.",
   settings,
+  dropsPackets: isBlackhole,
   targetCommands: ["isolate"],
   refuseRole,
   endsLeases: true,

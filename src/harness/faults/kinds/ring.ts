@@ -3,7 +3,7 @@
 import { z } from "zod";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { cutMode } from "../network/cut.ts";
+import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
 import { ring } from "../network/isolate.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
@@ -15,6 +15,7 @@ export const RING: BuiltInFault<PartitionSettings> = {
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   explains: EXPLAINS.links,
   settings,
+  dropsPackets: isBlackhole,
   clusterNeeds: ["peers"],
   // Only one plan in ten has enough members.
   ranges: { weight: 12, settings: drawCut },

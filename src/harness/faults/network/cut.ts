@@ -6,26 +6,53 @@ import type { TrafficJson } from "../../../toxiproxy/traffic.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
+import { Blackhole } from "./blackhole.ts";
 import { flap } from "./flap.ts";
-import { watchLinkUse } from "./link-use.ts";
-import { type DirectedLink, linksIn, proxiesOf } from "./links.ts";
+import { type WhyUnused, watchLinkUse } from "./link-use.ts";
+import { type DirectedLink, endsText, linksIn, proxiesOf } from "./links.ts";
 import { probeLinks } from "./probe-link.ts";
 import { type PlacedToxic, putToxics, removeToxics } from "./toxics.ts";
 
 /** How a cut link behaves: each mode's name in plans, and the spelling that plan.json stores. */
-export const CUT_MODES = { drop: "silence", reject: "refusal", reset: "reset", truncate: "break" } as const;
+export const CUT_MODES = {
+  drop: "silence",
+  reject: "refusal",
+  reset: "reset",
+  truncate: "break",
+  blackhole: "blackhole",
+} as const;
 export type CutMode = (typeof CUT_MODES)[keyof typeof CUT_MODES];
+/** The modes that a proxy can produce. */
+type ProxyMode = Exclude<CutMode, "blackhole">;
 
 export const CUT_MODES_TEXT =
-  "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message.";
+  "`drop`: data is silently discarded. `reject`: connections are refused. `reset`: connections are reset when data is sent. `truncate`: each connection is closed in the middle of a message. `blackhole`: [packets are dropped](#blackholes), so nothing is acknowledged.";
 
-export const cutMode: z.ZodOptional<z.ZodType<CutMode>> = enumWithAliases(CUT_MODES)
+/** A blackhole needs a network namespace, so a nemesis never chooses one. */
+export const cutModes: z.ZodType<CutMode> = enumWithAliases(CUT_MODES, ["drop", "reject", "reset", "truncate"]);
+
+export const cutMode: z.ZodOptional<z.ZodType<CutMode>> = cutModes
   .optional()
   .describe(`${CUT_MODES_TEXT} Default: \`drop\`.`);
 
 /** The suffix that names the mode in a fault's description. */
 export function cutModeText(as: CutMode): string {
   return ` (${standardValue(CUT_MODES, as)})`;
+}
+
+/** Implements `FaultKind.dropsPackets` for the faults that have the setting `as`. */
+export function isBlackhole({ as }: { readonly as?: CutMode | undefined }): boolean {
+  return as === "blackhole";
+}
+
+/** Cuts links in the given mode. `open` is as for `Cut`: a blackhole has no direction. */
+export function cutOf(
+  context: FaultContext,
+  as: CutMode,
+  links: readonly DirectedLink[],
+  open: readonly DirectedLink[] = [],
+): Cut | Blackhole {
+  return as === "blackhole" ? new Blackhole(context, links) : new Cut(context, as, links, open);
 }
 
 /** Bytes that a connection carries before it is truncated: past the HTTP/2 and peer handshakes, and into a message. */
@@ -39,7 +66,7 @@ type Traffic = Readonly<Record<string, TrafficJson>>;
  */
 export class Cut {
   readonly #context: FaultContext;
-  readonly #as: CutMode;
+  readonly #as: ProxyMode;
   readonly #links: readonly DirectedLink[];
   /** The links that must keep working: the reverse direction of a one-way cut. */
   readonly #open: readonly DirectedLink[];
@@ -51,13 +78,18 @@ export class Cut {
   #hasUndo = false;
   /** In `reject` mode: re-enables the proxies that no other fault keeps disabled. */
   #reopen: Release | null = null;
-  #whyUnused: (() => Promise<string | null>) | null = null;
+  #whyUnused: WhyUnused | null = null;
   #heldBytes = 0;
   #leakedBytes = 0;
   #openBytes = 0;
   #connections = 0;
 
-  constructor(context: FaultContext, as: CutMode, links: readonly DirectedLink[], open: readonly DirectedLink[] = []) {
+  constructor(
+    context: FaultContext,
+    as: ProxyMode,
+    links: readonly DirectedLink[],
+    open: readonly DirectedLink[] = [],
+  ) {
     this.#context = context;
     this.#as = as;
     this.#links = linksIn(context.cluster, links);
@@ -109,7 +141,7 @@ export class Cut {
       if (!hasEvidence) await probeLinks(proxiesOf(this.#links), this.#context.toxiproxy);
       await this.#count();
     }
-    const between = [...new Set(this.#links.map(({ from, to }) => `${from} to ${to}`))].join(", ");
+    const between = endsText(this.#links);
     if (this.#as !== "break" && this.#leakedBytes > 0) return `${this.#leakedBytes} bytes leaked from ${between}`;
     if (this.#heldBytes === 0 && this.#connections === 0) return `there was no traffic to block from ${between}`;
     if (this.#open.length > 0 && this.#openBytes === 0)
@@ -201,7 +233,7 @@ export class Cut {
   }
 }
 
-function toxicOf(as: CutMode, bytes: number): ToxicSettings | null {
+function toxicOf(as: ProxyMode, bytes: number): ToxicSettings | null {
   switch (as) {
     case "silence":
       return { type: "timeout", attributes: { timeout: 0 } };

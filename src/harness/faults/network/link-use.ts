@@ -14,7 +14,6 @@ import { probedBytes } from "./probe-link.ts";
 /** Members that have heard nothing from each other for this many election timeouts no longer have a leader. */
 const SILENT_ELECTIONS = 3;
 const SERVES_TIMEOUT_MS = 1000;
-const BYPASSED = "they must dial their peers at the addresses that faultline gives them";
 
 type Context = Pick<FaultContext, "cluster" | "toxiproxy" | "storeSettings">;
 /** The bytes that the proxies of some links have received since the launch. */
@@ -25,21 +24,22 @@ interface Usage {
   returned(links: readonly DirectedLink[]): number;
 }
 
+/** `hasSent` says that the store has sent packets which the proxies never saw. Default: false. */
+export type WhyUnused = (hasSent?: boolean) => Promise<string | null>;
+
 /**
  * Call it when the fault begins. The result tells at the fault's end why the store did not depend on these links. It
  * resolves with null if neither the proxies' counters nor the members' sockets show that. Applications have
  * `onUsedLinks` instead.
  */
-export async function watchLinkUse(
-  links: readonly DirectedLink[],
-  context: Context,
-): Promise<() => Promise<string | null>> {
+export async function watchLinkUse(links: readonly DirectedLink[], context: Context): Promise<WhyUnused> {
   const { cluster } = context;
   if (isAppCluster(cluster)) return async () => null;
   const before = await readUsage(context);
   const startMs = performance.now();
+  const advice = adviceOn(cluster);
   const betweenMembers = links.filter(({ from, to }) => isMember(cluster, from) && isMember(cluster, to));
-  const whyUncounted = async (): Promise<string | null> => {
+  const whyUncounted = async (hasSent: boolean): Promise<string | null> => {
     const now = before === null ? null : await readUsage(context);
     if (before === null || now === null) return null;
     if (betweenMembers.length === 0)
@@ -47,11 +47,11 @@ export async function watchLinkUse(
     // Followers may never talk to each other, so their link counts if both talk to some peer through a proxy.
     const usesProxies = (member: string): boolean => now.dialled(linksAround(member, cluster)) > 0;
     if (!betweenMembers.some(({ from, to }) => usesProxies(from) && usesProxies(to)))
-      return `the members have sent nothing through its proxies in the whole run; ${BYPASSED}`;
-    const hasLeft = await servesInSilence(before, performance.now() - startMs, context);
-    return hasLeft ? `the members served, but sent nothing through any proxy while it lasted; ${BYPASSED}` : null;
+      return `the members have sent nothing through its proxies in the whole run; ${advice}`;
+    const hasLeft = !hasSent && (await servesInSilence(before, performance.now() - startMs, context));
+    return hasLeft ? `the members served, but sent nothing through any proxy while it lasted; ${advice}` : null;
   };
-  return async () => (await whyUncounted()) ?? (await whyAvoided(betweenMembers, cluster));
+  return async (hasSent = false) => (await whyUncounted(hasSent)) ?? (await whyAvoided(betweenMembers, cluster));
 }
 
 /**
@@ -64,7 +64,14 @@ async function whyAvoided(links: readonly DirectedLink[], cluster: LaunchedClust
   const connections = (await cluster.directConnections?.()) ?? [];
   const direct = connections.find(({ from, to }) => isAffected(from, to) || isAffected(to, from));
   if (direct === undefined) return null;
-  return `${direct.from} is connected to ${direct.to} directly, so the members avoid its proxies; ${BYPASSED}`;
+  return `${direct.from} is connected to ${direct.to} directly, so the members avoid its proxies; ${adviceOn(cluster)}`;
+}
+
+function adviceOn({ builds: { initial } }: LaunchedCluster): string {
+  if (initial.role?.isRedirected === true)
+    return "only TCP to a peer's {peer} or {client} is redirected, and only from processes that keep their primary group";
+  const orRedirect = initial.role === undefined ? "" : ", or have `peerDialing: redirect`";
+  return `they must dial their peers at the addresses that faultline gives them${orRedirect}`;
 }
 
 /** Detects members that use the proxies only to find each other, and then the addresses that their peers advertise. */

@@ -47,6 +47,11 @@ export function proxiesOf(links: readonly DirectedLink[]): readonly string[] {
   return [...new Set(links.map(({ proxy }) => proxy))];
 }
 
+/** For example "n1 to n2, n2 to n1". */
+export function endsText(links: readonly DirectedLink[]): string {
+  return [...new Set(links.map(({ from, to }) => `${from} to ${to}`))].join(", ");
+}
+
 /** Groups directed pairs by their first end. */
 export function receiversOf(pairs: readonly (readonly [string, string])[]): LinkFault["receivers"] {
   const bySender = [...groupBy(pairs, ([sender]) => sender)];

@@ -2,6 +2,7 @@
 import { connect } from "node:net";
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import { isInPrivateNetwork } from "../../host/private-network.ts";
 import { type DirectedLink, proxiesOf } from "./links.ts";
 
 /** Timeout for one probe: long enough for a local proxy to count the bytes that it received. */
@@ -26,7 +27,8 @@ export async function probeLinks(proxies: readonly string[], toxiproxy: Toxiprox
   const { hostname } = new URL(toxiproxy.url);
   const reachable = states.flatMap(({ name, listen, enabled }) => {
     const [, host, port] = /^(.*):(\d+)$/.exec(listen) ?? [];
-    return host === hostname && enabled && proxies.includes(name) ? [{ name, port: Number(port) }] : [];
+    const isHere = host === hostname || isInPrivateNetwork();
+    return isHere && enabled && proxies.includes(name) ? [{ name, port: Number(port) }] : [];
   });
   const probes = getOrAdd(PROBES, toxiproxy, () => new Map<string, number>());
   for (const { name } of reachable) probes.set(name, (probes.get(name) ?? 0) + 1);

@@ -1,7 +1,7 @@
 /** Injects a partition between members, for `partition`, `bridge` and `ring`. */
 import { isAppCluster } from "../../apps/cluster/applications.ts";
 import type { FaultContext, StatedFault } from "../fault.ts";
-import { Cut, type CutMode, cutModeText } from "./cut.ts";
+import { type CutMode, cutModeText, cutOf } from "./cut.ts";
 import { flapText } from "./flap.ts";
 import { type Isolation, linksOf } from "./isolate.ts";
 import { receiversOf } from "./links.ts";
@@ -23,7 +23,7 @@ export async function injectPartition(
   context: FaultContext,
 ): Promise<StatedFault> {
   const open = way === undefined ? [] : linksOf(pairs.map(([from, to]) => [to, from] as const));
-  const cut = new Cut(context, as, linksOf(pairs), open);
+  const cut = cutOf(context, as, linksOf(pairs), open);
   await cut.place();
   const effect = as === "break" || everyMs !== undefined ? "unreliable" : "cut";
   return {

@@ -3,7 +3,7 @@ import { adminFailureText } from "../../model/admin.ts";
 
 import type { RunEvent } from "../../model/events.ts";
 import { refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
-import { formatCounts, formatDuration, formatFaultMetric, plural } from "../../model/format.ts";
+import { formatCounts, formatDuration, formatFaultMetric, formatRoughDuration, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
@@ -109,7 +109,9 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
     case "caught-up":
       return `${event.members.join(", ")} caught up`;
     case "fault-healed":
-      return `fault ${event.fault} healed`;
+      return event.silenceNs === undefined
+        ? `fault ${event.fault} healed`
+        : `fault ${event.fault} healed; TCP may take ${formatRoughDuration(event.silenceNs)} to retransmit`;
     case "fault-measured":
       return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
     case "lock-sites":

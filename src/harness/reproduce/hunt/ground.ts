@@ -31,6 +31,8 @@ export interface GroundOptions {
   readonly other?: { readonly target: string; readonly build: ServerBuild } | undefined;
   /** Whether plans use the triggers of the builds' known bugs as often as any other feature. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
+  /** Whether some partitions drop packets. Default: false. */
+  readonly drawsBlackholes?: boolean | undefined;
 }
 
 export interface Ground extends GroundOptions, Pick<Registry, "faults" | "workloads"> {

@@ -9,16 +9,20 @@ import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-
 import { diagnose } from "../../diagnosis/diagnose.ts";
 import { etcdBuildsOf } from "../../diagnosis/match.ts";
 import { readFacts } from "../../diagnosis/read-facts.ts";
+import { CUT_CLIENTS } from "../../faults/kinds/cut-clients.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
 import { isFileTarget, type LaunchedTarget, type Plan, type Runtime } from "../../model/plan.ts";
+import { withProxies } from "../../model/proxies.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
+import { networkNeedOf } from "../../run/launch/private-network.ts";
+import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { readAppRecords } from "../../stored/run-files.ts";
@@ -31,7 +35,7 @@ import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
 import { HuntMemory, type StoredFindings } from "./findings.ts";
-import { emptyPlan, type Ground, groundOf } from "./ground.ts";
+import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./ground.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { KeptData } from "./kept-data.ts";
@@ -60,6 +64,8 @@ export interface HuntRequest {
   readonly upgrade?: { readonly target: LaunchedTarget; readonly text: string } | undefined;
   /** Whether the builds' known bugs are triggered at the full rate, and fail the hunt. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
+  /** Whether some partitions drop packets. Default: false. */
+  readonly drawsBlackholes?: boolean | undefined;
   /** The plan whose cluster, workloads and applications all plans keep. Default: none. */
   readonly base?: Plan | undefined;
   /** Where the members run if there is no `base`, which has its own runtime. Default: as processes. */
@@ -98,6 +104,22 @@ export function isRepeatedBySeed({ name, apps }: Plan): boolean {
 /** Where a plan that its seed does not repeat is saved if its run ended without a folder. */
 export function savedPlanFile(reportsDir: string, { name }: Plan): string {
   return join(reportsDir, `${name}.yaml`);
+}
+
+/**
+ * For each build, a plan that asks of the network what the hunt's plans will. Throws `RunError` if that rules out the
+ * hunt's runtime, proxy or applications.
+ */
+export function typicalPlans(request: HuntRequest, registry: Registry): readonly LoadedPlan[] {
+  const { target, upgrade, base, runtime = "process", drawsBlackholes = false } = request;
+  const fault = { kind: CUT_CLIENTS.name, member: "n1", as: "blackhole" };
+  const faults = drawsBlackholes ? [{ name: "blackhole", fault, phase: FAULT_PHASE, atMs: 0, durationMs: 0 }] : [];
+  const plans = [target, ...(upgrade === undefined ? [] : [upgrade.target])].map((one) => {
+    const start = base ?? emptyPlan(one, runtime, registry);
+    return { plan: withProxies({ ...start, target: one, faults }), registry };
+  });
+  if (networkNeedOf(plans) !== null) for (const loaded of plans) refuseImpossible({ ...loaded, withoutLoad: true });
+  return plans;
 }
 
 /**
@@ -228,7 +250,7 @@ export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): Pl
 async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {
   const { progress, interruption, environment } = context;
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
-  const { target, upgrade, base, includeKnownBugs } = request;
+  const { target, upgrade, base, includeKnownBugs, drawsBlackholes } = request;
   const runtime = base?.runtime ?? request.runtime ?? "process";
   // A release's official image needs no Go on this machine, which its program would.
   const findBuild = runtime === "docker" ? (await import("../../run/launch/containers.ts")).findImage : findProgram;
@@ -249,5 +271,14 @@ async function groundOn(request: HuntRequest, registry: Registry, context: Serie
     return runtime === "docker" && isFileTarget(target) ? whyNoRoleDiskFault(initial, type) : null;
   };
   const builds = { initial, others: new Map(), whyNoDiskFault: whyNotOnHost };
-  return groundOf({ registry, target, builds, base, runtime: request.runtime, other, includeKnownBugs });
+  return groundOf({
+    registry,
+    target,
+    builds,
+    base,
+    runtime: request.runtime,
+    other,
+    includeKnownBugs,
+    drawsBlackholes,
+  });
 }

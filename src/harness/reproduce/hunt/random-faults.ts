@@ -35,6 +35,8 @@ const LEASE_EXPIRY_SHARE = 0.7;
 const HOLDER_CUTS = 3;
 /** How often a triggered fault is aimed at the member that its trigger concerns. */
 const AIMED_SHARE = 0.7;
+/** How often a partition drops packets, in a hunt that asks for that. */
+const BLACKHOLE_SHARE = 0.5;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
@@ -298,8 +300,10 @@ class Schedule {
   }
 
   /** Returns null if these settings are invalid, or impossible in the plan. */
-  #accept(kind: FaultKind, written: object, role: Role | undefined): Drawn | null {
+  #accept(kind: FaultKind, drawn: object, role: Role | undefined): Drawn | null {
     const { ground, plan, found } = this.#options;
+    const mayDrop = ground.drawsBlackholes === true && kind.dropsPackets !== undefined && !("direction" in drawn);
+    const written = mayDrop && this.#draw.chance(BLACKHOLE_SHARE) ? { ...drawn, as: "blackhole" } : drawn;
     const { success, data: settings } = kind.settings.safeParse(written);
     if (!success) return null;
     const members = role?.count ?? plan.members;

@@ -33,6 +33,7 @@ import { RunError } from "../error.ts";
 import { whyTooLong } from "../history-size.ts";
 import type { LoadedPlan } from "../plan-file.ts";
 import { kindOf, otherTargets } from "./extra-targets.ts";
+import { networkNeedOf, whyNotInPrivateNetwork } from "./private-network.ts";
 import { loadParts } from "./requirements.ts";
 
 /** A plan, and how it is to be used. */
@@ -78,6 +79,9 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
     firstReason(targets.slice(1), (other) => whyNoUpgradeTo(other, use)) ??
     firstReason(targets, (launched) => whyNoCapability(launched, use));
   if (unsupported !== null) return new RunError(unsupported, "usage");
+  const need = networkNeedOf([use]);
+  const conflict = need === null ? null : whyNotInPrivateNetwork(plan, need);
+  if (conflict !== null) return new RunError(conflict, "usage");
   const unavailable = whyNotInRuntime(plan) ?? firstReason(targets, (launched) => whyNoImage(launched, use));
   return unavailable === null ? null : new RunError(unavailable, "environment");
 }
@@ -192,7 +196,8 @@ function whyNoSetup(kind: FaultKind, fault: Fault, plan: Plan): string | null {
   if (plan.runtime === "kubernetes" && kind.restoresFrom !== undefined)
     return "a cluster in pods cannot be restored: use --runtime process or docker";
   if (plan.proxy !== "toxiproxy") return null;
-  if (kind.usesEmbeddedProxy?.(fault) === true) return "Shopify's Toxiproxy cannot inject it: use --proxy embedded";
+  if (kind.usesEmbeddedProxy?.(fault) === true || kind.dropsPackets?.(fault) === true)
+    return "Shopify's Toxiproxy cannot inject it: use --proxy embedded";
   const { megabytes, injectable } = kind.diskNeeds?.(fault) ?? {};
   if (usesVolumes(plan) && (megabytes !== undefined || injectable === true))
     return "disks are controlled from the proxy's container, and Shopify's image cannot do that: use --proxy embedded";

@@ -21,6 +21,7 @@ import {
 } from "../../metrics/latest-latencies.ts";
 import { meetsThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import type { LatencyAfterFaults } from "../../model/account.ts";
+import { lastEffectNs } from "../../model/fault-spans.ts";
 import { DEGRADATION_METRIC } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
@@ -64,8 +65,8 @@ export async function measureDegradation(
   const injections = journal.events.filter(({ kind }) => kind === "fault-injected");
   const heals = journal.events.filter(({ kind }) => kind === "fault-healed");
   const faultNs = injections[0]?.atNs;
-  const healedNs = heals.at(-1)?.atNs;
-  if (faultNs === undefined || healedNs === undefined || heals.length < injections.length) return null;
+  const healedNs = lastEffectNs(heals);
+  if (faultNs === undefined || healedNs === null || heals.length < injections.length) return null;
   const thresholds = readThresholds(plan).thresholds.filter(({ figure }) => figure === DEGRADATION_METRIC);
   // A trial only asks whether the plan fails, which a warning does not change.
   if (isTrial && thresholds.length === 0) return null;

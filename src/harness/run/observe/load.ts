@@ -44,7 +44,7 @@ import type { DegradationContext } from "./degradation.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
-import { awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
+import { awaitRetransmissions, awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
 import { RestoreRecorder } from "./restore.ts";
 import { ServerMeter, type ServerReadings } from "./server-meter.ts";
 import { lateWrites, settle } from "./settle.ts";
@@ -323,6 +323,7 @@ async function afterLoad(
 ): Promise<readonly AppRecord[]> {
   const { plan, registry, journal, signal, progress } = context;
   await context.inStep?.();
+  await awaitRetransmissions(context);
   const checks = plan.checks.filter((name) => !deniedChecks(journal.events).some(({ check }) => check === name));
   const settling = { ...context, checks, recoveryMs: recoveryMsOf(plan, registry) };
   const settled = signal.aborted ? null : await settle(settling, driver, sharesStore(plan));

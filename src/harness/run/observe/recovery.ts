@@ -1,5 +1,6 @@
 /** Decides how long a plan's cluster may take to recover from a fault, and verifies that it did. */
 
+import { setTimeout as delay } from "node:timers/promises";
 import { isTooManyRequests } from "../../../client/errors.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
@@ -12,6 +13,8 @@ import { Keys } from "../../load/keys.ts";
 import { lacksSpace } from "../../load/outcomes.ts";
 import type { ProbeResult, ProbeSettings } from "../../load/recovery/probe.ts";
 import { isOfLoad, MIX, type RecoveryFailure, type ShapeTotal, WATCH_STREAM, WATCHERS } from "../../model/account.ts";
+import { lastEffectNs } from "../../model/fault-spans.ts";
+import { formatRoughDuration } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { mayReachQuota, quotaBytesOf } from "../../model/quota.ts";
@@ -39,6 +42,14 @@ export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
 /** How long each step after the load waits for the cluster to recover. */
 export function recoveryMsOf(plan: Plan, registry: Registry): number {
   return Math.max(RECOVERY_TIMEOUT_MIN_MS, RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry));
+}
+
+/** Waits until TCP has retransmitted the packets that faults have dropped. The recovery time begins only then. */
+export async function awaitRetransmissions({ journal, signal }: RecoveryContext): Promise<void> {
+  const waitNs = (lastEffectNs(journal.events) ?? 0) - journal.nowNs();
+  if (waitNs <= 0 || signal.aborted) return;
+  journal.note(`waiting ${formatRoughDuration(waitNs)} for TCP to retransmit the packets that were dropped`);
+  await delay(waitNs / 1e6, undefined, { signal }).catch(() => undefined);
 }
 
 /**

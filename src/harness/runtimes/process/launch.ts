@@ -12,10 +12,13 @@ import type { RestoreJob, Slot } from "../../cluster/host.ts";
 import { MemberInstruments } from "../../cluster/instruments.ts";
 import type { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
+import { groupOf } from "../../cluster/roles/redirects.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import { ManagedProcess, type ProcessExit } from "../../host/managed-process.ts";
+import { networkTool } from "../../host/private-network.ts";
 import { memberEnvironment } from "../../targets/command-line.ts";
+import type { UnixUser } from "../../targets/file/programs.ts";
 import { ChildHandle } from "./child.ts";
 import { type LaunchOptions, LocalHost, withLocalNetwork } from "./local-host.ts";
 
@@ -45,6 +48,15 @@ export class ProcessHost extends LocalHost<ProcessSlot> {
   protected slotFor(instance: Instance): ProcessSlot {
     return new ProcessSlot(instance, this);
   }
+}
+
+/** The prefix that runs a command as `user` and with `group` as its primary group. The user keeps its own groups. */
+function identityPrefix(user: UnixUser | undefined, group: number | null): readonly string[] {
+  if (group === null)
+    return user === undefined ? [] : ["setpriv", `--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
+  const asUser = user === undefined ? [] : [`--reuid=${user.uid}`];
+  const own = user === undefined ? (process.getgroups?.() ?? []) : [user.gid];
+  return [networkTool("setpriv"), ...asUser, `--regid=${group}`, `--groups=${own.join(",")}`];
 }
 
 class ProcessSlot extends ChildHandle implements Slot {
@@ -118,11 +130,10 @@ class ProcessSlot extends ChildHandle implements Slot {
   }
 
   #spawn({ argv, environment }: Command, logFile: string, onOutput?: (bytes: Buffer) => void): ManagedProcess {
-    const { commandPrefix, registry } = this.#host;
+    const { commandPrefix, registry, instances } = this.#host;
     const { user, stopSignal = "SIGTERM", withDescendants = false, application } = this.#instance.role;
     // The user changes last, because entering the disks' namespace needs root.
-    const asUser =
-      user === undefined ? [] : ["setpriv", `--reuid=${user.uid}`, `--regid=${user.gid}`, "--clear-groups"];
+    const asUser = identityPrefix(user, groupOf(this.#instance, instances));
     return ManagedProcess.start({
       name: this.#instance.name,
       command: [...commandPrefix, ...asUser, ...argv],

@@ -13,9 +13,11 @@ import { localUrl, type ProxyControl, type ProxyProgram } from "../../cluster/pr
 import { firstResponse } from "../../cluster/ready.ts";
 import { fileRoles } from "../../cluster/roles/file-roles.ts";
 import { reserveInstances, routesOf, withoutProxies } from "../../cluster/roles/layout.ts";
+import { redirectRules } from "../../cluster/roles/redirects.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import { serverRole } from "../../cluster/roles/server-role.ts";
 import { logTail, ManagedProcess } from "../../host/managed-process.ts";
+import { RuleTable } from "../../host/nftables.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
 import { NO_PROXY } from "../../model/proxies.ts";
@@ -72,6 +74,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   readonly #helpers: ManagedProcess[] = [];
   /** The members' dedicated file systems. Null if they write to the host's own. */
   #mounts: MountedDisks | null = null;
+  /** Null unless the connections of some role are redirected to the proxies. */
+  #redirects: RuleTable | null = null;
 
   constructor(options: LaunchOptions, network: LocalNetwork) {
     const { runDir, target, proxy } = options;
@@ -114,7 +118,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     return description;
   }
 
-  /** Starts the proxies and the peer dialer. Resolves with their description. */
+  /** Starts the proxies, and routes the peers through them. Resolves with their description. */
   async #openLinks(): Promise<string> {
     const { control } = this;
     const { proxy } = this.options;
@@ -123,6 +127,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     const routes = routesOf(this.instances);
     for (const { listenPort } of routes) await this.#network.ports.release(listenPort);
     await control.populate(routes.map(({ listenPort, ...spec }) => spec));
+    const rules = redirectRules(this.instances);
+    if (rules.length > 0) this.#redirects = await RuleTable.create("redirects", rules);
     const dialling = this.instances.filter(({ role }) => role.peerDialing === "socks5");
     if (dialling.length > 0) await this.#startDialer(dialling);
     // The SOCKS5 hop adds latency, so the report mentions it.
@@ -137,8 +143,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
 
   /** Returns `environment` with the instance's SOCKS5 server as its proxy, if its role needs one. */
   withDialer({ role, socksPort }: Instance, environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-    if (role.peerDialing !== "socks5") return environment;
-    if (this.options.proxy === null) return withoutProxyVariables(environment);
+    if (role.peerDialing === "direct") return environment;
+    if (role.peerDialing === "redirect" || this.options.proxy === null) return withoutProxyVariables(environment);
     return dialerEnvironment(environment, socksPort, role.peerScheme === "https");
   }
 
@@ -152,6 +158,8 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
     // Failing to save the data must not keep the run from its verdict.
     await this.#mounts?.save().catch(() => undefined);
     await Promise.all(this.#helpers.map((helper) => helper.stop(HELPER_GRACE_MS)));
+    // Rules that remain match only a member's group, and end with the namespace.
+    await this.#redirects?.remove().catch(() => undefined);
     await this.#network.ports.close();
     this.registry.close();
   }

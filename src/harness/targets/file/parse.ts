@@ -55,7 +55,8 @@ export function rolesOf({ name, roles, members, leader = true, commands = {} }: 
       count: role.count ?? (isServing ? null : 1),
       hasApi: isServing || role.ready === "range" || role.ready === "leader",
       hasLeader: role.ready === "leader",
-      hasPeers: used.includes("peers"),
+      hasPeers: used.includes("peers") || role.peerDialing === "redirect",
+      ...(role.peerDialing === "redirect" && { isRedirected: true }),
       links: roles.map(({ name }) => name).filter((name) => uses(role, `link.${name}`)),
       ...(settings && { settings }),
     };

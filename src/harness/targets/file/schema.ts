@@ -41,7 +41,7 @@ export interface RoleDescription {
   readonly readyTimeout: number;
   readonly startTimeout: number;
   readonly stopSignal: (typeof STOP_SIGNALS)[number];
-  readonly peerDialing: "direct" | "socks5";
+  readonly peerDialing: "direct" | "socks5" | "redirect";
   readonly metrics: string;
 }
 
@@ -95,10 +95,10 @@ const role = z.strictObject({
     .describe("How long a process may take to become ready at the launch. `prepare` may take as long again."),
   stopSignal,
   peerDialing: z
-    .enum(["direct", "socks5"])
+    .enum(["direct", "socks5", "redirect"])
     .default("direct")
     .describe(
-      "`direct`: each process has its own `{peers}`. `socks5`: all have the same, and HTTP_PROXY routes them, as Go etcd needs.",
+      "`direct`: each process has its own `{peers}`. `socks5`: all have the same, and HTTP_PROXY routes them, as Go etcd needs. `redirect`: nftables routes them, for any program. It needs Linux and root.",
     ),
   metrics: z
     .string()

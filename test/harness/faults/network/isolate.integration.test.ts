@@ -79,7 +79,7 @@ test("a one-way partition blocks one direction and verifies that the other is op
   await heal();
 });
 
-for (const as of Object.values(CUT_MODES))
+for (const as of Object.values(CUT_MODES).filter((mode) => mode !== "blackhole"))
   test(`connections that a cut (${as}) closes are counted`, { timeout }, async (t) => {
     const { cluster, listen } = await fakeCluster(t);
     const address = listen.get(clientProxy("n2")) ?? "";
