@@ -1,20 +1,25 @@
 # The release gate: faultline suite release --target ts=DIR --against ts=LAST
 name: release
-description: Fault tests, a short soak and a hunt on a build, plus a rolling upgrade from the last release (--against) and a performance comparison with it.
-budget: 45m
+description: Conformance, fault tests, a short soak and a hunt on a build, which must also upgrade from the last release (--against) and be no worse than it.
+budget: 60m
 targets: [ts]
 
+conformance: true
 upgrades: [upgrade]
-# `kubernetes` runs below its own rate, which saturates a runner with two slow cores.
+# `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
   - quickstart
-  - faults
-  - failover
-  - { plan: kubernetes, rate: 300 }
+  - { plan: faults, comparePrevious: true }
+  - { plan: failover, comparePrevious: true }
+  - { plan: partial-partition, comparePrevious: true }
+  - { plan: five-members, comparePrevious: true }
+  # The plan's own rate saturates a runner with two slow cores.
+  - { plan: kubernetes, rate: 300, comparePrevious: true }
   - api
   - locks
   - lease-churn
-  - operations
+  - { plan: operations, comparePrevious: true }
+  - restore
   - bugs/etcd-15247
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
@@ -25,6 +30,7 @@ plans:
 compare:
   # Beside the default limits, no class of the mix may be several times slower in its median or its tail.
   - plan: classes
+    name: compare steady
     budget: 15m
     limits:
       - get-linearizable.steady.p50 3x
@@ -39,9 +45,10 @@ compare:
       - update.steady.p98 3x
       - delete.steady.p50 3x
       - delete.steady.p98 3x
-# The soak and the hunt fit even if the comparison takes all of its time. They are optional for a smaller --budget.
+# The soak and the hunt fit even if the comparison takes all of its time, and a difference from the last release has to
+# be measured again. They are optional for a smaller --budget.
 hunts:
-  - { budget: 7m, optional: true }
+  - { budget: 6m, optional: true }
 # Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }

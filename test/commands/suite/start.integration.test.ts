@@ -54,7 +54,7 @@ test("the shipped suites have no warning until their budget is too short, and th
   assert.deepEqual(suiteWarnings(await loadSuite("nightly", { registry: BUILT_IN })), []);
   const release = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
   assert.deepEqual(suiteWarnings(release), []);
-  const [warning] = suiteWarnings({ ...release, budgetMs: 12 * 60_000 });
-  const [, minutes] = /no time for compare classes on ts: allow at least --budget (\d+)m$/.exec(warning);
+  const [warning] = suiteWarnings({ ...release, budgetMs: 22 * 60_000 });
+  const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
   assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
 });

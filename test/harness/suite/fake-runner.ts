@@ -152,6 +152,16 @@ export class FakeSuiteRunner {
   }
 }
 
+/** A run with an outage of this many seconds in each interval. */
+export function withOutages(seconds: Readonly<Record<string, number>>): ScriptedResult {
+  const interval = { samples: 1000, durationNs: 20e9, isFaulted: true };
+  const serviceLevels = Object.entries(seconds).flatMap(([name, outage]) => [
+    { name: `put@others.${name}.outage`, value: outage * 1e9, ...interval },
+    { name: `put@others.${name}.errors`, value: 0, ...interval },
+  ]);
+  return { serviceLevels };
+}
+
 /** A `FakeSuiteRunner` whose directory is removed after the test. */
 export function fakeSuiteRunner(t: TestContext): FakeSuiteRunner {
   const made = new FakeSuiteRunner();

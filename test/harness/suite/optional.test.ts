@@ -4,16 +4,17 @@ import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
-import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
-const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
+const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "etcd" });
 /** A slow runner, on which the comparison needs its whole budget and any other plan 25 s more than its load. */
 const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
   promises: { exitCode: 2 },
-  "compare classes": { tookMs: 15 * MINUTE_MS },
+  conformance: { tookMs: 1.5 * MINUTE_MS },
+  "compare steady": { tookMs: 15 * MINUTE_MS },
   soak: { tookMs: 11 * MINUTE_MS },
-  hunt: { tookMs: 8 * MINUTE_MS },
+  hunt: { tookMs: 7 * MINUTE_MS },
 };
 
 function loadMs(name: string): number {
@@ -21,27 +22,31 @@ function loadMs(name: string): number {
   return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
 }
 
-async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RUNNER = {}) {
+/** The first run of the entry `unlucky` is grossly worse than that of the previous build. */
+async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RUNNER = {}, unlucky = "") {
   const fake = fakeSuiteRunner(t);
   fake.spendsBudget = true;
   const plans: string[] = [];
   const { outcome } = await fake.run({ ...RELEASE, budgetMs }, (run) => {
     const [plan] = run.split(" on ");
+    const isUnlucky = plan === unlucky && !plans.includes(plan);
     plans.push(plan);
-    return { tookMs: loadMs(plan) + 25_000, ...SLOW_RUNNER[plan], ...results[plan] };
+    const outages = withOutages({ election: isUnlucky ? 9 : 2.5 });
+    return { tookMs: loadMs(plan) + 25_000, ...outages, ...SLOW_RUNNER[plan], ...results[plan] };
   });
-  return { outcome, afterComparison: plans.slice(plans.indexOf("compare classes") + 1), reports: fake.reports };
+  return { outcome, plans, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
 }
 
-test("the release suite has time for its search, its soak and its hunt on a slow runner", async (t) => {
-  const { outcome, afterComparison } = await release(t, RELEASE.budgetMs);
+test("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
+  const { outcome, plans, afterComparison } = await release(t, RELEASE.budgetMs, {}, "failover");
+  assert.equal(plans.filter((plan) => plan === "failover").length, 4);
   assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);
   assert.equal(outcome.status, "PASS");
   assert.equal(outcome.waived, undefined);
 });
 
 test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
-  const { outcome, afterComparison, reports } = await release(t, 28 * MINUTE_MS);
+  const { outcome, afterComparison, reports } = await release(t, 39 * MINUTE_MS);
   assert.deepEqual(afterComparison, ["faults again", "faults again"]);
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
@@ -49,15 +54,15 @@ test("a smaller budget skips the soak and the hunt with warnings, and leaves the
 });
 
 test("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
-  const tooShort = await release(t, 12 * MINUTE_MS);
+  const tooShort = await release(t, 28 * MINUTE_MS);
   assert.deepEqual(
     tooShort.outcome.reasons.map(({ subject }) => subject),
-    ["compare classes on ts"],
+    ["compare steady on ts"],
   );
   const violated = await release(t, RELEASE.budgetMs, { hunt: { exitCode: 2, broken: ["watch"] } });
   assert.equal(violated.outcome.status, "FAIL");
   const missed = ["member.run.memory-growth < 600MB/h"];
-  const unconfirmed = await release(t, RELEASE.budgetMs, { soak: { exitCode: 1, missed } });
+  const unconfirmed = await release(t, 55 * MINUTE_MS, { soak: { exitCode: 1, missed } });
   assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
 });
 

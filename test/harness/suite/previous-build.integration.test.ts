@@ -4,7 +4,7 @@ import { type TestContext, test } from "node:test";
 import type { Evidence } from "../../../src/harness/model/outcome.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { digestOf } from "../../../src/harness/suite/open.ts";
-import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "./fake-runner.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const HEAD = "name: gate\nbudget: 10m\nmustFail: null\nagainst: etcd\n";
 const ENTRY = "{ plan: steady, comparePrevious: true }";
@@ -14,16 +14,6 @@ const SLOW = withOutages({ cut: 7 });
 const CRASHED = { ...SLOW, exitCode: 1, crashes: ["panic"] };
 const STALL: Evidence = { subject: "run", kind: "inconclusive", cause: "host-stall", summary: "The host stalled" };
 const STALLED = { ...SLOW, exitCode: 3, evidence: [STALL] };
-
-/** A run with an outage of this many seconds in each interval. */
-function withOutages(seconds: Readonly<Record<string, number>>): ScriptedResult {
-  const interval = { samples: 1000, durationNs: 20e9, isFaulted: true };
-  const serviceLevels = Object.entries(seconds).flatMap(([name, outage]) => [
-    { name: `put@others.${name}.outage`, value: outage * 1e9, ...interval },
-    { name: `put@others.${name}.errors`, value: 0, ...interval },
-  ]);
-  return { serviceLevels };
-}
 
 /** Returns the status, the targets in the order of their runs, and the kinds of evidence about the comparison. */
 async function play(t: TestContext, ...results: ScriptedResult[]): Promise<string> {

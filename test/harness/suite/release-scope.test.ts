@@ -1,0 +1,113 @@
+/** Every RPC, kind of fault and check is in an entry of `suite release`, or has a reason here for being in none. */
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { randomPlan } from "../../../src/harness/reproduce/hunt/random-plan.ts";
+import { loadSuite } from "../../../src/harness/suite/load.ts";
+import * as services from "../../../src/proto/gen/rpc.ts";
+import { slowTest } from "../../support/effort.ts";
+import { groundFor } from "../reproduce/hunt/grounds.ts";
+
+/** What no entry lists, by the reason. */
+type Reasons = Readonly<Record<string, readonly string[]>>;
+
+const RPC_REASONS: Reasons = {
+  "only members send it, to each other, and every plan has several": Object.keys(services.Peer).map(
+    (method) => `Peer.${method}`,
+  ),
+  "it belongs to gRPC, and etcd's clients do not use it": ["Health.Watch"],
+};
+
+const DRAWN_BY_THE_HUNT = [
+  "change-users",
+  "clock",
+  "compact",
+  "corrupt",
+  "cut-clients",
+  "cut-link",
+  "defragment",
+  "disk",
+  "failpoint",
+  "fall-behind",
+  "grow",
+  "move-leader",
+  "packet-loss",
+  "power-loss",
+  "quota",
+  "replace-member",
+  "ring",
+  "rolling-restart",
+  "save-snapshots",
+  "shrink",
+  "stop",
+];
+
+const FAULT_REASONS: Reasons = {
+  "the hunt draws it": DRAWN_BY_THE_HUNT,
+  "it needs an instrumented build, on which the hunt draws it": ["delay-locks", "kill-at-lock", "pause-at-lock"],
+  "it acts on an application, not on the store": [
+    "revoke-lease",
+    "compact-watch",
+    "reset-connections",
+    "lose-response",
+  ],
+  "it only schedules the other kinds": ["nemesis"],
+};
+
+const CHECK_REASONS: Reasons = {
+  "it judges an application, not the store": [
+    "app-exclusion",
+    "app-failover",
+    "app-fencing",
+    "app-view",
+    "app-exits",
+    "app-verify",
+  ],
+  "it judges the recipes of the client library, whose calls the checks `lock` and `lease` cover": ["recipes"],
+  "Go etcd has no v2 API since 3.6, and a healthy build must be able to run every entry": ["v2"],
+};
+
+const ROWS_FOLDER = "src/harness/conformance/rows";
+const DRAWN_PLANS_MAX = 1000;
+
+const { entries } = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
+/** The plans that run as they are written. A comparison and a hunt derive their own. */
+const plans = entries.filter(({ part }) => ["upgrades", "plans", "search"].includes(part)).map(({ plan }) => plan);
+
+/** A reason for something that an entry has, or that no longer exists, fails too. */
+function assertScope(all: readonly string[], isInEntry: (name: string) => boolean, reasons: Reasons): void {
+  assert.deepEqual(all.filter((name) => !isInEntry(name)).sort(), Object.values(reasons).flat().sort());
+}
+
+test("every RPC is sent by a row of the gate's conformance test, or has a reason", () => {
+  assert.ok(entries.some(({ part }) => part === "conformance"));
+  const source = readdirSync(ROWS_FOLDER).map((file) => readFileSync(join(ROWS_FOLDER, file), "utf8"));
+  const code = source.join("\n").replaceAll(/\/\*.*?\*\/|\/\/[^\n]*|"[^"\n]*"/gs, "");
+  const named = new Set(code.match(/\b[A-Z]\w+\.[A-Z]\w+/g));
+  const rpcs = Object.entries(services).flatMap(([service, methods]) =>
+    Object.keys(methods).map((method) => `${service}.${method}`),
+  );
+  assertScope(rpcs, (rpc) => named.has(rpc), RPC_REASONS);
+});
+
+test("every kind of fault is in a plan of the gate, or has a reason", () => {
+  const injected = new Set(plans.flatMap(({ faults }) => faults.map(({ fault }) => fault.kind)));
+  const kinds = BUILT_IN.faults.map(({ name }) => name);
+  assertScope(kinds, (kind) => injected.has(kind), FAULT_REASONS);
+});
+
+test("every check is in a plan of the gate, or has a reason", () => {
+  const checks = BUILT_IN.checks.map(({ name }) => name);
+  assertScope(checks, (check) => plans.some((plan) => plan.checks.includes(check)), CHECK_REASONS);
+});
+
+slowTest("the gate's hunt draws the faults that are left to it", () => {
+  assert.ok(entries.some(({ part, argument }) => part === "hunts" && argument === ""));
+  const ground = groundFor("ts", { includeKnownBugs: false });
+  const undrawn = new Set(DRAWN_BY_THE_HUNT);
+  for (let seed = 0; seed < DRAWN_PLANS_MAX && undrawn.size > 0; seed++)
+    for (const { fault } of randomPlan(seed, "drawn", ground).faults) undrawn.delete(fault.kind);
+  assert.deepEqual([...undrawn], []);
+});
