@@ -31,6 +31,8 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
   const workspace = new Workspace(plan);
   t.after(() => workspace.remove());
   const junit = join(workspace.folder, "junit.xml");
+  const bencher = join(workspace.folder, "bencher.json");
+  const perfdash = join(workspace.folder, "perfdash.json");
   const { code, stdout, stderr } = await workspace.run(
     "--target",
     target,
@@ -40,21 +42,29 @@ async function run(t: TestContext, plan: string, target: string, seed = "1") {
     "--junit",
     junit,
     "--github",
+    `--bencher=${bencher}`,
+    `--perfdash=${perfdash}`,
   ).ended;
   const folder = workspace.runs()[0] as string;
   assert.ok(existsSync(join(folder, "report.html")), stderr);
   const page = readFileSync(join(folder, "report.html"), "utf8");
-  return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8") };
+  return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8"), bencher, perfdash };
 }
 
 test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {
-  const { code, stdout, stderr, folder, page, junit } = await run(t, PUTS, "mutant:failing-puts");
+  const { code, stdout, stderr, folder, page, junit, bencher, perfdash } = await run(t, PUTS, "mutant:failing-puts");
   assert.equal(code, 1, stdout);
   assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*internal error/m);
   assert.doesNotMatch(stdout, /VERDICT PASS/);
   assert.match(junit, /name="liveness" [^>]*><failure message="Liveness failure/);
   assert.match(stderr, /^::error title=faultline liveness::Liveness failure/m);
   assert.equal(/class="badge [^>]*>(\w+)/.exec(page)?.[1], "FAIL");
+  const errors = JSON.parse(readFileSync(bencher, "utf8"))["puts on mutant:failing-puts: put.steady"].errors.value;
+  assert.ok(errors >= 0.9 && errors < 1, String(errors));
+  const { data, unit } = JSON.parse(readFileSync(perfdash, "utf8")).dataItems.find(
+    ({ labels }) => labels.Operation === "put" && labels.Interval === "steady" && labels.Measure === "errors",
+  );
+  assert.deepEqual([data.Value.toFixed(3), unit], [(100 * errors).toFixed(3), "%"]);
 
   await t.test("shrink and fixed follow that outage, and no other", async () => {
     const builds = ["--old", "mutant:failing-puts", "--new", "ts", "--old-rate", "200/200"];
