@@ -19,8 +19,9 @@ plans:
   - locks
   - lease-churn
   - { plan: operations, comparePrevious: true }
-  - restore
   - bugs/etcd-15247
+  # Optional, so that a build without a program that restores backups, such as `ts@git:`, leaves it out by name.
+  - { plan: restore, optional: true }
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
   - plan: soak

@@ -93,7 +93,7 @@ test("the shipped suites run in containers, with baselines of their own, and res
     for (const [i, entry] of suite.entries.entries())
       for (const target of entry.targets) {
         const job = { part: entry.part, entry, target };
-        assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker /);
+        assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker( |$)/);
         assert.doesNotMatch(argumentsOf(job, plain, 1).join(" "), /--runtime/);
         assert.notEqual(entry.fingerprints[target]?.id, plain.entries[i]?.fingerprints[target]?.id);
         assert.equal(entry.fingerprints[target]?.isRevised, true);

@@ -155,14 +155,22 @@ async function loadOn(
     return { written, fit: { plan: (loaded ?? written).plan, settings, changes, whyUnfit: whyPointless } };
   }
   const whyRefused = refusesImpossible || runtime !== undefined ? whyImpossible : whyOutsideProfile;
-  const written = await load(target, request, options, whyRefused).catch((error: Error) => {
+  const maySkip = request.isOptional === true && request.part === "plans";
+  const whyInvalid = (loaded: LoadedPlan): string | null => whyRefused(maySkip ? withoutFaults(loaded) : loaded);
+  const written = await load(target, request, options, whyInvalid).catch((error: Error) => {
     throw fitted ?? error;
   });
   accessOf(written, { runtime });
   // The baseline of a comparison needs an image too.
   if (runtime !== undefined && request.part === "compare" && request.against !== null)
     accessOf(await load(request.against, request, options, whyRefused), { runtime });
-  return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit: null } };
+  const whyUnfit = maySkip && whyImpossible(withoutFaults(written)) === null ? whyImpossible(written) : null;
+  return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit } };
+}
+
+/** An optional plan is skipped on a build that cannot take one of its faults. Nothing else in it may be impossible. */
+function withoutFaults(loaded: LoadedPlan): LoadedPlan {
+  return { ...loaded, plan: { ...loaded.plan, faults: [] } };
 }
 
 /** The builds that must get the same plan as `target`, including it. */

@@ -20,7 +20,7 @@ import { validateSuite } from "./validate.ts";
 /** One plan of a suite, with the options that `faultline run` will get for it. */
 export type PlanRequest = Pick<
   SuitePlan,
-  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious"
+  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious" | "isOptional"
 > &
   Pick<Suite, "against">;
 

@@ -145,7 +145,9 @@ const entry = z
     targets: targets.describe("Overrides the suite's targets.").optional(),
     optional: z
       .boolean()
-      .describe("Runs after the other entries, and is skipped with a warning if it does not fit. Default: false.")
+      .describe(
+        "Runs after the other entries, and is skipped with a warning if it does not fit, or if the target cannot take its faults. Default: false.",
+      )
       .optional(),
     thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's."),
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),

@@ -40,14 +40,14 @@ async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RU
 test("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
   const { outcome, plans, afterComparison } = await release(t, RELEASE.budgetMs, {}, "failover");
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);
+  assert.deepEqual(afterComparison, ["faults again", "restore", "soak", "hunt"]);
   assert.equal(outcome.status, "PASS");
   assert.equal(outcome.waived, undefined);
 });
 
 test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
   const { outcome, afterComparison, reports } = await release(t, 39 * MINUTE_MS);
-  assert.deepEqual(afterComparison, ["faults again", "faults again"]);
+  assert.deepEqual(afterComparison, ["faults again", "restore", "faults again"]);
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
   assert.deepEqual(readSuiteHistory(reports).suiteRuns[0].outcome, outcome);
@@ -64,6 +64,18 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   const missed = ["member.run.memory-growth < 600MB/h"];
   const unconfirmed = await release(t, 55 * MINUTE_MS, { soak: { exitCode: 1, missed } });
   assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
+});
+
+test("a fault that the build cannot take skips an optional entry by name, but not a required one", async (t) => {
+  const load = (optional: boolean, more = {}) => {
+    const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, optional: ${optional} }] }`;
+    return loadSuite("-", { registry: BUILT_IN, target: ["ts@git:."], ...more }, text);
+  };
+  const { outcome, runs } = await fakeSuiteRunner(t).run(await load(true), () => ({}));
+  assert.deepEqual([outcome.status, ...runs.map((run) => run.outcome)], ["PASS", "passed", "skipped"]);
+  assert.match(runs[1].headline, /^Skipped: fault restore-backup-leader: this target has no program that restores/);
+  assert.equal((await load(true, { target: ["ts"] })).entries[1].whyUnfit, undefined);
+  await assert.rejects(load(false, { refusesImpossible: true }), /has no program that restores/);
 });
 
 test("an optional entry that a signal prevented is not waived", async (t) => {
