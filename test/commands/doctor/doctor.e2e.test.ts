@@ -130,7 +130,20 @@ test("--json gives each finding a state, a needed flag, descriptions and machine
   const found = findings(run);
   assert.deepEqual(
     [...found.keys()],
-    ["node", "cores", "memory", "disk", "ports", "docker", "etcd", "etcdctl", "go", "toxiproxy", "chromium"],
+    [
+      "node",
+      "cores",
+      "memory",
+      "disk",
+      "ports",
+      "nftables",
+      "docker",
+      "etcd",
+      "etcdctl",
+      "go",
+      "toxiproxy",
+      "chromium",
+    ],
   );
   for (const finding of found.values()) {
     assert.deepEqual(Object.keys(finding).sort(), ["enables", "figures", "found", "name", "needed", "remedy", "state"]);
