@@ -8,6 +8,7 @@ import { precedingFault, precedingText } from "../model/fault-spans.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
 import type { OperationRecord } from "../model/history.ts";
 import type { CheckResult, CounterexampleStep, Finding, FindingKind } from "../model/verdict.ts";
+import { harmRank } from "../policy/anomaly-classes.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
@@ -18,7 +19,7 @@ export interface CheckLabels {
   readonly rules?: readonly string[];
 }
 
-/** Counts all violations that a check finds, and keeps the earliest few. Those of one class become one finding. */
+/** Counts all violations that a check finds, and keeps the foremost few. Those of one class become one finding. */
 export class Findings {
   #kept: Finding[] = [];
   #total = 0;
@@ -53,7 +54,7 @@ export class Findings {
       return;
     }
     this.#kept.push(finding);
-    if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = earliestOf(this.#kept);
+    if (this.#kept.length >= 50 * FINDINGS_SHOWN_MAX) this.#kept = foremostOf(this.#kept);
   }
 
   /** Records that a violation of this rule and class occurred, even if another finding stands for it. */
@@ -62,10 +63,10 @@ export class Findings {
     this.#kinds.push({ ...(rule === undefined ? {} : { rule }), ...(name === undefined ? {} : { class: name }) });
   }
 
-  /** The earliest `FINDINGS_SHOWN_MAX` findings. Those without a time come last. */
-  earliest(): Finding[] {
+  /** The findings to show, in the order of `foremostOf`. */
+  foremost(): Finding[] {
     const classes = [...this.#byClass.values()].map(({ first, tally }) => ({ ...first, ...tally.counts() }));
-    return earliestOf([...this.#kept, ...classes]);
+    return foremostOf([...this.#kept, ...classes]);
   }
 
   /**
@@ -78,7 +79,7 @@ export class Findings {
     const isUndecided = otherwise === "history-released" || otherwise === "checker-budget";
     const hasNothing = checked === 0 && this.#total === 0 && !isUndecided;
     const rules = (check.rules ?? []).filter((rule) => this.#kinds.some((kind) => kind.rule === rule));
-    const findings = this.earliest();
+    const findings = this.foremost();
     const unlisted = this.#kinds.filter(
       (kind) =>
         !findings.some((listed) => listed.class === kind.class && (rules.length === 0 || listed.rule === kind.rule)),
@@ -127,9 +128,11 @@ function timeOf(finding: Finding): number {
   return finding.atNs ?? Number.MAX_SAFE_INTEGER;
 }
 
-/** As many findings as are shown, the earliest first. */
-export function earliestOf(findings: readonly Finding[]): Finding[] {
-  return findings.toSorted((a, b) => timeOf(a) - timeOf(b)).slice(0, FINDINGS_SHOWN_MAX);
+/** As many findings as are shown: the most harmful first, and of those the earliest. Those without a time come last. */
+export function foremostOf(findings: readonly Finding[]): Finding[] {
+  return findings
+    .toSorted((a, b) => harmRank(a.class) - harmRank(b.class) || timeOf(a) - timeOf(b))
+    .slice(0, FINDINGS_SHOWN_MAX);
 }
 
 /** Counts anomalies by member and by fault. */

@@ -72,6 +72,7 @@ export function stateText(key: string, state: KeyState | null): string {
   const fields = Object.entries({ "mod revision": state.modRevision, version: state.version });
   const known = fields.filter(([, value]) => value !== UNKNOWN).map((field) => field.join(" "));
   const value = state.value === UNKNOWN ? "" : ` = ${short(String(state.value), VALUE_MAX_CHARACTERS)}`;
+  if (known.length === 0 && value !== "") return `${key}${value}`;
   return `${key}${value} (${known.join(", ") || "from before the history"})`;
 }
 

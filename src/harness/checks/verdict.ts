@@ -15,6 +15,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
+import { harmRank, LEAST_HARM_RANK } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
 
@@ -65,7 +66,7 @@ export function combine(input: VerdictInput): Verdict {
     input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
     [
       ...runEvidence(input),
-      ...checks.flatMap(checkEvidence),
+      ...byHarm(checks).flatMap(checkEvidence),
       ...(input.liveness ?? []),
       ...declaredEvidence(input),
       ...leftOutEvidence(input),
@@ -86,6 +87,13 @@ export function combine(input: VerdictInput): Verdict {
     ...(input.sideStaleness?.length ? { sideStaleness: input.sideStaleness } : {}),
     serializableAsLinearizable: input.serializableAsLinearizable,
   };
+}
+
+/** The check with the most harmful finding first. One without findings has not failed, or follows from another's. */
+function byHarm(checks: readonly CheckResult[]): readonly CheckResult[] {
+  const rank = ({ verdict, findings: [first] }: CheckResult): number =>
+    verdict === "invalid" && first !== undefined ? harmRank(first.class) : LEAST_HARM_RANK + 1;
+  return checks.toSorted((a, b) => rank(a) - rank(b));
 }
 
 /** A denied check names the missing right, or is left out if the plan does not list it. */
@@ -159,7 +167,7 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   const others = reasons.filter(
     ({ source, kind }) => source?.type !== "check" && (status !== "FAIL" || kind !== "inconclusive"),
   );
-  const ofStore = checks.filter(({ subject }) => subject === undefined);
+  const ofStore = byHarm(checks).filter(({ subject }) => subject === undefined);
   const ofApps = checks.filter(({ subject }) => subject !== undefined);
   const isStoreAtFault =
     ofStore.some(({ verdict }) => verdict === "invalid") ||

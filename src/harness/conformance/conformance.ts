@@ -8,7 +8,7 @@ import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
 import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
-import { evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
+import { byHarm, evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
 
 interface ConformanceOptions extends SubjectOptions {
   readonly targets: readonly BenchTarget[];
@@ -99,7 +99,9 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
 /** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
 export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
   const { target: subject, profile, rows, crashed } = result;
-  const ofRows = rows.map((row) => evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile));
+  const ofRows = byHarm(rows).map((row) =>
+    evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile),
+  );
   const own = (kind: Evidence["kind"], text: string): readonly Evidence[] => [
     ...ofRows,
     { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },

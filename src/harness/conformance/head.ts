@@ -5,7 +5,7 @@ import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { countsText } from "./matrix.ts";
 import { statusText } from "./result.ts";
-import { evidenceOfRow, type RowResult } from "./verdict.ts";
+import { byHarm, evidenceOfRow, isHarmless, type RowResult } from "./verdict.ts";
 
 const ROWS_MAX = 3;
 
@@ -39,7 +39,12 @@ export function conformanceHead(
 function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof conformanceHead> {
   const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
   const known = outcome.notes.filter(({ kind }) => kind === "known").length;
-  const apart = known === 0 ? "" : `, apart from ${known} known or declared`;
+  const harmless = targets.flatMap(({ profile, rows }) => (profile === "kubernetes" ? rows.filter(isHarmless) : []));
+  const exceptions = [
+    ...(known === 0 ? [] : [`${known} known or declared`]),
+    ...(harmless.length === 0 ? [] : [plural(harmless.length, "harmless difference")]),
+  ];
+  const apart = exceptions.length === 0 ? "" : `, apart from ${exceptions.join(" and ")}`;
   const untested = new Set(
     targets.flatMap(({ profile, verdicts }) => verdicts.find((verdict) => verdict.profile === profile)?.untested ?? []),
   );
@@ -58,7 +63,7 @@ function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: read
   return { next: [{ text: "Remove what kept these rows from being tested, and run them again with `--only`." }] };
 }
 
-/** The rows that fail the target's own profile, and have no exemption. */
+/** The rows that fail the target's own profile, and have no exemption, the most harmful first. */
 function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
-  return rows.filter((row) => isFailure(evidenceOfRow(row.id, row, profile).kind));
+  return byHarm(rows).filter((row) => isFailure(evidenceOfRow(row.id, row, profile).kind));
 }

@@ -22,5 +22,7 @@ export function exemptUnchanged(
 
 /** A wrong response is the worst result, because a client can at least see a refusal or a timeout. */
 function isNoWorse(now: RowObservation, before: RowObservation): boolean {
+  // What was harmless to Kubernetes excuses nothing that harms it.
+  if (before.unread) return now.unread === true;
   return before.status === "wrong" || (now.status === before.status && now.cause === before.cause);
 }

@@ -8,6 +8,7 @@ import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchan
 import type { Pattern } from "./pattern.ts";
 import { type Exchange, RowEnded } from "./result.ts";
 import { requestOf, type SendOptions, type Store } from "./store.ts";
+import { readPartOf } from "./unread.ts";
 
 const EXCHANGES_MAX = 5;
 const POLL_MS = 100;
@@ -33,7 +34,10 @@ export interface ProbeContext {
   readonly signal: AbortSignal;
 }
 
-/** One execution of a row. A method that finds a difference rejects with `RowEnded`. */
+/**
+ * One execution of a row. A method that finds a difference rejects with `RowEnded`, unless kube-apiserver does not read
+ * what differs. The row then goes on, so that such a difference cannot hide a harmful one.
+ */
 export class Probe {
   readonly context: ProbeContext;
   readonly store: Store;
@@ -42,6 +46,7 @@ export class Probe {
   readonly all: { readonly key: string; readonly rangeEnd: string };
   /** What to say about the row if it is supported. */
   detail = "";
+  #unread: RowEnded | null = null;
   readonly #ended = new AbortController();
   readonly #deferred: (() => unknown)[] = [];
   /** Rendered on demand, because a row under load makes thousands. */
@@ -61,6 +66,16 @@ export class Probe {
   /** The last exchanges that went as expected. */
   get exchanges(): readonly Exchange[] {
     return this.#exchanges.map((render) => render());
+  }
+
+  /** The first difference in something that kube-apiserver does not read. */
+  get unread(): RowEnded | null {
+    return this.#unread;
+  }
+
+  /** Notes a difference that kube-apiserver cannot see. */
+  noteUnread(difference: RowEnded): void {
+    this.#unread ??= difference;
   }
 
   /** Sends a request, which must succeed with a response that matches `expected`, if that is given. */
@@ -109,19 +124,29 @@ export class Probe {
   ): void {
     const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
     const ending = endingOf(expectation, actual);
-    if (ending !== null && !this.store.isDisposable && isCompacted(actual))
+    if (ending === null) {
+      if (this.#exchanges.push(() => exchangeOf(expectation, actual)) > EXCHANGES_MAX) this.#exchanges.shift();
+      return;
+    }
+    if (!this.store.isDisposable && isCompacted(actual))
       throw new RowEnded("prerequisite", "the store was compacted while the row ran", ending.exchange);
-    if (ending !== null) throw ending;
-    if (this.#exchanges.push(() => exchangeOf(expectation, actual)) > EXCHANGES_MAX) this.#exchanges.shift();
+    if (actual instanceof GrpcError) throw ending;
+    const harmful = endingOf(readPartOf(expectation, actual), actual);
+    // The detail names the harmful difference, and the exchange shows all that etcd would have sent.
+    if (harmful !== null) throw new RowEnded("wrong", harmful.message, ending.exchange);
+    this.noteUnread(ending);
   }
 
   /** Runs a step that only prepares the row. If it fails, the row is not tested: another row covers that step. */
   async given<Result>(step: Promise<Result>): Promise<Result> {
+    const unread = this.#unread;
     try {
       return await step;
     } catch (error) {
       if (!(error instanceof RowEnded) || error.status === "not-tested") throw error;
       throw new RowEnded("prerequisite", `its setup failed: ${error.message}`, error.exchange);
+    } finally {
+      this.#unread = unread;
     }
   }
 

@@ -28,6 +28,8 @@ export interface RowObservation {
   readonly status: RowStatus;
   /** Present exactly if the row was not tested. */
   readonly cause?: NotTestedCause;
+  /** The row is wrong, but only in what kube-apiserver does not read. */
+  readonly unread?: true;
   /** One line: the first difference, the error, or the amount of load that a guarantee held under. May be empty. */
   readonly detail: string;
   /** The row's last exchanges. Unless the row is supported, the final one shows why not. */

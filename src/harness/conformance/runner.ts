@@ -44,14 +44,19 @@ function notTested(cause: NotTestedCause, detail: string): RowObservation {
 async function observe(row: Row, context: ProbeContext): Promise<RowObservation> {
   const [probe, startMs] = [new Probe(context, row.id), performance.now()];
   const durationMs = (): number => Math.round(performance.now() - startMs);
+  const endedBy = ({ status, cause, message: detail, exchange }: RowEnded): RowObservation => {
+    const exchanges = [...probe.exchanges, ...(exchange === null ? [] : [exchange])];
+    return { status, ...(cause === undefined ? {} : { cause }), detail, exchanges, durationMs: durationMs() };
+  };
   try {
     await row.run(probe);
+    if (probe.unread !== null) return { ...endedBy(probe.unread), unread: true };
     return { status: "supported", detail: probe.detail, exchanges: probe.exchanges, durationMs: durationMs() };
   } catch (error) {
     if (!(error instanceof RowEnded)) throw error;
-    const { status, cause, message: detail, exchange } = error;
-    const exchanges = [...probe.exchanges, ...(exchange === null ? [] : [exchange])];
-    return { status, ...(cause === undefined ? {} : { cause }), detail, exchanges, durationMs: durationMs() };
+    // An unread difference has decided the row for etcd, but not for Kubernetes.
+    const isDecided = probe.unread !== null && row.kubernetes === undefined && error.status !== "wrong";
+    return endedBy(isDecided ? probe.unread : error);
   } finally {
     await probe.close();
   }

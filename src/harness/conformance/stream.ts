@@ -55,21 +55,24 @@ export class Stream<Request, Response> {
     return this.#end instanceof GrpcError ? this.#end : null;
   }
 
-  /** The next response, or null if none arrives within `waitMs`. The end of the stream ends the row. */
-  async within(waitMs: number): Promise<Response | null> {
-    const response = await this.#take(waitMs);
-    if (response !== "ok") return response;
-    throw this.#failure(new GrpcError(StatusCode.UNAVAILABLE, "the store ended the stream"));
+  /**
+   * The next response for which `isWanted` holds, or null if none arrives within `waitMs`. The end of the stream ends
+   * the row.
+   */
+  async within(waitMs: number, isWanted: (response: Response) => boolean = () => true): Promise<Response | null> {
+    const deadlineMs = performance.now() + waitMs;
+    for (;;) {
+      const response = await this.#take(deadlineMs - performance.now());
+      if (response === "ok") throw this.#failure(new GrpcError(StatusCode.UNAVAILABLE, "the store ended the stream"));
+      if (response === null || isWanted(response)) return response;
+    }
   }
 
-  /** The next response for which `isWanted` holds. Without one in time, the row is not tested. */
-  async next(isWanted: (response: Response) => boolean = () => true): Promise<Response> {
-    const deadlineMs = performance.now() + this.#probe.store.timeoutMs;
-    for (;;) {
-      const response = await this.within(deadlineMs - performance.now());
-      if (response === null) throw this.timeout();
-      if (isWanted(response)) return response;
-    }
+  /** Like `within`, but without a response in time, the row is not tested. */
+  async next(isWanted?: (response: Response) => boolean): Promise<Response> {
+    const response = await this.within(this.#probe.store.timeoutMs, isWanted);
+    if (response === null) throw this.timeout();
+    return response;
   }
 
   /** Passes each response to `take`, until the store ends the stream successfully. */
@@ -95,6 +98,13 @@ export class Stream<Request, Response> {
   /** Compares a response, and records it with the last request. */
   check(expected: Pattern<Response> | EtcdError, actual: Response): void {
     this.#probe.check(this.#method, this.#request as Input<Request>, expected, actual);
+  }
+
+  /** Like `check`, for what kube-apiserver cannot see: the row goes on after a difference. */
+  checkUnread(expected: Pattern<Response>, actual: Response): void {
+    const difference = endingOf({ method: this.#method, request: this.#request, expected }, actual);
+    if (difference === null) this.check(expected, actual);
+    else this.#probe.noteUnread(difference);
   }
 
   /** The row's ending for a store that demonstrably serves the stream, but did not respond to the last request. */

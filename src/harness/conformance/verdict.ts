@@ -5,7 +5,7 @@ import type { Deviation, Profile } from "../model/store-traits.ts";
 import { findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
 import { type RowObservation, statusText } from "./result.ts";
-import type { Row } from "./row.ts";
+import { groupOf, type Row } from "./row.ts";
 
 /** What is known about a store before any row runs. */
 export interface StoreFacts {
@@ -49,6 +49,10 @@ const QUESTIONS: Readonly<Record<Profile, string>> = {
 };
 
 const NAMED_ROWS_MAX = 3;
+/** The groups whose rows show a lost write, a stale read or a lost event, the most harmful first. */
+const GUARANTEE_GROUPS: readonly string[] = ["durability", "consistency", "delivery"];
+/** The detail of a row whose request was rightly rejected, but with another text or code. */
+const OTHER_ERROR = /', expected (?:[A-Z_]+ )?'/;
 
 export function resultOf(row: Row, observation: RowObservation, facts: StoreFacts): RowResult {
   const fallsBack = row.kubernetes === "optional" && observation.status === "unsupported";
@@ -69,6 +73,37 @@ function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreF
   return isDeclared ? { kind: "deviation", text: `declared deviation ${deviation}` } : null;
 }
 
+/** Whether the row's result bears on the verdict for `profile`. */
+function countsFor(profile: Profile, { profiles, unread }: RowResult): boolean {
+  return profiles.includes(profile) && !(profile === "kubernetes" && unread);
+}
+
+/** Whether Kubernetes depends on the row, and is not harmed by the way in which it is wrong. */
+export function isHarmless({ profiles, unread }: RowResult): boolean {
+  return unread === true && profiles.includes("kubernetes");
+}
+
+/** The rows with the most harmful differences first, and otherwise in their order. */
+export function byHarm(results: readonly RowResult[]): readonly RowResult[] {
+  return results.toSorted((a, b) => harmRank(a) - harmRank(b));
+}
+
+function harmRank(result: RowResult): number {
+  const { status, unread, profiles, detail } = result;
+  const group = groupOf(result);
+  const isCosmetic = unread === true || group === "maintenance" || OTHER_ERROR.test(detail);
+  const isHarmful = status === "wrong" && !isCosmetic;
+  const tiers = [
+    ...GUARANTEE_GROUPS.map((name) => isHarmful && group === name),
+    isHarmful && profiles.includes("kubernetes"),
+    isHarmful,
+    status === "wrong" && unread !== true,
+    status === "wrong",
+    true,
+  ];
+  return tiers.indexOf(true);
+}
+
 function hasFailed({ status }: RowResult): boolean {
   return status === "wrong" || status === "unsupported";
 }
@@ -84,7 +119,7 @@ export function verdictOf(
   complete: readonly Row[],
   crashed: readonly string[] = [],
 ): ProfileVerdict {
-  const relevant = results.filter(({ profiles }) => profiles.includes(profile));
+  const relevant = results.filter((result) => countsFor(profile, result));
   const isException = ({ id, exemption }: RowResult): boolean =>
     exemption?.kind === "known-bug"
       ? profile === "etcd" || complete.some((row) => row.id === id && row.kubernetesAvoidsBug)
@@ -94,7 +129,7 @@ export function verdictOf(
   const tested = new Set(results.filter(({ status }) => status !== "not-tested").map(({ id }) => id));
   const untested = complete.filter((row) => (profile === "etcd" || row.kubernetes) && !tested.has(row.id));
   const answer = failed.length > 0 || crashed.length > 0 ? "no" : untested.length > 0 ? "unknown" : "yes";
-  const those = (status: string): readonly RowResult[] => failed.filter((result) => result.status === status);
+  const those = (status: string): readonly RowResult[] => byHarm(failed).filter((result) => result.status === status);
   const failures = [
     ...(crashed.length === 0 ? [] : [`${crashed.join(", ")} crashed`]),
     ...clause(those("wrong"), "wrong"),
@@ -130,8 +165,10 @@ function exceptionsText(exceptions: readonly RowResult[]): string {
   ].join(" and ");
 }
 
-/** The detail of a row, with its exemption. */
-export function noteOf({ detail, exemption }: RowResult): string {
+/** The detail of a row, with what excuses it. */
+export function noteOf(result: RowResult): string {
+  const { detail, exemption } = result;
+  if (isHarmless(result)) return `${detail} (harmless to Kubernetes)`;
   return exemption === undefined ? detail : `${detail} (${exemption.text})`;
 }
 
@@ -145,7 +182,7 @@ export function evidenceOfRow(subject: string, result: RowResult, profile: Profi
   const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
   const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
   const evidence = { ...about("row", subject), ...classified(failure, "no-result"), summary, details, durationMs };
-  if (!result.profiles.includes(profile)) return waive("outside-profile", evidence);
+  if (!countsFor(profile, result)) return waive("outside-profile", evidence);
   if (exemption === undefined) return evidence;
   return waive(exemption.kind === "previous-build" ? "unchanged-row" : "exempt-row", evidence);
 }

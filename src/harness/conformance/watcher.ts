@@ -4,8 +4,9 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { type WatchCreateRequest, type WatchRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType } from "../../proto/gen/mvccpb.ts";
 import { Watch } from "../../proto/gen/rpc.ts";
+import { isEndIgnored } from "../load/unexpected.ts";
 import { UNSUPPORTED_TEXT } from "./exchange.ts";
-import type { Pattern } from "./pattern.ts";
+import { Matcher, NOT_ZERO, type Pattern } from "./pattern.ts";
 import type { Probe } from "./probe.ts";
 import type { Stored } from "./requests.ts";
 import type { SendOptions } from "./store.ts";
@@ -19,6 +20,8 @@ export interface ExpectedEvent {
   readonly kv: Pick<Stored, "key" | "modRevision"> & Partial<Stored>;
   readonly prevKv?: Stored | null;
 }
+
+const A_REASON = new Matcher("a reason, without which Go's client waits for ever", (reason: string) => reason !== "");
 
 export const PROGRESS_REQUEST: Input<WatchRequest> = { requestUnion: { kind: "progressRequest", value: {} } };
 
@@ -38,8 +41,13 @@ export function revisionOfEvent({ kv }: Event): number {
   return kv?.modRevision ?? 0;
 }
 
-export function isProgress({ created, canceled, events }: WatchResponse): boolean {
-  return !created && !canceled && events.length === 0;
+export function isProgress(response: WatchResponse): boolean {
+  return !response.created && !endsWatch(response) && response.events.length === 0;
+}
+
+/** Go's client also ends a watch at a compact_revision without a cancellation. */
+export function endsWatch({ canceled, compactRevision }: WatchResponse): boolean {
+  return canceled || compactRevision > 0;
 }
 
 /** Opens a stream with one watcher, and waits until the store has confirmed it. */
@@ -64,8 +72,22 @@ export async function responsesUntil(stream: RawWatchStream, revision: number): 
     const response = await stream.next((one) => !isProgress(one));
     responses.push(response);
     const isLast = !response.fragment && response.events.some((event) => revisionOfEvent(event) >= revision);
-    if (isLast || response.canceled) return responses;
+    if (isLast || endsWatch(response)) return responses;
   }
+}
+
+/**
+ * For a new watch from a revision that may have been compacted: its responses up to `revision`, joined. Null if the
+ * store ends the watch instead, in any way that makes kube-apiserver list again.
+ */
+export async function eventsUnlessRefused(stream: RawWatchStream, revision: number): Promise<WatchResponse | null> {
+  const confirmation = await stream.next(({ created }) => created);
+  if (isEndIgnored(confirmation))
+    stream.check(confirmation.canceled ? { cancelReason: A_REASON } : { compactRevision: 0 }, confirmation);
+  const all = endsWatch(confirmation) ? confirmation : joined(await responsesUntil(stream, revision));
+  if (!endsWatch(all) || all.events.length > 0) return all;
+  stream.checkUnread({ created: false, canceled: true, compactRevision: NOT_ZERO }, all);
+  return null;
 }
 
 /** Joins responses into one, because etcd may batch the events of several revisions in any way. */

@@ -122,7 +122,7 @@ export class KvWorkload {
     this.#values = values;
     this.#recorder = recorder;
     this.#prng = prng;
-    this.#unexpected = new UnexpectedFields(keys);
+    this.#unexpected = new UnexpectedFields(keys, options.profile);
     this.#prefixEnd = new TextDecoder().decode(keys.rangeEnd());
     this.#ranges = new Ranges(keys, values, perRange, tables.subarray(2 * keys.count));
     this.#seenRevisions = tables.subarray(0, keys.count);
@@ -308,7 +308,9 @@ export class KvWorkload {
       const existed = !this.#recorder.expectsNoKey(id);
       this.#seenRevisions[key] = 0;
       this.#seenVersions[key] = 0;
-      const deleted = result?.kind === "responseDeleteRange" ? result.value.deleted : Number(existed);
+      // kube-apiserver does not read `deleted`: to it, the object is gone if the comparison succeeded.
+      const isCounted = result?.kind === "responseDeleteRange" && !this.#isKubernetes;
+      const deleted = isCounted ? result.value.deleted : Number(existed);
       this.#recordDelete(key, id, endNs, revision, deleted);
     }
   }
@@ -332,11 +334,12 @@ export class KvWorkload {
 
   #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
     const from = this.#ranges.from(firstKey);
-    const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response);
+    const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response, this.#isKubernetes);
     const end = this.#ranges.end(from);
     this.#unexpected.range(response, stray);
     const to = end === this.#keys.count ? this.#recorder.foreign(this.#prefixEnd) : end;
-    this.#recorder.range(id, from, to, response.count, digest);
+    const count = this.#isKubernetes ? Math.max(response.count, response.kvs.length) : response.count;
+    this.#recorder.range(id, from, to, count, digest);
     this.#recorder.setKey(id, key);
     this.#recordRead(key, id, endNs, revision, kv ?? undefined);
   }

@@ -82,7 +82,8 @@ export class Ranges {
     return this.#changes.subarray(first, first + count).reduce((newest, each) => Math.max(newest, Math.abs(each)), 0);
   }
 
-  summaryOf(from: number, { kvs, header }: RangeResponse): RangeSummary {
+  /** With `isBare`, the digest leaves out the create revisions and versions, which kube-apiserver does not read. */
+  summaryOf(from: number, { kvs, header }: RangeResponse, isBare = false): RangeSummary {
     let oldest = Number.POSITIVE_INFINITY;
     let latest = -1;
     let chosen = from;
@@ -96,7 +97,9 @@ export class Ranges {
       if (shown !== null) {
         next++;
         const value = this.#values.read(shown.value);
-        digest = addToDigest(digest, value, shown.createRevision, shown.modRevision, shown.version);
+        digest = isBare
+          ? addToDigest(digest, value, 0, shown.modRevision, 0)
+          : addToDigest(digest, value, shown.createRevision, shown.modRevision, shown.version);
         // A foreign value or a revision above the header's is certainly wrong, so it outranks every missing change.
         if (value < 0 || shown.modRevision > (header?.revision ?? 0)) missed = 0;
       }

@@ -1,6 +1,6 @@
 /**
  * Finds the fields of a response that its record would drop, and that differ from what the request implies. A correct
- * store never causes any, whatever its state.
+ * store never causes any, whatever its state. Under the profile `kubernetes`, only what kube-apiserver reads counts.
  */
 
 import type {
@@ -34,9 +34,11 @@ const decoder = new TextDecoder();
 /** Collects the unexpected fields of the responses to the operation mix, one response at a time. */
 export class UnexpectedFields {
   readonly #keys: Keys;
+  readonly #isKubernetes: boolean;
   #fields: UnexpectedField[] | null = null;
 
-  constructor(keys: Keys) {
+  constructor(keys: Keys, profile?: Profile) {
+    this.#isKubernetes = profile === "kubernetes";
     this.#keys = keys;
   }
 
@@ -49,16 +51,17 @@ export class UnexpectedFields {
 
   /** Checks the response to a read of the single key with index `key`. */
   get(key: number, response: RangeResponse): void {
-    const { kvs } = response;
-    if (kvs.length > 1 || (kvs[0] !== undefined && this.#keys.indexOf(kvs[0].key) !== key))
-      this.#add("kvs", keysText(kvs), `${this.#keys.text(key)} or none`);
-    this.#unlimited(response);
+    this.#onlyKey(key, response);
+    if (!this.#isKubernetes) this.#count(response);
+    this.#noMore(response);
   }
 
   /** Checks the response to a read of many keys. `stray` is its first key that is out of order or out of range. */
   range(response: RangeResponse, stray: KeyValue | null): void {
     if (stray !== null) this.#add("kvs", keysText([stray]), "the keys of the range in ascending order");
-    this.#unlimited(response);
+    // kube-apiserver takes a count above the number of keys to mean that more follow, and ignores a lower one.
+    if (!this.#isKubernetes || response.count > response.kvs.length) this.#count(response);
+    this.#noMore(response);
   }
 
   put({ prevKv }: PutResponse): void {
@@ -80,6 +83,12 @@ export class UnexpectedFields {
     }
     for (const [i, { response: result }] of responses.entries()) {
       if (result === null) continue;
+      if (this.#isKubernetes) {
+        // Up to 1.31, kube-apiserver takes an object's resource version from the header of the put or the delete.
+        if (result.kind === "responseRange") this.#onlyKey(key, result.value);
+        else this.#innerHeader(result.value.header, revision);
+        continue;
+      }
       if (result.kind === "responseRange") this.get(key, result.value);
       else if (result.kind === "responsePut") this.put(result.value);
       else if (result.kind === "responseDeleteRange") this.delete(result.value);
@@ -90,13 +99,20 @@ export class UnexpectedFields {
     }
   }
 
-  /** Kubernetes takes an object's resource version from the header of the put inside its transaction. */
   #innerHeader(header: ResponseHeader | null, revision: number): void {
     if (header?.revision !== revision) this.#add("responses.header.revision", header?.revision ?? "none", revision);
   }
 
-  #unlimited({ kvs, count, more }: RangeResponse): void {
+  #onlyKey(key: number, { kvs }: RangeResponse): void {
+    if (kvs.length > 1 || (kvs[0] !== undefined && this.#keys.indexOf(kvs[0].key) !== key))
+      this.#add("kvs", keysText(kvs), `${this.#keys.text(key)} or none`);
+  }
+
+  #count({ kvs, count }: RangeResponse): void {
     if (count !== kvs.length) this.#add("count", count, kvs.length);
+  }
+
+  #noMore({ more }: RangeResponse): void {
     if (more) this.#add("more", more, false);
   }
 
@@ -116,7 +132,7 @@ interface ExpectedWatch {
   /** Null until the member has confirmed the watch. */
   readonly watchId: bigint | null;
   readonly prevKv: boolean;
-  /** With `kubernetes`, a delete event may have a value, which kube-apiserver does not read. Default: etcd. */
+  /** Default: etcd. */
   readonly profile?: Profile | undefined;
 }
 
@@ -124,9 +140,12 @@ interface ExpectedWatch {
 export function watchAnomaly(response: WatchResponse, { watchId, prevKv, profile }: ExpectedWatch): string | null {
   const { header, created, canceled, events } = response;
   const isProgress = !created && !canceled && events.length === 0;
+  const isStrict = profile !== "kubernetes";
   if (header === null) return "a response without a header";
   if (response.fragment) return "a fragment, which was not requested";
-  if (response.compactRevision !== 0 && !canceled) return "a compact_revision without a cancellation";
+  if (isEndIgnored(response)) return "a confirmation that ends the watch without a reason, which Go's client ignores";
+  if (created && events.length > 0) return "events in the confirmation of the watch, which Go's client drops";
+  if (isStrict && response.compactRevision !== 0 && !canceled) return "a compact_revision without a cancellation";
   if (isProgress && response.watchId === NO_WATCH_ID) return null;
   if (watchId === null && !created) return "a response before the watch was created";
   if (watchId !== null && created) return "a second confirmation of the watch";
@@ -134,14 +153,23 @@ export function watchAnomaly(response: WatchResponse, { watchId, prevKv, profile
   for (const { type, kv, prevKv: previous } of events) {
     if (kv === null) return "an event without a key";
     if (type !== EventType.PUT && type !== EventType.DELETE) return `an event of type ${type}`;
+    if (!isStrict) continue;
     if (kv.modRevision > header.revision) return `an event of rev ${kv.modRevision}, above the header's revision`;
-    if (type === EventType.DELETE && kv.value.length > 0 && profile !== "kubernetes")
-      return `a delete event with a value for ${keysText([kv])}`;
+    if (type === EventType.DELETE && kv.value.length > 0) return `a delete event with a value for ${keysText([kv])}`;
     if (previous === null) continue;
     if (!prevKv) return `a prev_kv for ${keysText([kv])}, which was not requested`;
     if (Buffer.compare(previous.key, kv.key) !== 0) return `${keysText([previous])} as prev_kv of ${keysText([kv])}`;
   }
   return null;
+}
+
+/**
+ * Whether a response confirms a watch and ends it in a way that Go's client overlooks, so that its user waits for ever.
+ * The client takes a confirmation for a refusal only if it has no watch id, or is cancelled with a reason.
+ */
+export function isEndIgnored({ created, canceled, cancelReason, compactRevision, watchId }: WatchResponse): boolean {
+  const isRefusal = watchId === NO_WATCH_ID || (canceled && cancelReason !== "");
+  return created && (canceled || compactRevision !== 0) && !isRefusal;
 }
 
 function keysText(kvs: readonly KeyValue[]): string {

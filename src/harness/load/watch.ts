@@ -286,7 +286,9 @@ export class Watcher {
     const place = { response: this.#responses++ };
     const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv, profile });
     if (response.header !== null) this.#recorder?.identity(member, response.header, this.#streamStartNs, atNs);
-    if (response.created && !response.canceled && this.#watchId === null) {
+    // Go's client also ends a watch at a compact_revision without a cancellation.
+    const hasEnded = response.canceled || response.compactRevision !== 0;
+    if (response.created && !hasEnded && this.#watchId === null) {
       this.#watchId = response.watchId;
       this.#open = true;
       this.#refusals.clear();
@@ -306,7 +308,7 @@ export class Watcher {
       else this.#onDelivery({ member, revision: event.kv.modRevision, atNs });
       this.#nextRevision = Math.max(this.#nextRevision, event.kv.modRevision + 1);
     }
-    if (response.canceled) {
+    if (hasEnded) {
       const { compactRevision, cancelReason } = response;
       const detail = compactRevision === 0 ? place : { ...place, compactRevision };
       const reason = this.#options.link.login?.isStale(cancelReason) ? cancelReason : CANCELED_PREFIX + cancelReason;

@@ -94,6 +94,28 @@ export const ANOMALY_CLASSES = [
 
 export type AnomalyClass = (typeof ANOMALY_CLASSES)[number];
 
+/** The classes that may show a wrong key or value, or just a wrong count or version beside the right ones. */
+const MIXED_CLASSES: readonly AnomalyClass[] = ["wrong error", "wrong event", "wrong prev_kv", "wrong result"];
+
+/** The classes that show a wrong field beside the data, which few clients depend on. */
+const COSMETIC_CLASSES: readonly AnomalyClass[] = [
+  "changed cluster id",
+  "changed member id",
+  "duplicate member id",
+  "malformed response",
+  "malformed watch response",
+  "term regression",
+  "wrong metadata",
+];
+
+export const LEAST_HARM_RANK = 2;
+
+/** Sorts the most harmful classes first: lost writes, stale reads, missed events, and any that is not known here. */
+export function harmRank(name: string | undefined): number {
+  if (COSMETIC_CLASSES.some((one) => one === name)) return LEAST_HARM_RANK;
+  return MIXED_CLASSES.some((one) => one === name) ? 1 : 0;
+}
+
 /** The classes which show that a store's contents or revision are wrong, after which any response can be. */
 export const WRONG_STATE_CLASSES: readonly AnomalyClass[] = [
   "diverged members",

@@ -349,7 +349,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "conformance",
     covers: ["violation", "threshold", "no-result"],
     becomes: "warning",
-    needs: "A row of `conformance` is not part of the store's profile.",
+    needs:
+      "A row of `conformance` is not part of the store's profile, or differs only in what Kubernetes does not read.",
     limit: "A crash still fails, and at least one row must be part of the profile.",
   },
 

@@ -90,3 +90,13 @@ test("no check reports a correct store's history, whether complete, truncated or
   fc.assert(property, { numRuns: 300 });
   equal(decided > runs(300) * 4, true, `only ${decided / runs(300)} of six checks passed on average`);
 });
+
+test("no check reports a correct store's history from only the fields that Kubernetes reads", () => {
+  const traits = { profile: "kubernetes", deviations: [] } as const;
+  const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 60 }), (seed, operations) => {
+    const prng = new Prng(seed);
+    const records = simulate(prng, { ...shapeOf(prng, operations), serializable: 0, conditional: 100, anew: 0 });
+    deepEqual(resultsOf({ ...records, leases: [], header: { ...records.header, traits } }).findings, []);
+  });
+  fc.assert(property, { numRuns: 150 });
+});

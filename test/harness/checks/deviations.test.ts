@@ -6,7 +6,7 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
 import { addToDigest } from "../../../src/harness/model/calls.ts";
 import type { IdentityRecord, ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
-import { DEVIATIONS, type Deviation, type Profile } from "../../../src/harness/model/store-traits.ts";
+import { DEVIATIONS, type Deviation, PROFILES, type Profile } from "../../../src/harness/model/store-traits.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { checksSection } from "../../../src/harness/report/run/checks-section.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
@@ -24,6 +24,9 @@ function verdictOf(history: PartialHistory, deviations: readonly Deviation[], pr
   const header = { traits: { profile, deviations } };
   return checkSome(["linearizable", "serializable", "watch", "lists"], { ...history, header }, { unplanned: true });
 }
+
+/** The verdicts under the profiles etcd and kubernetes. */
+const byProfile = (history: PartialHistory) => PROFILES.map((profile) => verdictOf(history, [], profile).verdict);
 
 function listed(revision: number, outcome: ListRecord["outcome"]): ListRecord {
   const request = { from: "a", to: "b", limit: 0, revision, countOnly: false, stream: false };
@@ -90,11 +93,16 @@ const EXCUSED: Readonly<Record<Deviation, Histories>> = {
   },
 };
 
-/** Violations that are close to the excused ones. */
-const VIOLATIONS: Histories = {
+const UNREAD_DEVIATIONS: readonly Deviation[] = ["no-key-version", "backend-member-ids"];
+
+/** Violations that are close to the excused ones: first those in fields that kube-apiserver does not read. */
+const UNREAD_VIOLATIONS: Histories = {
   "a wrong version other than 0": read(kv("2", 3, 5, 2)),
-  "a wrong value without a version": read(kv("1", 3, 0, 2)),
   "a wrong create revision without a version": read(kv("2", 3, 0, 3)),
+  "a changed cluster id": identities({ clusterId: "d" }),
+};
+const VIOLATIONS: Histories = {
+  "a wrong value without a version": read(kv("1", 3, 0, 2)),
   "a list that lacks a write": list(0, kv("1", 2, 0)),
   "a wrong digest without versions": range(1, 0),
   "a missed event": recordsOf(watched().event(0, "a", "2", 3, 0, 21, { createRevision: 2 })),
@@ -108,15 +116,16 @@ const VIOLATIONS: Histories = {
   ),
   "a wrong read of a compacted revision": { ...list(2, kv("2", 3, 2, 2)), compactions },
   "a wrong error": { ...recordsOf(written()), lists: [listed(2, failure("is a future revision"))] },
-  "a changed cluster id": identities({ clusterId: "d" }),
 };
 
-test("a deviation's anomalies pass if it is declared, and fail under all other traits together", () => {
+test("a deviation's anomalies pass if it is declared, and otherwise only where Kubernetes does not read them", () => {
   for (const deviation of DEVIATIONS)
     for (const [name, history] of Object.entries(EXCUSED[deviation])) {
       const others = DEVIATIONS.filter((one) => one !== deviation);
       equal(verdictOf(history, [deviation]).verdict, "valid", `${deviation}: ${name}`);
-      equal(verdictOf(history, others, "kubernetes").verdict, "invalid", `without ${deviation}: ${name}`);
+      equal(verdictOf(history, others).verdict, "invalid", `without ${deviation}: ${name}`);
+      const underKubernetes = UNREAD_DEVIATIONS.includes(deviation) ? "valid" : "invalid";
+      equal(verdictOf(history, others, "kubernetes").verdict, underKubernetes, `kubernetes: ${name}`);
     }
 });
 
@@ -126,8 +135,10 @@ test("an undeclared version 0 is wrong metadata, not a lost write", () => {
 });
 
 test("waiver declared-deviation stops at the other rules, even with every deviation declared", () => {
-  for (const [name, history] of Object.entries(VIOLATIONS))
-    equal(verdictOf(history, DEVIATIONS, "kubernetes").verdict, "invalid", name);
+  const verdicts = (history: PartialHistory) => PROFILES.map((one) => verdictOf(history, DEVIATIONS, one).verdict);
+  for (const [name, history] of Object.entries(VIOLATIONS)) deepEqual(verdicts(history), ["invalid", "invalid"], name);
+  for (const [name, history] of Object.entries(UNREAD_VIOLATIONS))
+    deepEqual(verdicts(history), ["invalid", "valid"], name);
 });
 
 test("a store that has no need of its declared deviations passes", () => {
@@ -144,12 +155,85 @@ test("the profile kubernetes ignores only the fields of an event that kube-apise
     const history = new HistoryBuilder().put("a", "1", 2, at(0)).delete("a", 1, 3, at(10)).opened(0, 3, 0);
     return recordsOf(history.event(0, "a", null, 3, 0, 20, { createRevision, previous }));
   };
-  const verdicts = (history: PartialHistory) =>
-    (["etcd", "kubernetes"] as const).map((profile) => verdictOf(history, [], profile).verdict);
-  deepEqual(verdicts(deleted(0, kv("1", 2))), ["valid", "valid"]);
-  deepEqual(verdicts(deleted(2, kv("1", 2))), ["invalid", "valid"]);
-  deepEqual(verdicts(deleted(0, { ...kv("1", 2), lease: "a" })), ["invalid", "valid"]);
-  deepEqual(verdicts(deleted(0, kv("7", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(deleted(0, kv("1", 2))), ["valid", "valid"]);
+  deepEqual(byProfile(deleted(2, kv("1", 2))), ["invalid", "valid"]);
+  deepEqual(byProfile(deleted(0, { ...kv("1", 2), lease: "a" })), ["invalid", "valid"]);
+  deepEqual(byProfile(deleted(0, kv("7", 2))), ["invalid", "invalid"]);
+});
+
+test("the profile kubernetes requires of a put event only that it tells a creation from an update", () => {
+  const events = (first: number, second: number, previous: ReturnType<typeof kv> | null): PartialHistory =>
+    recordsOf(
+      watched()
+        .event(0, "a", "1", 2, 7, 20, { createRevision: first, previous: kv("", 0, 0, 0) })
+        .event(0, "a", "2", 3, 7, 21, { createRevision: second, previous }),
+    );
+  deepEqual(byProfile(events(2, 0, kv("1", 0, 0, 0))), ["invalid", "valid"]);
+  deepEqual(byProfile(events(0, 0, kv("1", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(events(2, 3, kv("1", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(events(2, 0, kv("2", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(events(2, 0, null)), ["invalid", "invalid"]);
+});
+
+test("the profile kubernetes accepts a low count on a last page, and a list's own revision in its header", () => {
+  const page = (from: number, revision: number, count: number, limit = 0): PartialHistory => {
+    const history = written().put("aa", "3", 4, at(30));
+    const kvs = [{ key: "a", ...kv("2", 3, 2, 2) }, ...(from === 3 || limit > 0 ? [] : [{ key: "aa", ...kv("3", 4) }])];
+    const list = listed(from, { kind: "ok", revision, count, more: limit > 0, kvs });
+    return { ...recordsOf(history), lists: [{ ...list, request: { ...list.request, limit } }] };
+  };
+  deepEqual(byProfile(page(0, 4, 2, 1)), ["valid", "valid"]);
+  deepEqual(byProfile(page(0, 4, 0)), ["invalid", "valid"]);
+  deepEqual(byProfile(page(0, 4, 3)), ["invalid", "invalid"]);
+  deepEqual(byProfile(page(0, 4, 1, 1)), ["invalid", "invalid"]);
+  deepEqual(byProfile(page(3, 3, 1)), ["invalid", "valid"]);
+  deepEqual(byProfile(page(3, 2, 1)), ["invalid", "invalid"]);
+});
+
+test("under the profile kubernetes, a failed comparison may return a later state, but only one from before its end", () => {
+  /** A comparison fails at revision 2, between 8 and 20 ms. */
+  const failed = (history: HistoryBuilder, equals: number, shown: ReturnType<typeof kv> | null): PartialHistory => {
+    const records = recordsOf(history.get("a", shown, 2, { at: [8, 20] }));
+    const conditions = {
+      get: { condition: { target: "mod-revision", equals, wanted: "put" } },
+      delete: { condition: { target: "mod-revision", equals: 2, wanted: "delete" } },
+      put: {},
+    } as const;
+    const operations = records.operations.map((one) => ({
+      ...one,
+      request: { ...one.request, ...conditions[one.request.kind] },
+    }));
+    return { operations };
+  };
+  const created = () => new HistoryBuilder().put("a", "1", 2, at(0));
+  deepEqual(byProfile(failed(written(), 0, kv("2", 3, 2, 2))), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(created().delete("a", 1, 3, at(10)), 0, null)), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(written(), 0, kv("7", 3, 2, 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(written(), 0, null)), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(created(), 2, kv("1", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(created().put("a", "2", 3, at(30)), 0, kv("2", 3, 2, 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(created().delete("a", 1, 3, at(30)), 0, null)), ["invalid", "invalid"]);
+});
+
+test("an earlier wrong version of the same key neither hides a harmful anomaly nor comes before it", () => {
+  const versionless = () =>
+    written()
+      .get("a", kv("2", 3, 0, 2), 3, at(20))
+      .put("a", "3", 4, at(30))
+      .put("a", "4", 5, at(40));
+  const lost = verdictOf(recordsOf(versionless().get("a", kv("3", 4, 0, 2), 5, at(50))), []);
+  deepEqual(
+    lost.checks[0]?.findings.map((finding) => finding.class),
+    ["lost write", "wrong metadata"],
+  );
+  const history = versionless()
+    .opened(0, 3, 0)
+    .event(0, "a", "2", 3, 0, 21, { createRevision: 2 })
+    .event(0, "a", "4", 5, 0, 50, { createRevision: 2 });
+  const { headline, outcome, checks } = verdictOf(recordsOf(history), []);
+  equal(headline, "Consistency violation: watch, linearizable");
+  equal(outcome.reasons[0]?.subject, "check watch");
+  equal(checks.find(({ check }) => check === "watch")?.findings[0]?.class, "missed event");
 });
 
 test("the terminal and the report show the traits, and a verdict without any has no such field", () => {

@@ -49,9 +49,9 @@ function classesOf(...records: CustomRecord[]): string {
   let state = NO_ATTEMPTS;
   for (const record of ordered)
     state = JSON.parse(JSON.stringify(checkAttempts([record], state, record.endNs - 2, inEpochs)));
-  assert.deepEqual(inEpochs.earliest(), whole.earliest());
+  assert.deepEqual(inEpochs.foremost(), whole.foremost());
   return whole
-    .earliest()
+    .foremost()
     .map((finding) => finding.class)
     .join();
 }

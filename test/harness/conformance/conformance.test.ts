@@ -188,6 +188,39 @@ test("the exit code follows the chosen profile, and each verdict follows its own
   );
 });
 
+test("the verdicts and the headline name the most harmful difference first", () => {
+  const wrong = [
+    "range.key",
+    "range.interval",
+    "txn.update",
+    "delivery.complete",
+    "maintenance.status",
+    "durability.kill",
+  ];
+  const rows = targetWith(Object.fromEntries(wrong.map((id) => [id, "wrong"]))).target.rows.map((row) =>
+    row.id === "range.key" ? { ...row, unread: true as const } : row,
+  );
+  const target = { ...targetWith({}).target, rows };
+  const outcome = decideOutcome(["why"], evidenceOfTarget(target, false));
+  assert.deepEqual(
+    outcome.reasons.map(({ subject }) => subject),
+    ["durability.kill", "delivery.complete", "txn.update", "range.interval", "maintenance.status", "range.key"],
+  );
+  const { proof } = conformanceDocument({ outcome, targets: [target] }, "");
+  assert.match(JSON.stringify(proof?.[0]), /\(durability\.kill\)/);
+  assert.equal(
+    verdictOf("kubernetes", rows, completeRows({})).summary,
+    "safe under Kubernetes: no, because durability.kill, delivery.complete, txn.update and 1 more are wrong",
+  );
+});
+
+test("a row that was harmless in the previous build does not excuse a harmful difference", () => {
+  const harmful = targetWith({ "range.key": "wrong" }).target.rows.slice(0, 1);
+  const harmless = harmful.map((row) => ({ ...row, unread: true as const }));
+  const kinds = [harmless, harmful].map((rows) => exemptUnchanged(rows, harmless, "old")[0]?.exemption?.kind);
+  assert.deepEqual(kinds, ["previous-build", undefined]);
+});
+
 test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
   const facts: StoreFacts = { ...PLAIN, knownIssues: ["watch-start-revision", "progress-overtakes-events"] };
   const summaryOf = (id: string, text: string) => targetWith({ [id]: "wrong" }, { facts, text }).summary;

@@ -13,6 +13,7 @@ import { measureRoundTrips } from "../../../src/harness/faults/network/round-tri
 import { WORKLOAD_KINDS } from "../../../src/harness/load/catalogue.ts";
 import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
+import type { Profile } from "../../../src/harness/model/store-traits.ts";
 import { check, loadPlan, run } from "../../../src/library/run.ts";
 import { eventually, freePorts, ServerProcess } from "../../support/etcd-server.ts";
 import { checkSome } from "../checks/check-one.ts";
@@ -99,12 +100,12 @@ test("the profile kubernetes", async (t) => {
       return recorder.lists().compactions.some(({ outcome }) => outcome.kind === "ok");
     }, "an API server has compacted");
     const { operations, watchEvents } = recorder;
-    const verdictWith = (deviations: readonly "no-key-version"[]) => {
-      const header = { initialRevision, traits: { profile: "kubernetes", deviations } } as const;
+    const verdictUnder = (profile: Profile) => {
+      const header = { initialRevision, traits: { profile, deviations: [] } };
       const history = { header, operations, watchEvents, ...recorder.lists() };
       return checkSome(["linearizable", "lists", "watch"], history as never).verdict;
     };
-    deepEqual([verdictWith(["no-key-version"]), verdictWith([])], ["valid", "invalid"]);
+    deepEqual([verdictUnder("kubernetes"), verdictUnder("etcd")], ["valid", "invalid"]);
     deepEqual(rejected, []);
   });
 });

@@ -8,7 +8,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
 import { CHECK_KINDS } from "../catalogue.ts";
-import { earliestOf, Findings, increase } from "../findings.ts";
+import { Findings, foremostOf, increase } from "../findings.ts";
 import { mergeTolerated } from "../tolerated.ts";
 import { worstOf } from "../verdict.ts";
 
@@ -97,7 +97,7 @@ function addOccurrences(earlier: Finding, later: Finding): Finding {
     for (const [name, times] of Object.entries(later[field] ?? {})) increase(counts, name, times);
     return Object.fromEntries(counts);
   };
-  const [first = earlier] = earliestOf([earlier, later]);
+  const [first = earlier] = foremostOf([earlier, later]);
   return {
     ...first,
     count: (earlier.count ?? 1) + (later.count ?? 1),

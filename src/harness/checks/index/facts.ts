@@ -101,7 +101,8 @@ class FactReader {
     const [key, revision] = [history.keyOf(events.key.get(row)), events.revision.get(row)];
     if (events.isDelete(row)) this.#add(key, "delete", revision, revision, NOTHING);
     else this.#state(key, revision, history.stateDelivered(row));
-    if (events.hasPrevious(row)) this.#state(key, revision - 1, history.previousDelivered(row) ?? null);
+    const previous = history.previousDelivered(row);
+    if (previous != null && previous.modRevision !== UNKNOWN) this.#state(key, revision - 1, previous);
   }
 
   call(source: number, call: Call, result: CallResult): void {

@@ -214,7 +214,7 @@ export class IndexedHistory {
       createRevision: operations.createRevision.get(row),
       modRevision: operations.modRevision.get(row),
       version: operations.version.get(row),
-      lease: operations.lease(row),
+      lease: leaseOf(operations.lease(row)),
     };
   }
 
@@ -235,8 +235,7 @@ export class IndexedHistory {
     const previous = this.events.previous(row);
     if (previous == null) return previous;
     const { createRevision, modRevision, version } = previous;
-    // kube-apiserver does not read the lease of a prev_kv.
-    const lease = this.recorded.header.traits?.profile === "kubernetes" ? null : leaseOf(previous.lease);
+    const lease = leaseOf(previous.lease);
     return { value: this.valueOf(previous.value), createRevision, modRevision, version, lease };
   }
 

@@ -30,7 +30,7 @@ export type Difference =
 export function isSameState(expected: KeyState | null, got: KeyState | null): boolean {
   if (expected === null || got === null) return expected === got;
   return (
-    (expected.modRevision === got.modRevision || expected.modRevision === UNKNOWN) &&
+    (expected.modRevision === got.modRevision || expected.modRevision === UNKNOWN || got.modRevision === UNKNOWN) &&
     (expected.value === got.value || expected.value === UNKNOWN || got.value === UNKNOWN) &&
     (expected.version === got.version || expected.version === UNKNOWN || got.version === UNKNOWN) &&
     (expected.createRevision === got.createRevision ||

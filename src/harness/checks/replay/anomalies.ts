@@ -1,6 +1,7 @@
 /** Collects the anomalies of a history, and reduces them to one finding per root cause. */
 
 import type { Finding, FindingKind } from "../../model/verdict.ts";
+import { harmRank } from "../../policy/anomaly-classes.ts";
 import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
@@ -53,12 +54,12 @@ export class Anomalies {
   }
 
   add(anomaly: Anomaly): void {
-    const { check, rule, key, source, signature, isProven = true } = anomaly;
+    const { check, rule, key, source, signature, isProven = true, isRightWrite = false } = anomaly;
     const history = this.#history;
     if (history.continuation !== null) this.ofWindow.push(anomaly);
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
-    const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${key?.name}`;
+    const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${isRightWrite} ${key?.name}`;
     const group: Group = this.#groups.get(name) ?? {
       first: anomaly,
       atNs,
@@ -157,7 +158,9 @@ function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Expl
   const causes = new Map<Key | undefined, { readonly root: Explained; readonly revision: number }>();
   const rank = ({ explanation: { cause } }: Explained): number =>
     ["store", "key", "revision", undefined].indexOf(cause?.scope);
-  for (const group of [...groups].sort((a, b) => rank(a) - rank(b))) {
+  // A response that is stale and also has a wrong field must not count as only the latter.
+  const harm = ({ explanation }: Explained): number => harmRank(explanation.class);
+  for (const group of [...groups].sort((a, b) => rank(a) - rank(b) || harm(a) - harm(b))) {
     const { first, explanation } = group;
     const own = explanation.cause;
     // A revision without a writer is usually the other half of a write that went wrong.

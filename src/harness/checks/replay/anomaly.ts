@@ -32,6 +32,8 @@ export interface Anomaly {
   readonly signature?: string | undefined;
   /** Only the revision in the response's header shows it: no key of the response is known to be wrong. */
   readonly isHeaderOnly?: boolean;
+  /** The response shows the right write. Such anomalies are grouped apart, so that they cannot hide a wrong one. */
+  readonly isRightWrite?: boolean;
   /** Called for few anomalies, after all have been collected. */
   explain(): Explanation;
 }

@@ -36,7 +36,11 @@ export class Classifier {
     const original = got === null ? null : key.at(got.modRevision);
     if (got !== null && (original === null || original.modRevision !== got.modRevision || !isSameValue(original, got)))
       return this.#unlogged(key, got.value, got.modRevision);
-    if (got !== null && original !== null && !isSameState(original, got)) return this.#metadata(original, got);
+    if (got !== null && original !== null && !isSameState(original, got)) {
+      const metadata = this.#metadata(original, got);
+      // That the write is outdated matters more than its wrong metadata.
+      if (original === expected || metadata.class !== "wrong metadata") return metadata;
+    }
     if (expected === null || isSameState(key.at(revision), got))
       return { class: "malformed response", reason: `${key.name} does not belong there` };
     return this.#missed(expected, revision, got, original);

@@ -1,6 +1,6 @@
 /** Checks the log itself: its revisions against real time, and its gaps. */
 import { formatRoughDuration } from "../../model/format.ts";
-import { declares } from "../../model/store-traits.ts";
+import { declares, traitsOf } from "../../model/store-traits.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSameState } from "../model/difference.ts";
 import { type KeyChange, live } from "../model/store.ts";
@@ -42,6 +42,7 @@ export function checkRealTime(replay: Replay): void {
     const [revision, startNs] = [history.revision(i), history.startNs(i)];
     const known = clock.revisionBefore(startNs);
     if (revision > known || (revision === known && claim === "read") || duplicates.has(i)) continue;
+    if (mayHaveOldHeader(history, i)) continue;
     const missed = claim === "read" ? missedWrite(history, i, known) : null;
     const explain = (): Explanation => {
       const against = missed?.writer ?? clock.newestBefore(startNs);
@@ -54,6 +55,14 @@ export function checkRealTime(replay: Replay): void {
     };
     add(i, claim === "read" ? "RealTime" : "WriteOrder", explain, claim === "read" && missed === null);
   }
+}
+
+/** Of the header of a read at a given revision, kube-apiserver requires only that it is not below that revision. */
+function mayHaveOldHeader(history: IndexedHistory, i: number): boolean {
+  const call = history.entry(i)?.call;
+  if (traitsOf(history.recorded.header).profile !== "kubernetes" || call?.kind !== "range") return false;
+  const { revision = 0 } = call;
+  return revision > 0 && history.revision(i) >= revision;
 }
 
 /**

@@ -91,12 +91,12 @@ export class Replay {
       return;
     }
     const expected = key.lastChange(revision);
-    const isSameWrite = got !== null && got.modRevision === expected?.modRevision && got.value === expected.value;
-    const signature = isSameWrite
+    const isRightWrite = got !== null && got.modRevision === expected?.modRevision && got.value === expected.value;
+    const signature = isRightWrite
       ? `${got.version - expected.version} ${got.createRevision}`
       : `${expected?.modRevision}`;
     const explain = (): ReturnType<Classifier["state"]> => this.classifier.state(key, revision, got);
-    this.anomalies.add({ check, rule: "Contents", source, key, revision, isProven, signature, explain });
+    this.anomalies.add({ check, rule: "Contents", source, key, revision, isProven, signature, isRightWrite, explain });
   }
 
   /** Notes a response that shows `change`. It is still wrong if no request explains that change. */

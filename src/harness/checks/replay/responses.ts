@@ -2,7 +2,7 @@
 
 import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
-import { declares } from "../../model/store-traits.ts";
+import { declares, traitsOf } from "../../model/store-traits.ts";
 import { executedCalls, isSerializable, simpleCalls } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
@@ -168,8 +168,14 @@ function checkDetails(
   }
   if (range === undefined || unexpected.length > 0) return;
   const keys = replay.history.store.keysIn({ key: range.from, rangeEnd: range.to });
-  const mayLackVersions = declares(replay.history.recorded.header, "no-key-version");
-  let [total, digest, versionless] = [0, 0, 0];
+  const { header } = replay.history.recorded;
+  const isKubernetes = traitsOf(header).profile === "kubernetes";
+  const mayLackVersions = isKubernetes || declares(header, "no-key-version");
+  let total = 0;
+  let digest = 0;
+  let versionless = 0;
+  // Under the profile kubernetes, the load leaves out the create revisions too. Up to 0.4.0 it left out nothing.
+  let bare = 0;
   for (const key of keys) {
     const kv = key.at(revision);
     if (kv === null) continue;
@@ -177,15 +183,16 @@ function checkDetails(
     const value = typeof kv.value === "number" ? kv.value : -1;
     digest = addToDigest(digest, value, kv.createRevision, kv.modRevision, kv.version);
     versionless = mayLackVersions ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0) : digest;
+    bare = isKubernetes ? addToDigest(bare, value, 0, kv.modRevision, 0) : digest;
   }
-  if (total === range.count && [digest | 0, versionless | 0].includes(range.digest | 0)) return;
+  if (total === range.count && [digest | 0, versionless | 0, bare | 0].includes(range.digest | 0)) return;
   if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, row, SHARED);
     return;
   }
   const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
-  else if (isProven) add(wrongField("the digest of its keys", range.digest, digest, false));
+  else if (isProven) add(wrongField("the digest of its keys", range.digest, bare, false));
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
   else replay.skip(check, row, "unobserved writes of unknown outcome may matter");
 }

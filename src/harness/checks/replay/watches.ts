@@ -436,7 +436,10 @@ class SessionCheck {
       reason,
       against,
     });
-    anomalies.add({ check: "watch", rule, source: history.eventIndex(row), key, revision, isProven, explain });
+    const change = key.lastChange(revision);
+    const isRightWrite = change?.modRevision === revision && change.value === history.stateDelivered(row).value;
+    const source = history.eventIndex(row);
+    anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, explain });
   }
 
   #add(rule: string, source: AnomalySource, revision: number, explanation: Explanation, isProven = true): void {

@@ -6,7 +6,16 @@ import { create, expectKeys, remove, type Stored, update } from "../requests.ts"
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
 import { Stream } from "../stream.ts";
-import { createRequest, deleteEvent, expectEvents, joined, putEvent, responsesUntil, watch } from "../watcher.ts";
+import {
+  createRequest,
+  deleteEvent,
+  eventsUnlessRefused,
+  expectEvents,
+  joined,
+  putEvent,
+  responsesUntil,
+  watch,
+} from "../watcher.ts";
 import { COMPACTED, FAR_FUTURE, FUTURE_REVISION } from "./errors.ts";
 
 const FOR_KUBERNETES: RowTraits = { ...KUBERNETES, ...CLUSTER_WIDE };
@@ -47,9 +56,8 @@ export const COMPACT_ROWS: readonly Row[] = [
     const response = await t.attempt(KV.Range, request);
     t.check(KV.Range, request, response instanceof GrpcError ? COMPACTED : { kvs: [first] }, response);
     const stream = new Stream(t, Watch.Watch, createRequest({ ...t.all, startRevision: first.modRevision }));
-    await stream.next(({ created }) => created);
-    const all = joined(await responsesUntil(stream, fourth.modRevision));
-    stream.check(all.compactRevision > 0 ? { canceled: true, events: [] } : { events: kvs.map(putEvent) }, all);
+    const all = await eventsUnlessRefused(stream, fourth.modRevision);
+    if (all !== null) stream.check({ events: kvs.map(putEvent) }, all);
   }),
   row("compact.range", "Reading a compacted revision is an error", ON_REQUEST, async (t) => {
     const [, second] = await t.given(compacted(t));
@@ -79,11 +87,10 @@ export const COMPACT_ROWS: readonly Row[] = [
       const a = await create(t, "a");
       const [revision, b] = [await remove(t, a), await create(t, "b")];
       await t.given(t.call(KV.Compact, { revision, physical: true }));
-      const { stream } = await watch(t, { ...t.all, startRevision: revision });
-      const all = joined(await responsesUntil(stream, b.modRevision));
+      const stream = new Stream(t, Watch.Watch, createRequest({ ...t.all, startRevision: revision }));
+      const all = await eventsUnlessRefused(stream, b.modRevision);
       // kube-apiserver lists again after a cancellation. After a lost delete, its cache keeps the object.
-      if (all.canceled && all.compactRevision > 0 && all.events.length === 0)
-        throw new RowEnded("unsupported", "Watch.Watch: the watcher was cancelled as compacted");
+      if (all === null) throw new RowEnded("unsupported", "Watch.Watch: the watcher was cancelled as compacted");
       stream.check({ canceled: false, events: [deleteEvent(a.key, revision), putEvent(b)] }, all);
     },
   ),

@@ -1,6 +1,6 @@
 /** The rows for the guarantees of watches under concurrent load. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
+import { WatchRequest, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { BackgroundLoad, type Write } from "../load.ts";
@@ -9,9 +9,11 @@ import type { Probe } from "../probe.ts";
 import { create } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
+import { readPartOf } from "../unread.ts";
 import {
   deleteEvent,
   type ExpectedEvent,
+  endsWatch,
   isProgress,
   joined,
   PROGRESS_REQUEST,
@@ -87,9 +89,16 @@ async function expectAllWrites(t: Probe, load: BackgroundLoad, watchers: readonl
     const actual = all.events.filter((event) => revisionOfEvent(event) < end);
     const expected = load.writes.filter(({ revision }) => revision >= startRevision).map(eventOf);
     if (all.compactRevision > 0) throw new RowEnded("prerequisite", "the store compacted a watcher's revisions");
-    const differs = (event: ExpectedEvent, i: number): boolean =>
-      firstDifference(Watch.Watch.response, { events: [event] }, { ...all, events: actual.slice(i, i + 1) }) !== null;
-    const found = expected.findIndex(differs);
+    const differs = (event: ExpectedEvent, i: number, isOnlyRead: boolean): boolean => {
+      const response = { ...all, events: actual.slice(i, i + 1) };
+      const whole = { method: Watch.Watch, request: WatchRequest.create(), expected: { events: [event] } };
+      const { expected: pattern } = isOnlyRead ? readPartOf(whole, response) : whole;
+      return firstDifference(Watch.Watch.response, pattern, response) !== null;
+    };
+    const first = expected.findIndex((event, i) => differs(event, i, false));
+    const harmful = first < 0 ? -1 : expected.findIndex((event, i) => differs(event, i, true));
+    // An event too many at the end is more harmful than an unread field before it.
+    const found = harmful >= 0 || actual.length > expected.length ? harmful : first;
     const at = found < 0 ? expected.length : found;
     const [from, to] = [Math.max(0, at - CONTEXT_EVENTS), at + CONTEXT_EVENTS + 1];
     stream.check({ canceled: false, events: expected.slice(from, to) }, { ...all, events: actual.slice(from, to) });
@@ -124,7 +133,7 @@ async function withProgress(
     const responses: WatchResponse[] = [];
     await stream.next((response) => {
       responses.push(response);
-      return response.canceled || response.events.some((event) => revisionOfEvent(event) >= end);
+      return endsWatch(response) || response.events.some((event) => revisionOfEvent(event) >= end);
     });
     notifications += responses.filter(isProgress).length;
     check(stream, responses);

@@ -16,6 +16,8 @@ import { etcdError, LEASE_NOT_FOUND } from "./errors.ts";
 /** Outlasts a run, so that no expiry takes a revision while a later row counts them. */
 const LONG_TTL = 900;
 const SHORT_TTL = 3;
+/** What etcd raises it to with its longest election timeout. */
+const TTL_MAX = 75;
 /** Allows for a store whose clock is faster or coarser than ours. */
 const EARLY_MS = 250;
 const RENEW_EVERY_MS = 500;
@@ -35,8 +37,10 @@ export function unknownLease(t: Probe): bigint {
 /** Creates a key with a short lease. etcd raises a TTL to 1.5 election timeouts, so `ttlMs` is the granted one. */
 async function shortLived(t: Probe): Promise<{ kv: Stored; id: bigint; ttlMs: number; grantedAtMs: number }> {
   const grantedAtMs = performance.now();
-  const { id, ttl } = await t.given(t.call(Lease.LeaseGrant, { ttl: SHORT_TTL }, { ttl: between(SHORT_TTL, 75) }));
-  return { kv: await create(t, "a", "1", id), id, ttlMs: ttl * 1000, grantedAtMs };
+  const { id, ttl } = await t.given(t.call(Lease.LeaseGrant, { ttl: SHORT_TTL }, { ttl: between(SHORT_TTL, TTL_MAX) }));
+  // kube-apiserver does not read the granted TTL, and relies on the one that it asked for.
+  const seconds = ttl >= SHORT_TTL && ttl <= TTL_MAX ? ttl : SHORT_TTL;
+  return { kv: await create(t, "a", "1", id), id, ttlMs: seconds * 1000, grantedAtMs };
 }
 
 /** Reads the key, which must exist if the response arrives before `aliveUntilMs`. Resolves with whether it does. */

@@ -1,6 +1,7 @@
 /** The rows for Txn: first the shapes that kube-apiserver sends, then the general ones. */
+import type { Input } from "../../../client/request.ts";
 import { compare, op } from "../../../client/txn.ts";
-import type { Compare, ResponseOp } from "../../../proto/gen/etcdserverpb.ts";
+import type { Compare, ResponseOp, TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { atLeast, type Pattern } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
@@ -35,6 +36,21 @@ function deleted(count: number): Pattern<ResponseOp> {
   return { response: { kind: "responseDeleteRange", value: { deleted: count } } };
 }
 
+/**
+ * Sends a write whose comparison must succeed, and resolves with its revision. Up to 1.31, kube-apiserver takes that
+ * from the header of the put or the delete inside the response.
+ */
+async function expectWrite(t: Probe, txn: Input<TxnRequest>, after: number, kind: "put" | "delete"): Promise<number> {
+  const response = await t.call(KV.Txn, txn, { header: { revision: atLeast(after + 1) }, succeeded: true });
+  const header = { revision: revisionOf(response) };
+  const result: Pattern<ResponseOp> =
+    kind === "put"
+      ? { response: { kind: "responsePut", value: { header } } }
+      : { response: { kind: "responseDeleteRange", value: { header, deleted: 1 } } };
+  t.check(KV.Txn, txn, { responses: [result] }, response);
+  return header.revision;
+}
+
 /** Each comparison must have the given result. */
 async function expectResults(t: Probe, cases: readonly (readonly [Compare, boolean])[]): Promise<void> {
   // A put makes the transaction a write, which etcd evaluates on another path than a read.
@@ -45,8 +61,7 @@ async function expectResults(t: Probe, cases: readonly (readonly [Compare, boole
 export const TXN_ROWS: readonly Row[] = [
   row("txn.create", "If mod = 0 then put: creates a missing key", KUBERNETES, async (t) => {
     const key = t.key("a");
-    const response = await t.call(KV.Txn, createTxn(key, "1"), { succeeded: true, responses: [PUT] });
-    await expectKeys(t, [afterPut(key, "1", revisionOf(response), null)]);
+    await expectKeys(t, [afterPut(key, "1", await expectWrite(t, createTxn(key, "1"), 0, "put"), null)]);
   }),
   row("txn.create-conflict", "If mod = 0 then put: leaves an existing key alone", KUBERNETES, async (t) => {
     const a = await create(t, "a");
@@ -55,9 +70,8 @@ export const TXN_ROWS: readonly Row[] = [
   }),
   row("txn.update", "If mod = N then put else range: updates an unchanged key", KUBERNETES, async (t) => {
     const a = await create(t, "a");
-    const expected = { header: { revision: atLeast(a.modRevision + 1) }, succeeded: true, responses: [PUT] };
-    const response = await t.call(KV.Txn, updateTxn(a.key, a.modRevision, "2"), expected);
-    await expectKeys(t, [afterPut(a.key, "2", revisionOf(response), a)]);
+    const revision = await expectWrite(t, updateTxn(a.key, a.modRevision, "2"), a.modRevision, "put");
+    await expectKeys(t, [afterPut(a.key, "2", revision, a)]);
   }),
   row("txn.update-conflict", "If mod = N then put else range: returns a changed key", KUBERNETES, async (t) => {
     const old = await create(t, "a");
@@ -73,8 +87,7 @@ export const TXN_ROWS: readonly Row[] = [
   }),
   row("txn.delete", "If mod = N then delete else range: deletes an unchanged key", KUBERNETES, async (t) => {
     const a = await create(t, "a");
-    const expected = { header: { revision: atLeast(a.modRevision + 1) }, succeeded: true, responses: [deleted(1)] };
-    await t.call(KV.Txn, deleteTxn(a.key, a.modRevision), expected);
+    await expectWrite(t, deleteTxn(a.key, a.modRevision), a.modRevision, "delete");
     await expectKeys(t, []);
   }),
   row("txn.delete-conflict", "If mod = N then delete else range: returns a changed key", KUBERNETES, async (t) => {

@@ -28,26 +28,51 @@ const PROGRESS_EVERY_MS = 100;
 const FRAGMENT_VALUE_BYTES = 1_000_000;
 
 /**
- * Requests a progress notification at or after `revision` for an idle stream. Like kube-apiserver it repeats the
- * request, because etcd ignores one while a watcher catches up. A store that then still delivers an event has
- * ignored the requests; one that does not has merely stopped responding.
+ * Requests a progress notification at or after `revision` for an idle stream with the watchers `ids`. Like
+ * kube-apiserver it repeats the request, because etcd ignores one while a watcher catches up. A store that then still
+ * delivers an event has ignored the requests; one that does not has merely stopped responding.
  */
-async function expectProgress(t: Probe, stream: RawWatchStream, revision: number): Promise<void> {
-  const expected = { header: { revision: atLeast(revision) }, watchId: NO_WATCHER, events: [] };
-  let last: WatchResponse | null = null;
-  for (let i = 0; i < PROGRESS_ATTEMPTS; i++) {
+async function expectProgress(
+  t: Probe,
+  stream: RawWatchStream,
+  ids: readonly bigint[],
+  revision: number,
+): Promise<void> {
+  const header = { revision: atLeast(revision) };
+  const expected = { header, watchId: NO_WATCHER, events: [] };
+  const latest = new Map<bigint, WatchResponse>();
+  const isCurrent = (): boolean => revisionOf(latest.get(NO_WATCHER) ?? { header: null }) >= revision;
+  const note = (response: WatchResponse): void => {
+    if (isProgress(response)) latest.set(response.watchId, response);
+  };
+  for (let i = 0; i < PROGRESS_ATTEMPTS && !isCurrent(); i++) {
     stream.send(PROGRESS_REQUEST);
-    const response = await stream.within(PROGRESS_EVERY_MS);
-    if (response?.watchId === NO_WATCHER) last = response;
-    if (last !== null && revisionOf(last) >= revision) return stream.check(expected, last);
+    await stream.within(PROGRESS_EVERY_MS, (response) => {
+      note(response);
+      return isCurrent();
+    });
   }
-  const { modRevision } = await create(t, "watched/after-progress");
-  await stream.next((response) => {
-    if (response.watchId === NO_WATCHER) last = response;
-    return response.events.some(({ kv }) => kv?.modRevision === modRevision);
-  });
-  if (last !== null) return stream.check(expected, last);
-  throw stream.ignored(expected, `no response to ${PROGRESS_ATTEMPTS} progress requests, although events arrive`);
+  if (!isCurrent()) {
+    const { modRevision } = await create(t, "watched/after-progress");
+    await stream.next((response) => {
+      note(response);
+      return response.events.some(({ kv }) => kv?.modRevision === modRevision);
+    });
+  }
+  const forAll = latest.get(NO_WATCHER);
+  if (forAll !== undefined) return stream.check(expected, forAll);
+  // Go's client passes one notification without an ID to all watchers, and so cannot tell it from one for each.
+  for (const id of ids) {
+    const own = latest.get(id);
+    const whom = latest.size === 0 ? "" : ` for watcher ${id}`;
+    if (own === undefined)
+      throw stream.ignored(
+        expected,
+        `no response${whom} to ${PROGRESS_ATTEMPTS} progress requests, although events arrive`,
+      );
+    stream.check({ header }, own);
+    stream.checkUnread(expected, own);
+  }
 }
 
 export const WATCH_ROWS: readonly Row[] = [
@@ -127,9 +152,21 @@ export const WATCH_ROWS: readonly Row[] = [
     const second = await next();
     stream.check({ created: true, watchId: new Matcher(`not ${id}`, (other: bigint) => other !== id) }, second);
     stream.send({ requestUnion: { kind: "cancelRequest", value: { watchId: id } } });
-    stream.check({ watchId: id, canceled: true }, await next());
+    // Go's client does not wait for the confirmation, and drops what else arrives for a watcher that it has cancelled.
+    const confirmation = await stream.within(t.store.timeoutMs, (response) => !isProgress(response));
     await update(t, a, "2");
-    stream.check({ watchId: second.watchId, events: [putEvent(await update(t, b, "2"))] }, await next());
+    const events = [putEvent(await update(t, b, "2"))];
+    const cancelled = { watchId: id, canceled: true };
+    const forSecond = { watchId: second.watchId, events };
+    if (confirmation?.watchId === id) stream.checkUnread(cancelled, confirmation);
+    else if (confirmation !== null) stream.check(cancelled, confirmation);
+    const response = await stream.next((one) => {
+      if (one.watchId === id && !isProgress(one)) stream.checkUnread(forSecond, one);
+      return one.watchId !== id && !isProgress(one);
+    });
+    stream.check(forSecond, response);
+    if (confirmation === null)
+      t.noteUnread(stream.ignored(cancelled, "no response to a cancellation, although events arrive"));
   }),
   row("watch.chosen-id", "The client may choose a watch ID that is not in use", {}, async (t) => {
     const request = { ...t.all, watchId: 7n };
@@ -154,8 +191,11 @@ export const WATCH_ROWS: readonly Row[] = [
   row("watch.progress-request", "A progress request is answered with the current revision", KUBERNETES, async (t) => {
     const kv = await create(t, "watched/a");
     const range = { key: t.key("watched/"), rangeEnd: t.key("watched0") };
-    const { stream } = await watch(t, { ...range, startRevision: kv.modRevision, progressNotify: true });
+    const { stream, id } = await watch(t, { ...range, startRevision: kv.modRevision, progressNotify: true });
     await t.given(expectEvents(stream, [putEvent(kv)]));
-    await expectProgress(t, stream, (await create(t, "elsewhere")).modRevision);
+    // With a second watcher, a response under the default ID 0 cannot pass for one to each watcher.
+    stream.send(createRequest({ ...range, startRevision: kv.modRevision + 1, progressNotify: true }));
+    const { watchId } = await t.given(stream.next(({ created }) => created));
+    await expectProgress(t, stream, [id, watchId], (await create(t, "elsewhere")).modRevision);
   }),
 ];

@@ -300,7 +300,10 @@ export class ApiServer {
       connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (_, response) => resolve(response));
     });
     if (granted === null) return;
-    const [lease, outcome] = [leaseName(granted.id), { kind: "ok", ttlSeconds: granted.ttl } as const];
+    // kube-apiserver does not read the granted TTL, and relies on the one that it asked for.
+    const ttlSeconds = this.#options.profile === "kubernetes" ? Math.max(granted.ttl, request.ttl) : granted.ttl;
+    const lease = leaseName(granted.id);
+    const outcome = { kind: "ok", ttlSeconds } as const;
     recorder.lease({ type: "lease", lease, action: "grant", member, startNs, endNs: nowNs(), outcome });
     kv.lease = granted.id;
     kv.leased = 0;

@@ -159,7 +159,7 @@ test("etcd-ts serves and denies what the model predicts, while rights change and
   await running;
   await workloads.finish();
   checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
-  assert.deepEqual(findings.earliest(), []);
+  assert.deepEqual(findings.foremost(), []);
   assert.doesNotMatch(notes.join(), /untested/);
 
   // The member's own counters show that each request of the table is sent with the RPC that it is listed under.
