@@ -57,7 +57,7 @@ const FAULT_REASONS: Reasons = {
 };
 
 const CHECK_REASONS: Reasons = {
-  "it judges an application, not the store": [
+  "it checks an application, not the store": [
     "app-exclusion",
     "app-failover",
     "app-fencing",
@@ -65,7 +65,7 @@ const CHECK_REASONS: Reasons = {
     "app-exits",
     "app-verify",
   ],
-  "it judges the recipes of the client library, whose calls the checks `lock` and `lease` cover": ["recipes"],
+  "it checks the recipes of the client library, whose calls the checks `lock` and `lease` cover": ["recipes"],
   "Go etcd has no v2 API since 3.6, and a healthy build must be able to run every entry": ["v2"],
 };
 
