@@ -1,0 +1,148 @@
+/** Commands that execute themselves again in a private network namespace, and those that must not. */
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { type TestContext, test } from "node:test";
+import { RuleTable } from "../../../src/harness/host/nftables.ts";
+import { hasExited } from "../../../src/harness/host/pid.ts";
+import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
+import { currentNetwork } from "../../../src/harness/host/private-network.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
+import { launchCluster } from "../../../src/library/cluster.ts";
+import { eventually } from "../../harness/cluster/support.ts";
+import { isInstalled } from "../../support/etcd-server.ts";
+import { FAULTLINE, faultline, Workspace } from "../../support/faultline.ts";
+import { skipWithout } from "../../support/private-network.ts";
+
+const ADVERTISING = resolve("test/system/private-network/advertising.yaml");
+const PARTITION = `
+name: redirected
+seed: 1
+keys: { count: 20 }
+clients: { deadline: 1s }
+phases:
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 9s, mix: { get-linearizable: 1, put: 1 } }
+faults:
+  - { partition: { isolate: leader }, phase: steady, at: 500ms, duration: 8s }
+`;
+const BLACKHOLE = `
+name: blackhole
+members: 1
+keys: { count: 4 }
+phases:
+  - { name: steady, open: { ratePerSecond: 50 }, duration: 5m, mix: { get-linearizable: 1, put: 1 } }
+faults:
+  - { cut-clients: { member: n1, as: blackhole }, phase: steady, at: 200ms, duration: 4m }
+`;
+
+function workspace(t: TestContext, plan: string): Workspace {
+  const place = new Workspace(plan);
+  t.after(() => place.remove());
+  return place;
+}
+
+const skipEtcd = skipWithout("redirect") || (!isInstalled("etcd") && "no etcd on the PATH");
+
+test("a Go etcd that dials its peers' real addresses is partitioned, by a piped plan", { skip: skipEtcd }, (t) => {
+  const place = workspace(t, "");
+  const args = [FAULTLINE, "run", "-", "--target", ADVERTISING, "--out", place.reports, "--json"];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { input: PARTITION, encoding: "utf8" });
+  assert.equal(status, 0, stderr + stdout);
+  assert.equal(JSON.parse(stdout).outcome.status, "PASS");
+  assert.equal(stderr.match(/entering a private network namespace/g)?.length, 1);
+  const events = readEvents(place.runs()[0] as string);
+  const injected = events.find((event) => event.kind === "fault-injected");
+  const healed = events.find((event) => event.kind === "fault-healed");
+  assert.ok(injected !== undefined && healed !== undefined);
+  const leaders = events.flatMap((event) => (event.kind === "leader" && event.atNs < healed.atNs ? event.member : []));
+  assert.notEqual(leaders.at(-1), injected.members[0], "another member was elected during the partition");
+});
+
+for (const signal of ["SIGTERM", "SIGKILL"] as const)
+  test(`${signal} to the command ends the run in its namespace`, { skip: skipWithout("drop") }, async (t) => {
+    const place = workspace(t, BLACKHOLE);
+    const run = place.run();
+    t.after(() => run.process.kill("SIGKILL"));
+    await run.waitForStderr(/cut off from its clients \(blackhole\)/);
+    const registry = readRegistry(place.runs()[0] as string);
+    assert.ok(registry !== null);
+    const pids = [registry.harness, ...registry.processes].map(({ pid }) => pid);
+    assert.equal(readlinkSync(`/proc/${run.process.pid}/ns/net`), currentNetwork());
+    for (const pid of pids) assert.doesNotMatch(readFileSync(`/proc/${pid}/net/dev`, "utf8"), /eth|ens|enp/);
+    for (const pid of pids) assert.notEqual(readlinkSync(`/proc/${pid}/ns/net`), currentNetwork());
+    run.process.kill(signal);
+    const { code, stderr } = await run.ended;
+    await eventually(() => pids.every(hasExited));
+    if (signal === "SIGKILL") return;
+    assert.equal(code, 143, stderr);
+    assert.match(stderr, /healed; TCP may take .* to retransmit/);
+  });
+
+test("a launch that fails in the namespace says that it reaches nothing outside", {
+  skip: skipWithout("redirect"),
+}, async (t) => {
+  const place = workspace(t, PARTITION);
+  const target = join(place.folder, "store.json");
+  const role = { name: "a", command: ["sh", "-c", "exit 3", "{client}"], peerDialing: "redirect", ready: "leader" };
+  writeFileSync(target, JSON.stringify({ name: "store", roles: [role] }));
+  const { code, stderr } = await place.run("--target", target).ended;
+  assert.equal(code, 69, stderr);
+  assert.match(stderr, /A service outside it, even on 127.0.0.1, cannot be reached: make it a role/);
+});
+
+test("what cannot work in the namespace is refused with its remedy, before anything starts", async (t) => {
+  const place = workspace(t, BLACKHOLE);
+  const out = ["--out", place.reports];
+  const refusals: readonly (readonly [readonly string[], RegExp])[] = [
+    [["validate", place.plan, "--runtime", "docker"], /which containers cannot join: use --runtime process/],
+    [["validate", place.plan, "--runtime", "kubernetes"], /which pods cannot join: use --runtime process/],
+    [["hunt", "--blackholes", "--runtime", "docker", ...out], /which containers cannot join/],
+    [["hunt", "--blackholes", "--runtime", "kubernetes", ...out], /which pods cannot join/],
+    [["run", place.plan, "--proxy", "toxiproxy", ...out], /use --proxy embedded/],
+    [["run", place.plan, "--metrics-listen", "0", ...out], /cannot reach --metrics-listen: remove it/],
+    [["up", "--plan", place.plan, ...out], /`up` and the library could not be reached: use `as: drop` here/],
+    [["bisect", place.plan, "--good", "etcd@3.6.0", "--bad", "etcd@3.6.4", ...out], /`faultline fixed`/],
+  ];
+  for (const [args, remedy] of refusals) {
+    const { code, stderr } = await faultline(...args);
+    assert.match(stderr, remedy);
+    assert.equal(code, 64, stderr);
+  }
+  await assert.rejects(launchCluster({ target: ADVERTISING, out: place.reports }), /a copy of the target file without/);
+  assert.deepEqual(place.runs(), []);
+});
+
+const skipUsers =
+  skipWithout("drop") || (spawnSync("unshare", ["--map-root-user", "true"]).status !== 0 && "no user namespaces");
+
+test("a user who cannot hand out groups is told what redirects need", { skip: skipUsers }, (t) => {
+  const place = workspace(t, PARTITION);
+  for (const [user, remedy] of [
+    [["--map-user=65534", "--map-group=65534"], /only root can give each process a group of its own; run faultline as/],
+    [["--map-root-user"], /run faultline as the machine's root, or in a user namespace with 65,536 groups/],
+  ] as const) {
+    const command = [process.execPath, FAULTLINE, "run", place.plan, "--target", ADVERTISING, "--out", place.reports];
+    const { status, stderr } = spawnSync("unshare", [...user, ...command], { encoding: "utf8" });
+    assert.match(stderr, remedy);
+    assert.equal(status, 69);
+  }
+});
+
+test("a process that is only told that it is in a new namespace changes nothing", async (t) => {
+  const { folder } = workspace(t, "");
+  const called = join(folder, "called");
+  // These stand in for the real programs, so that even a broken guard leaves this machine's network alone.
+  for (const name of ["ip", "nft"]) writeFileSync(join(folder, name), `#!/bin/sh\n: >${called}\n`, { mode: 0o755 });
+  const { PATH } = process.env;
+  process.env["PATH"] = folder;
+  t.after(() => Object.assign(process.env, { PATH }));
+  for (const outer of [currentNetwork() ?? "", "net:[1]"]) {
+    const env = { ...process.env, FAULTLINE_OUTER_NETWORK: outer };
+    const { status, stderr } = spawnSync(process.execPath, [FAULTLINE, "plans"], { env, encoding: "utf8" });
+    assert.match(stderr, /^this process is not in a new network namespace/);
+    assert.equal(status, 69);
+  }
+  await assert.rejects(RuleTable.create("test", []), /need a private network namespace/);
+  assert.equal(existsSync(called), false);
+});
