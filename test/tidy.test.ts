@@ -716,6 +716,7 @@ test("no code uses a banned API or marker", () => {
 });
 
 const MAY_MATCH_ERRORS = [
+  "cluster/unimplemented.ts",
   "model/etcd-errors.ts",
   // It tests the texts themselves.
   "conformance/",

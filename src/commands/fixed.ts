@@ -3,6 +3,7 @@
 import { InvalidArgumentError } from "commander";
 import { capitalize, plural } from "../harness/model/format.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
+import { whyPromisesLess } from "../harness/plan/concessions.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { nextStepsOf } from "../harness/report/document/head.ts";
 import { type Fact, listedEvidence, type NextStep, type ResultDocument } from "../harness/report/document/result.ts";
@@ -68,6 +69,8 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   if (lost !== null)
     throw new CommandError(`faultline: --new-set must keep the plan's ${lost}, or clean runs would prove no fix`);
   const target = newTarget ?? changed.target;
+  const conceded = whyPromisesLess(plan.target, target, ["the old build", "--new"]);
+  if (conceded !== null) throw new CommandError(`faultline: ${conceded}, so clean runs would prove no fix`);
   const plans = { old: plan, new: { ...changed, target, members: memberCount(target, changed.members) } };
   if (isExternal(plan.target) || isExternal(target))
     throw new CommandError("faultline: the plan's target is an external cluster; name builds with --old and --new");

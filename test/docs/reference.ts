@@ -136,9 +136,12 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
         roles: "#roles",
         commands: "#running-clusters",
         profile: "#profiles",
+        lacks: "#what-a-store-lacks",
         deviations: "#deviations",
+        availability: "#the-promise",
       }),
     roles: () => keyTable(under(target, "roles")),
+    availability: () => keyTable(under(target, "availability")),
     commands: () => keyTable(under(target, "commands")),
   },
   "docs/reference/checks.md": {

@@ -3,6 +3,9 @@ description: One kine for each of the plan's members, all on one PostgreSQL, as 
 version: 0.17.8
 profile: kubernetes
 deviations: [no-key-version, revision-gaps, own-compaction]
+# Each kine needs only the database, which has no replica.
+availability:
+  mayLose: { kine: all-but-one, database: 0 }
 roles:
   - name: database
     # PostgreSQL refuses to run as root.

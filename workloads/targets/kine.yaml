@@ -3,6 +3,8 @@ description: kine on SQLite with its default settings, as in a single k3s server
 version: 0.17.8
 profile: kubernetes
 deviations: [no-key-version, own-compaction]
+availability:
+  mayLose: { kine: 0 }
 roles:
   - name: kine
     count: 1

@@ -1,7 +1,7 @@
 /** Lays out paragraphs, facts and tables for a terminal. Every width is in columns, and may be infinite. */
 
 import { stripVTControlCharacters } from "node:util";
-import { type Fact, styled, type Text, type TextBlock } from "../../harness/report/document/result.ts";
+import { type Fact, isListing, styled, type Text, type TextBlock } from "../../harness/report/document/result.ts";
 import { formatTable, paint } from "./table.ts";
 
 const STYLE_COLOURS = { good: "green", bad: "red", warning: "yellow", soft: null, code: null } as const;
@@ -53,6 +53,7 @@ export function blockLines(block: TextBlock, width: number, factIndent = "  "): 
 /** A paragraph keeps its own line breaks and indentation. */
 function paragraphLines(paragraph: Text, width: number): readonly string[] {
   const { text, ...rest } = styled(paragraph);
+  if (isListing(paragraph)) return text.split("\n");
   return text
     .split("\n")
     .flatMap((line) => hanging(line.replace(/\S.*/s, ""), { ...rest, text: line.trimStart() }, width));

@@ -21,7 +21,8 @@ export class Terms {
     const headers = identities.map(({ member, term, endNs }) => ({ member, term, atNs: endNs, kind: "header" }));
     const all: Seen[] = [];
     const lostNs = clusterLostNs(events);
-    for (const seen of [...headers, ...events.filter((one) => one.kind === "leader")].sort((a, b) => a.atNs - b.atNs)) {
+    const elected = events.filter((one) => one.kind === "leader").filter(({ isProbed }) => isProbed !== true);
+    for (const seen of [...headers, ...elected].sort((a, b) => a.atNs - b.atNs)) {
       const startsAnew = seen.atNs >= lostNs && (all.at(-1)?.atNs ?? 0) < lostNs;
       if (startsAnew || seen.term > (all.at(-1)?.term ?? -1)) all.push(seen);
       if (seen.kind !== "header") continue;
@@ -30,7 +31,7 @@ export class Terms {
       if (seen.term > (own.at(-1)?.term ?? 0)) own.push(seen);
     }
     this.firstSeen = all;
-    const leaders = new Map(events.flatMap((one) => (one.kind === "leader" ? [[one.term, one.member] as const] : [])));
+    const leaders = new Map(elected.map(({ term, member }) => [term, member]));
     const terms = (all.at(-1)?.term ?? 0) - (all[0]?.term ?? 0) + 1;
     this.#leaders = leaders.size === terms ? new Set(leaders.values()) : null;
   }

@@ -96,19 +96,21 @@ function byHarm(checks: readonly CheckResult[]): readonly CheckResult[] {
   return checks.toSorted((a, b) => rank(a) - rank(b));
 }
 
-/** A denied check names the missing right, or is left out if the plan does not list it. */
+/** A denied check names the missing right or call, or is left out if the plan does not list it. */
 function unlessDenied(result: CheckResult, { denied = [] }: VerdictInput): readonly CheckResult[] {
   const denial = denied.find(({ check }) => check === result.check);
   if (denial === undefined || result.cause !== "missing-data") return [result];
-  return denial.isDefault ? [] : [{ ...result, cause: "missing-right", summary: `Not checked: ${denial.reason}.` }];
+  const { isDefault, reason, cause = "missing-right" } = denial;
+  return isDefault ? [] : [{ ...result, cause, summary: `Not checked: ${reason}.` }];
 }
 
 function leftOutEvidence({ denied = [] }: VerdictInput): readonly Evidence[] {
   return denied
     .filter(({ isDefault }) => isDefault)
-    .map(({ check, reason }) => {
+    .map((denial) => {
+      const { check, reason, cause = "missing-right" } = denial;
       const summary = `The check ${check} was left out: ${reason}`;
-      return waive("default-check", { ...ABOUT_RUN, kind: "inconclusive", cause: "missing-right", summary });
+      return waive("default-check", { ...ABOUT_RUN, kind: "inconclusive", cause, summary });
     });
 }
 

@@ -6,6 +6,7 @@ import type { ProcessUsage } from "../host/pid.ts";
 import { isInPrivateNetwork } from "../host/private-network.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
+import { isRaftGroup } from "../model/roles.ts";
 import type { BuildName, ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
@@ -38,6 +39,13 @@ export interface ClusterMember {
   /** The member crashed, and is not restarted automatically. */
   readonly hasCrashed: boolean;
   readonly dataDir: string;
+}
+
+export interface Leader {
+  readonly member: string;
+  readonly term: number;
+  /** @internal A target file's probe found it, so `term` only counts the leaders, and is none of the store's. */
+  readonly isProbed?: true;
 }
 
 /** One exit of a member's process. */
@@ -117,9 +125,7 @@ export interface Cluster {
    * The leader named by the member with the highest term. Resolves with null if no member knows a leader. Calls
    * `onLeaderless` for each member that knows none, as soon as it tells its term, which may be after the result.
    */
-  leader(
-    onLeaderless?: (member: string, term: number) => void,
-  ): Promise<{ readonly member: string; readonly term: number } | null>;
+  leader(onLeaderless?: (member: string, term: number) => void): Promise<Leader | null>;
   /** Each member's current revision; null for a member that does not respond. */
   revisions(): Promise<Readonly<Record<string, number | null>>>;
   /** Each member's applied Raft index; null for a member that does not respond. */
@@ -272,8 +278,8 @@ export interface LaunchedCluster extends Cluster {
 
 /** Whether the cluster is a single Raft group, with no proxy in front of it and no database behind it. */
 export function clientsTalkToVoters({ roles, builds }: LaunchedCluster): boolean {
-  const { hasLeader = true, hasPeers = true } = builds.initial.role ?? {};
-  return hasLeader && hasPeers && (roles?.size ?? 1) <= 1;
+  const { role } = builds.initial;
+  return (role === undefined || isRaftGroup(role)) && (roles?.size ?? 1) <= 1;
 }
 
 /** Whether a member may run etcd 3.4, which panics on the Raft entry that an upgraded peer writes for AuthStatus. */

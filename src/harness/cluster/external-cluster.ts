@@ -14,7 +14,7 @@ import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
 import { classifyError, isDenied } from "../model/etcd-errors.ts";
-import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
+import { declares, type HasTraits, offers } from "../model/store-traits.ts";
 import { formatEndpoints, normalizedEndpoint } from "../targets/endpoints.ts";
 import { TargetError } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -29,6 +29,7 @@ const STATUS_TIMEOUT_MS = 5000;
 const REMOVE_TIMEOUT_MS = 10_000;
 /** The keys per list, and the concurrent deletes, when keys are removed one by one. */
 const REMOVE_PAGE_KEYS = 100;
+const DELETE_RANGE = ["etcd-api", "delete.range"] as const;
 const encoder = new TextEncoder();
 
 export interface EndpointsOptions extends HasTraits {
@@ -82,7 +83,7 @@ export async function connectEndpoints(
     user: login,
   });
   try {
-    const canList = traitsOf(options).profile === "etcd" && !declares(options, "backend-member-ids");
+    const canList = offers(options, ["etcd-api", "member.list"]) && !declares(options, "backend-member-ids");
     const { members } = canList ? await client.cluster.memberList() : { members: [] };
     const names = namesOf(statuses, members);
     const version = [...new Set(statuses.map((status) => status.version))].join(", ");
@@ -267,8 +268,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
     let removed = 0;
     const removeAll = async (): Promise<boolean> => {
       try {
-        if (traitsOf(this.#options).profile === "etcd")
-          removed += (await client.kv.deleteRange({ key, rangeEnd })).deleted;
+        if (offers(this.#options, DELETE_RANGE)) removed += (await client.kv.deleteRange({ key, rangeEnd })).deleted;
         else for await (const deleted of deleteOneByOne(client, key, rangeEnd)) removed += deleted;
         this.#removed = (await client.kv.range({ key, rangeEnd, countOnly: true })).count === 0;
       } catch (error) {
@@ -283,7 +283,7 @@ export class ExternalCluster extends ProbedCluster implements Cluster {
 
   #warnKeysRemain(reason: string): void {
     const { keyPrefix, log } = this.#options;
-    const advice = traitsOf(this.#options).profile === "etcd" ? `; remove them: etcdctl del --prefix ${keyPrefix}` : "";
+    const advice = offers(this.#options, DELETE_RANGE) ? `; remove them: etcdctl del --prefix ${keyPrefix}` : "";
     log(`keys with the prefix ${keyPrefix} remain (${reason})${advice}`);
   }
 }

@@ -30,6 +30,24 @@ export function implementationFrom(metrics: string, version: string): Implementa
   return series.has("etcd_server_version") || (version !== "" && !version.startsWith("3.")) ? "other" : undefined;
 }
 
+/**
+ * Whether these metrics are those of Go etcd or etcd-ts, in a release since 3.`minor`. Such a store has every call of
+ * that release, so UNIMPLEMENTED from it is a defect.
+ */
+export function isEtcdSince(metrics: string, minor: number): boolean {
+  const series = new Exposition(metrics, ["etcd_server_", "etcd_ts_"]);
+  if (series.has("etcd_ts_client_queue_bytes")) return true;
+  const [version = ""] = series.values("etcd_server_version", "server_version");
+  return series.has("etcd_server_go_version") && Number(/^3\.(\d+)\./.exec(version)?.[1]) >= minor;
+}
+
+/** `isEtcdSince` for a running cluster. A target that declares `no-key-version` at most embeds etcd's packages. */
+export async function mustHaveCallsOf(minor: number, target: Target, cluster: Cluster): Promise<boolean> {
+  if (declares(target, "no-key-version")) return false;
+  const responses = await Promise.all(cluster.members.map(({ name }) => cluster.httpGet(name, "/metrics", TIMEOUT_MS)));
+  return responses.some((response) => isEtcdSince(response?.body.toString("latin1") ?? "", minor));
+}
+
 /** Identifies the store by its target, or else by asking a member for up to 2 s. Undefined if neither tells. */
 export async function identifyStore(
   target: Target,

@@ -6,25 +6,28 @@ import { Prng } from "../../base/prng.ts";
 import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
-import type {
-  ClusterBuilds,
-  ClusterMember,
-  LaunchedCluster,
-  MemberExit,
-  Reconfiguration,
-  SpareMember,
+import { hasStatusLeader } from "../model/roles.ts";
+import {
+  type ClusterBuilds,
+  type ClusterMember,
+  LaunchError,
+  type LaunchedCluster,
+  type MemberExit,
+  type Reconfiguration,
+  type SpareMember,
 } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { MemberRecovery } from "./disaster-recovery.ts";
 import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
+import { type Claims, claimantsIn, LeaderPoll } from "./leader-poll.ts";
 import { Member } from "./member.ts";
 import { MemberHttp } from "./member-http.ts";
 import { MetadataLedger } from "./metadata/ledger.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
-import { waitUntilReady } from "./ready.ts";
+import { pollStartup, waitUntilReady } from "./ready.ts";
 import { proxiesFor } from "./roles/layout.ts";
 import { groupOf } from "./roles/redirects.ts";
 import type { Instance, LaunchRole } from "./roles/role.ts";
@@ -61,6 +64,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   spares: readonly SpareMember[];
   readonly ledger: MetadataLedger = new MetadataLedger();
   readonly #role: LaunchRole;
+  readonly #leaderPoll = new LeaderPoll(() => this.#claims());
   readonly #options: ClusterOptions;
   readonly #owner: ClusterOwner<H>;
   readonly #prng: Prng;
@@ -105,7 +109,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   /** Peers need each other to become ready. Other processes start one by one, as the first may create a schema. */
   async startMembers(): Promise<void> {
     const role = this.#role;
-    for (const group of role.hasPeers || role.hasLeader ? [this.#all] : this.#all.map((member) => [member])) {
+    for (const group of role.hasPeers || hasStatusLeader(role) ? [this.#all] : this.#all.map((member) => [member])) {
       for (const member of group) await member.prepare();
       const initial = group.filter(({ isSpare }) => !isSpare);
       await Promise.all(initial.map((member) => member.restart()));
@@ -118,8 +122,32 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const { host } = this;
     const { signal, logins } = this.#options;
     const watch = { logTail: (name: string) => host.logTail(name), throwIfExited: () => throwIfExited(host) };
-    if (this.#role.hasLeader) await waitUntilReady({ cluster: this, prng: this.#prng, signal, ...watch });
+    if (hasStatusLeader(this.#role)) await waitUntilReady({ cluster: this, prng: this.#prng, signal, ...watch });
+    if (this.#role.hasLeaderProbe === true) await this.#waitForOneLeader();
     if (logins !== undefined) await enableAuth(this, logins, this.#prng);
+  }
+
+  /** A probe that always succeeds would aim every fault at the same process, so the launch needs exactly one claim. */
+  async #waitForOneLeader(): Promise<void> {
+    let claimants: readonly string[] = [];
+    const hasOne = async (): Promise<boolean> => {
+      await throwIfExited(this.host);
+      claimants = claimantsIn(await this.#claims());
+      return claimants.length === 1;
+    };
+    if (await pollStartup(hasOne, this.#options.signal)) return;
+    const found = claimants.length === 0 ? "no process" : claimants.join(", ");
+    throw new LaunchError(
+      `role ${this.roleName}: its \`leader\` must hold for exactly one process, but holds for ${found}`,
+    );
+  }
+
+  async #claims(): Promise<Claims> {
+    const running = this.members.filter(({ pid }) => pid !== null);
+    const claims = running.map(
+      async ({ name }) => [name, (await this.#role.leads?.(this.member(name))) ?? null] as const,
+    );
+    return new Map(await Promise.all(claims));
   }
 
   /**
@@ -212,11 +240,12 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
 
   /** A proxy passes on the Status of the member behind it, so only the role can say whether it has a leader. */
   override async leader(onLeaderless?: (member: string, term: number) => void): ReturnType<LaunchedCluster["leader"]> {
+    if (this.#role.hasLeaderProbe === true) return await this.#leaderPoll.leader();
     return this.#role.hasLeader ? await super.leader(onLeaderless) : null;
   }
 
   override async appliedIndexes(): Promise<ByMember> {
-    return this.#role.hasLeader ? await super.appliedIndexes() : this.#unknown();
+    return hasStatusLeader(this.#role) ? await super.appliedIndexes() : this.#unknown();
   }
 
   override async revisions(): Promise<ByMember> {

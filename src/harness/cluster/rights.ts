@@ -7,7 +7,7 @@ import type { EtcdClient } from "../../client/client.ts";
 import type { Credentials } from "../../client/credentials.ts";
 import { compare, op } from "../../client/txn.ts";
 import { isDenied } from "../model/etcd-errors.ts";
-import { type HasTraits, traitsOf } from "../model/store-traits.ts";
+import { type HasTraits, offers } from "../model/store-traits.ts";
 
 const TIMEOUT = { timeoutMs: 2000 } as const;
 
@@ -47,7 +47,7 @@ export class Rights {
   #deleteAbsentKey(): Promise<unknown> {
     const { client, keyPrefix } = this.#options;
     const key = `${keyPrefix}probe`;
-    if (traitsOf(this.#options).profile === "etcd") return client.kv.deleteRange({ key }, TIMEOUT);
+    if (offers(this.#options, ["etcd-api", "delete.missing"])) return client.kv.deleteRange({ key }, TIMEOUT);
     const branches = { success: [op.deleteRange({ key })], failure: [op.range({ key })] };
     return client.kv.txn({ compare: [compare(key, { modRevision: 1 })], ...branches }, TIMEOUT);
   }

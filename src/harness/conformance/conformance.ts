@@ -1,9 +1,13 @@
 /** Tests each target's conformance with etcd, one target after the other, and decides the outcome. */
 
 import type { BenchTarget } from "../bench/target.ts";
+import type { ApiRow } from "../model/api-rows.ts";
 import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
+import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
+import { whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
+import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
 import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
@@ -33,6 +37,10 @@ export interface TargetConformance {
   /** The profile that decided the outcome. */
   readonly profile: Profile;
   readonly deviations: readonly Deviation[];
+  /** Absent if the target declares none. */
+  readonly lacks?: readonly ApiRow[] | undefined;
+  /** What the target should declare, going by the rows. Absent for one that cannot declare anything. */
+  readonly observed?: Declarations | undefined;
   /** The members that crashed. */
   readonly crashed: readonly string[];
   readonly verdicts: readonly ProfileVerdict[];
@@ -68,6 +76,7 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
     const final = compared.result ?? result;
     targets.push(final);
+    evidence.push(...evidenceOfConcessions(target, options.against));
     evidence.push(...evidenceOfTarget(final, options.targets.length > 1));
   }
   const expected = options.targets.map(({ name }) => name);
@@ -91,6 +100,11 @@ async function withPreviousBuild(
   return { ...result, rows: exemptUnchanged(result.rows, previous.rows, against.name) };
 }
 
+function evidenceOfConcessions({ name, plan }: BenchTarget, against: BenchTarget | undefined): readonly Evidence[] {
+  const summary = against && whyPromisesLess(against.plan.target, plan.target, [against.name, name]);
+  return summary ? [{ subject: `promise of ${name}`, kind: "threshold", summary }] : [];
+}
+
 function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evidence[] {
   if (nearQuota?.aborted !== true) return [];
   return [{ subject, kind: "inconclusive", cause: "near-quota", summary: `The test ended early: ${nearQuota.reason}` }];
@@ -104,6 +118,7 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   );
   const own = (kind: Evidence["kind"], text: string): readonly Evidence[] => [
     ...ofRows,
+    ...falseLacks(subject, result.lacks ?? [], rows),
     { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },
   ];
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
@@ -111,6 +126,8 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
   if (relevant.every(({ exemption }) => exemption?.kind === "previous-build"))
     return own("inconclusive", "neither it nor the previous build passes any selected row");
+  if (relevant.every(({ exemption }) => exemption?.kind === "lack"))
+    return own("inconclusive", "it lacks every selected row");
   return own("pass", "no member was seen to crash");
 }
 
@@ -142,5 +159,22 @@ async function testSubject(
     verdictOf("kubernetes", rows, complete, underKubernetes),
   ];
   const disposable = store.isDisposable;
-  return { target: name, description, version, disposable, profile, deviations, crashed, verdicts, rows };
+  const { lacks } = traitsOf(plan.target);
+  const canDeclare = isFileTarget(plan.target) || isExternal(plan.target);
+  const observed = canDeclare
+    ? observedDeclarations({ lacks: lacks ?? [], deviations }, traitsOf(plan.target).profile, rows, selected)
+    : undefined;
+  return {
+    target: name,
+    description,
+    version,
+    disposable,
+    profile,
+    deviations,
+    lacks,
+    observed,
+    crashed,
+    verdicts,
+    rows,
+  };
 }

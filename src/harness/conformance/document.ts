@@ -11,7 +11,7 @@ import { makeRunFolder } from "../run/folder.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { conformanceHead } from "./head.ts";
-import { cellText, countsText, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
+import { cellText, countsText, declarationSection, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
 import { noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
@@ -68,6 +68,7 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     sections: [
       ...matrixSections(targets),
       { only, blocks: targets.map(card) },
+      ...targets.flatMap((one) => declarationSection(one, only)),
       { only, title: "All rows", blocks: [targets.length > 1 ? matrix(targets) : null] },
       ...targets.map((one, i) => ({ only, title: one.target, blocks: [details(one, i)] })),
       { only, title: "About this report", blocks: [about()] },

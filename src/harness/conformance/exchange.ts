@@ -1,6 +1,7 @@
 /** Classifies one response or error of the store, and renders the exchange that shows it. */
 import type { Method } from "../../base/codec.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import { isUnimplemented } from "../cluster/unimplemented.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
 import { type Exchange, type Json, RowEnded } from "./result.ts";
@@ -44,8 +45,6 @@ const NO_RESPONSE_TEXT = /deadline exceeded|context canceled|timed out|too many 
 /** Errors that are about the caller or the cluster's state, and say nothing about the call. */
 const NOT_ADMITTED_TEXT = /permission denied|user name is empty|invalid auth token|auth store is old|space exceeded/;
 const REVISION_TEXT = /mvcc: required revision/;
-/** Not every store uses the code UNIMPLEMENTED: kine sends UNKNOWN and INVALID_ARGUMENT. */
-export const UNSUPPORTED_TEXT: RegExp = /unsupported|not supported|not implemented/i;
 
 export function methodName({ path }: { readonly path: string }): string {
   return path.replace(/^.*\./, "").replace("/", ".");
@@ -86,8 +85,7 @@ export function endingOf<Request, Response>(
   if (NOT_ADMITTED_TEXT.test(actual.message)) return end("prerequisite", text);
   // Rows only name revisions that the store has acknowledged and must still have.
   if (!expectsError && REVISION_TEXT.test(actual.message)) return end("wrong", text);
-  const isUnsupported = actual.code === StatusCode.UNIMPLEMENTED || UNSUPPORTED_TEXT.test(actual.message);
-  return expectsError && !isUnsupported
+  return expectsError && !isUnimplemented(actual)
     ? end("wrong", `${text}, expected ${errorText(expected)}`)
     : end("unsupported", text);
 }

@@ -3,12 +3,14 @@
 import { formatCount } from "../model/format.ts";
 import type { ResultSection, Text } from "../report/document/result.ts";
 import type { TargetConformance } from "./conformance.ts";
+import { declarationLines } from "./declarations.ts";
 import { ROW_STATUSES, statusText } from "./result.ts";
 import { noteOf, type RowResult } from "./verdict.ts";
 
 const EXEMPTION_TEXTS = {
   "known-bug": "known bug",
   "newer-call": "later release",
+  lack: "declared",
   deviation: "declared",
   "previous-build": "as before",
 } as const;
@@ -45,7 +47,7 @@ export function countsText({ rows }: TargetConformance): string {
   }).join(", ");
 }
 
-/** The table, the wrong rows, and last the verdicts, which a terminal then still shows. */
+/** The table, the wrong rows, what to declare, and last the verdicts, which a terminal then still shows. */
 export function matrixSections(targets: readonly TargetConformance[]): readonly ResultSection[] {
   const cell = (result: RowResult): Text => ({
     text: result.status === "supported" ? "✓" : cellText(result),
@@ -71,12 +73,25 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
     ...targets
       .flatMap(wrongRows)
       .map((section, i) => (i < MARKDOWN_ROWS_MAX ? { ...section, only, folded: true } : section)),
+    ...targets.flatMap((one) => declarationSection(one, only)),
     ...targets.map((one) => ({
       only,
       title: `${one.target} (${one.description}): ${countsText(one)}`,
       blocks: one.verdicts.map(({ answer, summary }) => ({ text: summary, style: ANSWER_STYLES[answer] })),
     })),
   ];
+}
+
+/** What to paste into the target file, if the rows have shown something that it does not say. */
+export function declarationSection(
+  one: TargetConformance,
+  only: NonNullable<ResultSection["only"]>,
+): readonly ResultSection[] {
+  const { lacks = [], deviations, observed } = one;
+  const lines = observed === undefined ? [] : declarationLines({ lacks, deviations }, observed);
+  if (lines.length === 0) return [];
+  const title = `For the target file of ${one.target}, if these differences are by design`;
+  return [{ only, title, blocks: [{ text: lines.join("\n"), style: "code" }] }];
 }
 
 /** The request and both responses of each wrong row. */

@@ -2,9 +2,13 @@
 import { type RowObservation, statusText } from "./result.ts";
 import type { RowResult } from "./verdict.ts";
 
-/** Whether the previous build's result could excuse this one. A row that was cut short says nothing of the store. */
+/** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
 export function needsPreviousBuild({ status, cause, exemption }: RowResult): boolean {
-  return status !== "supported" && cause !== "stopped" && exemption === undefined;
+  return status !== "supported" && cause !== "stopped" && (exemption === undefined || isDeclared(exemption));
+}
+
+function isDeclared({ kind }: NonNullable<RowResult["exemption"]>): boolean {
+  return kind === "lack" || kind === "deviation";
 }
 
 /** Exempts each row that is no worse than on the build `name`, whose results are `previous`. */
@@ -15,7 +19,11 @@ export function exemptUnchanged(
 ): readonly RowResult[] {
   return rows.map((row) => {
     const before = previous.find(({ id }) => id === row.id);
-    if (before === undefined || !needsPreviousBuild(row) || !isNoWorse(row, before)) return row;
+    if (before === undefined || !needsPreviousBuild(row)) return row;
+    // Two releases often share a target file, so a declaration must not excuse what the previous one could do.
+    const { exemption, ...unexcused } = row;
+    if (exemption !== undefined) return before.status === "supported" ? unexcused : row;
+    if (!isNoWorse(row, before)) return row;
     return { ...row, exemption: { kind: "previous-build", text: `${statusText(before.status)} on ${name}` } };
   });
 }

@@ -7,6 +7,7 @@ import type { BenchTarget } from "../bench/target.ts";
 import { isDenied } from "../model/etcd-errors.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
+import { hasStatusLeader } from "../model/roles.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { RunError } from "../run/error.ts";
 import { guardQuota } from "../run/external/quota-guard.ts";
@@ -47,12 +48,14 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outag
 
 /**
  * The plan of a target's cluster. It names the outages, so that the disks are set up for them at launch. An outage
- * of all members reaches every role of a target file, because the role that serves the clients may not be the one
- * that stores the data.
+ * of all members reaches every role of a target file but a managed one, because the role that serves the clients
+ * may not be the one that stores the data.
  */
 export function subjectPlanText({ target, members }: Plan, outages: readonly NonNullable<Row["outage"]>[]): string {
-  const roles = isFileTarget(target) ? target.roles : [{ name: undefined, count: null, hasLeader: true }];
-  const electing = roles.findLast(({ hasLeader }) => hasLeader);
+  const roles = isFileTarget(target)
+    ? target.roles.filter(({ isManaged }) => isManaged !== true)
+    : [{ name: undefined, count: null, hasLeader: true }];
+  const electing = roles.findLast(hasStatusLeader);
   const others = memberNames(electing === undefined ? 0 : (electing.count ?? members)).slice(1);
   const faults = (isExternal(target) ? [] : outages).flatMap((kind): object[] =>
     kind === NO_QUORUM
@@ -86,7 +89,7 @@ export async function withSubject<Result>(
   const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
   const storeAt = (endpoints: readonly string[], isDisposable: boolean): Store =>
     new Store({ channels: endpoints.map((one) => channelTo(one, access.tls)), scope, isDisposable, timeoutMs });
-  const { deviations } = traitsOf(plan.target);
+  const { deviations, lacks } = traitsOf(plan.target);
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;
     const store = storeAt(endpoints, access.disposable === true);
@@ -109,7 +112,16 @@ export async function withSubject<Result>(
       if (reason !== null) warn(reason);
     };
     const description = `external cluster, version ${version ?? "unknown"}, ${store.isDisposable ? "" : "not "}disposable`;
-    const subject = { store, description, version, knownIssues: [], deviations, outage: null, crashed: () => [] };
+    const subject = {
+      store,
+      description,
+      version,
+      knownIssues: [],
+      deviations,
+      lacks,
+      outage: null,
+      crashed: () => [],
+    };
     const kill = (): void => warn("there was no time to remove them");
     return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
   }
@@ -125,6 +137,7 @@ export async function withSubject<Result>(
         version: await greet(store, endpoints, target),
         knownIssues: managed.cluster.builds.initial.knownIssues,
         deviations,
+        lacks,
         outage: (kind, recovered) => outage(managed, target, kind, recovered),
         withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
         crashed: () => managed.crashed,

@@ -13,11 +13,13 @@ export interface StoreFacts {
   readonly version: string | null;
   readonly knownIssues: readonly KnownIssue[];
   readonly deviations: readonly Deviation[];
+  /** Default: none. */
+  readonly lacks?: readonly string[] | undefined;
 }
 
 /** Why a row that is not supported was expected not to be. */
 interface Exemption {
-  readonly kind: "known-bug" | "newer-call" | "deviation" | "previous-build";
+  readonly kind: "known-bug" | "newer-call" | "lack" | "deviation" | "previous-build";
   readonly text: string;
   /** The id of a known bug in the catalogue. */
   readonly bug?: string;
@@ -66,6 +68,7 @@ function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreF
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
+  if (status === "unsupported" && facts.lacks?.includes(row.id)) return { kind: "lack", text: "declared in `lacks`" };
   if (status !== "wrong" || !symptom?.test(detail)) return null;
   if (bug !== undefined && facts.knownIssues.some((issue) => issue === findBug(bug)?.trigger))
     return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };

@@ -2,7 +2,7 @@
 
 import { alsoOnApps } from "../apps/faults/on-app.ts";
 import { CAPABILITIES } from "../model/capabilities.ts";
-import { firstMissing, traitsOf } from "../model/store-traits.ts";
+import { firstMissing, type HasTraits, traitsOf } from "../model/store-traits.ts";
 import type { BuiltInFault, FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
@@ -42,19 +42,22 @@ import { STOP } from "./kinds/stop.ts";
 import { KILL_AT_LOCK, PAUSE_AT_LOCK } from "./kinds/stop-at-lock.ts";
 import { UPGRADE } from "./kinds/upgrade.ts";
 
-/** Makes a fault refuse the builds whose profile excludes its requests, or whose store lacks them. */
-export function withProfileCheck<Kind extends FaultKind>(kind: Kind): Kind {
+/** Why the store's profile excludes the fault's requests, or which of them it lacks. Null if it accepts them. */
+export function whyNotOffered(kind: FaultKind, settings: unknown, store: HasTraits): string | null {
   const ofProfile = kind.clusterNeeds?.includes("etcd-profile") === true ? (["etcd-api"] as const) : [];
-  if (ofProfile.length === 0 && kind.requiresWith === undefined) return kind;
+  const missing = firstMissing(store, [...ofProfile, ...(kind.requiresWith?.(settings) ?? [])]);
+  if (missing === "etcd-api")
+    return `needs ${CAPABILITIES[missing]}, and the target has the profile ${traitsOf(store).profile}`;
+  return missing === null ? null : `needs ${missing}, which the target lacks`;
+}
+
+/** Makes a fault refuse the builds that do not accept its requests. */
+export function withProfileCheck<Kind extends FaultKind>(kind: Kind): Kind {
+  if (kind.clusterNeeds?.includes("etcd-profile") !== true && kind.requiresWith === undefined) return kind;
   return {
     ...kind,
-    refuse(settings, builds) {
-      const missing = firstMissing(builds.initial, [...ofProfile, ...(kind.requiresWith?.(settings) ?? [])]);
-      if (missing === "etcd-api")
-        return `needs ${CAPABILITIES[missing]}, and the target has the profile ${traitsOf(builds.initial).profile}`;
-      if (missing !== null) return `needs ${missing}, which the target lacks`;
-      return kind.refuse?.(settings, builds) ?? null;
-    },
+    refuse: (settings, builds) =>
+      whyNotOffered(kind, settings, builds.initial) ?? kind.refuse?.(settings, builds) ?? null,
   };
 }
 

@@ -4,14 +4,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { namedPrng } from "../../base/named-prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
-import { clientsTalkToVoters } from "../cluster/cluster.ts";
-import { type Consequence, explainsNothing, OUTAGE } from "../model/consequence.ts";
+import type { Consequence } from "../model/consequence.ts";
 import { NEW_LEADER_METRIC } from "../model/election-cause.ts";
 import type { FaultMetric, RunEvent, Unverified } from "../model/events.ts";
 import type { PlannedFault, ProxyChoice } from "../model/plan.ts";
 import { type ActiveFault, type FaultContext, type FaultKind, type RestoreListener, UnverifiedError } from "./fault.ts";
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { MaintenanceCalls } from "./maintenance-calls.ts";
+import { consequenceOn } from "./promised.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions
@@ -237,13 +237,9 @@ export class Injection {
     void this.#verify(this.#effect);
   }
 
-  /** Behind a proxy or on a shared database, faultline cannot tell which clients depend on which process. */
-  #consequenceOf({ consequence }: ActiveFault): Consequence | undefined {
-    const { cluster } = this.#options;
+  #consequenceOf({ consequence, members }: ActiveFault): Consequence | undefined {
     if (consequence === undefined || consequence === "everything") return undefined;
-    if (explainsNothing(consequence) || clientsTalkToVoters(cluster)) return consequence;
-    const takesOutRole = cluster.members.every(({ name }) => consequence.members?.includes(name));
-    return takesOutRole ? OUTAGE : undefined;
+    return consequenceOn(this.#options.cluster, consequence, members);
   }
 
   async #injectNested(planned: Injected, ended: AbortSignal): Promise<void> {

@@ -129,7 +129,7 @@ export class LoadDriver {
       values: new Values(plan.keys.valueBytes),
       workload: this.#senders.workload,
       clients: this.#senders.mix.lasting.slice(0, members.length),
-      ...preloadPace(plan, profile, isShared),
+      ...preloadPace(plan, profile, isShared, this.#options.lacks),
     });
     this.#senders.pool?.shareKeyStates();
     if (failure === null && !signal.aborted && !(await this.#startWatchers(openMs)) && !signal.aborted)

@@ -8,7 +8,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import type { LimitOptions } from "../history/limits.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
-import type { Profile } from "../model/store-traits.ts";
+import type { Profile, StoreTraits } from "../model/store-traits.ts";
 import type { LoadMember, WorkloadKind } from "./kind.ts";
 import type { WriteBudget } from "./write-budget.ts";
 
@@ -23,6 +23,8 @@ export interface LoadOptions extends LimitOptions {
   readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
   /** The API that the store offers. The plan must fit it. Default: etcd. */
   readonly profile?: Profile;
+  /** The requests that the store refuses. The plan must not need them. Default: none. */
+  readonly lacks?: StoreTraits["lacks"];
   /** The kinds of workload that the plan may name. */
   readonly workloads: readonly WorkloadKind[];
   /** The users that the clients log in as, round-robin, and root. Absent if authentication is off. */

@@ -1,5 +1,6 @@
 /** Creates every key of the operation mix before the first phase, and records those writes in the history. */
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
+import type { ApiRow } from "../model/api-rows.ts";
 import { isBatched, valuesIn } from "../model/data-set.ts";
 import { classifyError } from "../model/etcd-errors.ts";
 import type { Plan } from "../model/plan.ts";
@@ -40,13 +41,16 @@ export function preloadPace(
   { keys, topology }: Pick<Plan, "keys" | "topology">,
   profile: Profile | undefined,
   isShared: boolean,
+  lacks: readonly ApiRow[] = [],
 ): PreloadPace {
   const fastest = topology === undefined ? "local" : "betweenSites";
   const pace = isShared || profile === "kubernetes" ? "gentle" : fastest;
+  const mayBatch =
+    profile !== "kubernetes" && !lacks.includes("txn.compare-range") && !lacks.includes("txn.several-writes");
   return {
     lanes: valuesIn(IN_FLIGHT_BYTES, keys, LANES[pace]),
     batchLanes: BATCH_LANES[pace],
-    batchKeys: isBatched(keys) && profile !== "kubernetes" ? BATCH_MAX_KEYS : 1,
+    batchKeys: isBatched(keys) && mayBatch ? BATCH_MAX_KEYS : 1,
   };
 }
 

@@ -46,11 +46,11 @@ export function runFinalReads(
 }
 
 export function readBackOf(senders: Senders): ReadBack {
-  const { plan, profile } = senders.options;
+  const { plan, profile, lacks = [] } = senders.options;
   return new ReadBack({
     keys: senders.keys,
     keysPerPage: () => (senders.hasLargeValues ? 1 : keysPerPage(plan.keys)),
-    profile,
+    lacksTransactions: profile === "kubernetes" || lacks.includes("txn.read-only"),
     workload: senders.workload,
     recorder: senders.recorder,
     clients: () => senders.mix.lasting.filter((client) => client === senders.mix.clientOf(client.member)),

@@ -9,7 +9,6 @@ import type { Recorder } from "../history/recorder.ts";
 import type { KnownShape } from "../model/account.ts";
 import type { CallResult, RangeCall, TxnCall } from "../model/calls.ts";
 import type { CallRecord } from "../model/history.ts";
-import type { Profile } from "../model/store-traits.ts";
 import { rangeRequest, txnRequest, txnResult } from "./call-messages.ts";
 import type { LoadClient } from "./clients.ts";
 import type { Keys } from "./keys.ts";
@@ -24,7 +23,8 @@ const decoder = new TextDecoder();
 interface ReadBackOptions {
   readonly keys: Keys;
   readonly keysPerPage: () => number;
-  readonly profile?: Profile | undefined;
+  /** The store refuses a transaction that only reads. Default: false. */
+  readonly lacksTransactions?: boolean;
   readonly workload: Pick<KvWorkload, "observed">;
   readonly recorder: Pick<Recorder, "reserve" | "account" | "addClient">;
   /** One client of each current member. */
@@ -62,9 +62,9 @@ export class ReadBack {
 
   /** A bare range belongs to the check `lists`, which few plans have, so it is used only for lack of transactions. */
   async #read(range: RangeCall, member: string, connection: Connection): Promise<void> {
-    const { profile, recorder, timeoutMs, nowNs } = this.#options;
+    const { lacksTransactions, recorder, timeoutMs, nowNs } = this.#options;
     const txn: TxnCall = { kind: "txn", compare: [], success: [range], failure: [] };
-    const request = profile === "kubernetes" ? range : txn;
+    const request = lacksTransactions === true ? range : txn;
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
     const outcome = await new Promise<CallRecord["outcome"]>((resolve) => {

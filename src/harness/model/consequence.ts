@@ -29,6 +29,13 @@ export interface LinkFault {
 export const STANDINGS = ["voting", "changing", "outside"] as const;
 export type Standing = (typeof STANDINGS)[number];
 
+interface RolePromise {
+  readonly role: string;
+  /** Whether the role serves the clients, so that its processes are the run's members. */
+  readonly isServing: boolean;
+  readonly mayLose: number;
+}
+
 /** An empty consequence explains nothing. A fault that states none explains every error of every member. */
 export interface Consequence {
   /**
@@ -38,6 +45,8 @@ export interface Consequence {
   readonly demands?: "floor" | "nothing" | undefined;
   /** The members that it takes out of the cluster: throughout, or with `demands` at any time. */
   readonly members?: readonly string[] | undefined;
+  /** A target file's promise, which replaces the rule of the majority: how many of `members`' role may be away. */
+  readonly promise?: RolePromise | undefined;
   /** The members that it may slow down without limit while they keep sending heartbeats. */
   readonly impaired?: readonly string[] | undefined;
   /** The links that it affects. They decide on which members its `errors` are explained, if on any. */

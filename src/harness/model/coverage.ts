@@ -12,6 +12,8 @@ export interface AvailabilityCoverage {
   readonly runsWithLoadAfterFaults: number;
   /** Absent for several runs, and if only the recovery time and the absence of a minority excused requests. */
   readonly excusedBy?: ExcusingFaults;
+  /** A fault excused every error, because the target file does not say what its store may lose. */
+  readonly lacksPromise?: true;
 }
 
 export interface ExcusingFaults {
@@ -29,6 +31,7 @@ export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): A
     checkedRequests: a.checkedRequests + b.checkedRequests,
     runsWithFailover: a.runsWithFailover + b.runsWithFailover,
     runsWithLoadAfterFaults: a.runsWithLoadAfterFaults + b.runsWithLoadAfterFaults,
+    ...((a.lacksPromise ?? b.lacksPromise) && { lacksPromise: true }),
   };
 }
 

@@ -14,6 +14,7 @@ export type DoubtCause =
   | "ended-early"
   | "near-quota"
   | "missing-right"
+  | "missing-call"
   | "host-stall"
   | "unknown-timing"
   | "generator-behind"
@@ -90,6 +91,11 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "missing-right": {
     meaning: "The user of an external cluster lacks a right that one of the plan's checks needs.",
     advice: "Pass a `--user` who has that right, or remove the check from the plan's `checks`.",
+  },
+  "missing-call": {
+    meaning: "The store does not implement a call that one of the plan's checks needs.",
+    advice:
+      "In etcd and etcd-ts, that is a defect. For another store, list the call under `lacks` in its target file, and remove the check from the plan's `checks`.",
   },
   "host-stall": {
     meaning: "The store or an application was late while the host was measured to stall.",

@@ -81,7 +81,8 @@ export type RunEvent = { readonly atNs: number } & (
     }
   | MembershipChange
   | ({ readonly fault: string } & AdminFailure)
-  | { readonly kind: "leader"; readonly member: string; readonly term: number }
+  /** `isProbed`: a target file's probe found it, so `term` only counts the leaders. */
+  | { readonly kind: "leader"; readonly member: string; readonly term: number; readonly isProbed?: true }
   /** The member was the first to be seen in this term, and knew no leader of it. Absent in runs up to 4da1c54c. */
   | { readonly kind: "election"; readonly member: string; readonly term: number }
   /** The member logged that it started sending a snapshot to a peer. `to` is absent if that peer is unknown. */
@@ -200,8 +201,15 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** The run ended itself as an interrupt would: at a limit, near a quota, or as the plan's `stopEarly` asks. */
   | { readonly kind: "ended-early"; readonly cause: EarlyEnd; readonly reason: string }
-  /** The user of an external cluster lacks a right that this check needs. `isDefault`: the plan does not list it. */
-  | { readonly kind: "check-denied"; readonly check: string; readonly reason: string; readonly isDefault: boolean }
+  /** The store refuses a request that this check needs. `isDefault`: the check may be left out. */
+  | {
+      readonly kind: "check-denied";
+      readonly check: string;
+      readonly reason: string;
+      readonly isDefault: boolean;
+      /** Default: the user of an external cluster lacks a right. */
+      readonly cause?: "missing-call";
+    }
   /** faultline itself failed, so the run proves nothing. */
   | { readonly kind: "harness-broke"; readonly reason: string }
   | { readonly kind: "note"; readonly text: string }

@@ -154,9 +154,13 @@ export interface FileTarget {
 /** The longest election timeout that etcd accepts. */
 export const ELECTION_TIMEOUT_MAX_MS = 50_000;
 
+/** The recovery time after a fault, in election timeouts. */
+export const RECOVERY_ELECTIONS = 10;
+
 /** What a target file states about how its store recovers. */
 export interface StatedAvailability {
   readonly electionTimeoutMs?: number | undefined;
+  readonly recoveryMs?: number | undefined;
 }
 
 /** A target file that lists the members of a running cluster. It is an `ExternalTarget` too. */

@@ -12,6 +12,10 @@ export const REVERSALS: Readonly<Partial<Record<Action, Action>>> = {
   isolate: "rejoin",
 };
 
+/** How many of a role's processes a store can lose and still serve, as a number or in terms of the role's size. */
+export const LOSS_WORDS = ["minority", "all-but-one", "all"] as const;
+export type Loss = number | (typeof LOSS_WORDS)[number];
+
 /** A group of identical processes. Within its role, a plan calls them n1, n2 and so on. */
 export interface Role {
   readonly name: string;
@@ -19,8 +23,14 @@ export interface Role {
   readonly count: number | null;
   /** Whether the processes serve etcd's API. A database behind the store does not. */
   readonly hasApi: boolean;
-  /** Whether Status names a leader among the processes. */
+  /** Whether one of the processes leads the others. */
   readonly hasLeader: boolean;
+  /** The target file says how to find that leader, because Status does not name it. */
+  readonly hasLeaderProbe?: true;
+  /** What the target file promises. Absent in every role of a file that has no `availability.mayLose`. */
+  readonly mayLose?: Loss;
+  /** The role stands for a managed service, which only a plan's own faults disrupt. */
+  readonly isManaged?: true;
   /** Whether the processes connect to each other. */
   readonly hasPeers: boolean;
   /** Set if packet filter rules send their connections to the proxies (`peerDialing: redirect`). */
@@ -30,6 +40,27 @@ export interface Role {
   /** For a cluster that is already running: the actions that the file has commands for. */
   readonly actions?: readonly Action[];
   readonly settings?: RoleSettings;
+}
+
+/** The number of processes that `loss` means in a role of `count`. */
+export function lossOf(loss: Loss, count: number): number {
+  if (typeof loss === "number") return Math.min(loss, count);
+  return { minority: Math.ceil(count / 2) - 1, "all-but-one": count - 1, all: count }[loss];
+}
+
+/** Whether Status names a leader among the role's processes, as it does among etcd's members. */
+export function hasStatusLeader({ hasLeader, hasLeaderProbe }: Pick<Role, "hasLeader" | "hasLeaderProbe">): boolean {
+  return hasLeader && hasLeaderProbe !== true;
+}
+
+/** Whether the role's processes are taken for a Raft group. */
+export function isRaftGroup(role: Role): boolean {
+  return hasStatusLeader(role) && role.hasPeers;
+}
+
+/** What a store with these roles is held to for one of them. Undefined if a fault on it excuses every error. */
+export function promisedLoss(role: Role, roles: readonly Role[]): Loss | undefined {
+  return role.mayLose ?? (roles.length === 1 && isRaftGroup(role) ? "minority" : undefined);
 }
 
 /** The etcd settings in a role's own command and environment, as far as `effectiveSettings` reads them. */

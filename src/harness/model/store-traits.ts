@@ -19,6 +19,15 @@ const DEVIATION_MEANINGS = {
 } as const;
 export type Deviation = keyof typeof DEVIATION_MEANINGS;
 
+/** The guarantee that a store gives up by declaring each deviation. */
+export const FORFEITS: Readonly<Record<Deviation, string>> = {
+  "no-key-version": "that a key's version counts its puts, on which comparisons of versions rely",
+  "revision-gaps": "that revisions are consecutive, by which a client can notice a lost write",
+  "cached-serializable-reads": "that a client's serializable reads never go back in time",
+  "own-compaction": "that history is kept until a client compacts it, and is refused afterwards",
+  "backend-member-ids": "that a response header names the member that responded, and its term",
+};
+
 export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];
 export const DEVIATIONS = Object.keys(DEVIATION_MEANINGS) as readonly Deviation[];
 

@@ -1,6 +1,6 @@
 /** The etcd settings that the harness depends on, as the members see them, wherever they were set. */
 import { parseDurationMs } from "../../base/duration.ts";
-import { isExternal, isFileTarget, type Plan, type PlanFlags } from "../model/plan.ts";
+import { isExternal, isFileTarget, type Plan, type PlanFlags, RECOVERY_ELECTIONS } from "../model/plan.ts";
 import type { RoleSettings } from "../model/roles.ts";
 
 /** etcd's defaults. */
@@ -100,12 +100,18 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
   };
 }
 
-/** A flag configures only the members that faultline launches, so a running cluster's target file overrides it. */
-function knownElectionTimeoutMs({ target }: ConfiguredPlan, flagMs: number): number | undefined {
+/**
+ * A flag configures only the members that faultline launches, so a running cluster's target file overrides it. A stated
+ * recovery time also overrides the file's own flag, but a plan that sets another timeout has changed the store.
+ */
+function knownElectionTimeoutMs({ target, flags, env }: ConfiguredPlan, flagMs: number): number | undefined {
   const configuredMs = flagMs > 0 ? flagMs : undefined;
   if (target === undefined || !isFileTarget(target)) return configuredMs;
-  const statedMs = target.availability?.electionTimeoutMs;
-  return isExternal(target) ? (statedMs ?? configuredMs) : (configuredMs ?? statedMs);
+  const { electionTimeoutMs, recoveryMs } = target.availability ?? {};
+  const statedMs = recoveryMs === undefined ? electionTimeoutMs : recoveryMs / RECOVERY_ELECTIONS;
+  const isSetByPlan = (flags?.["election-timeout"] ?? env?.[variableOf("election-timeout")]) !== undefined;
+  const isStatedFirst = isExternal(target) || (recoveryMs !== undefined && !isSetByPlan);
+  return isStatedFirst ? (statedMs ?? configuredMs) : (configuredMs ?? statedMs);
 }
 
 /** The time after which etcd gives up on a request: 5 s for its disks and queues, and two elections. */

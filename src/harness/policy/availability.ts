@@ -65,9 +65,31 @@ export class Availability {
   /** Whether any single request may fail: there is no quorum, or a fault demands no more than the floor. */
   get isExempt(): boolean {
     if (this.#down.size > 0 || [...this.#faults.values()].some(excusesAnyError)) return true;
+    if (this.#exceedsPromise) return true;
+    if (this.#consequences().some(({ promise }) => promise?.isServing === true)) return false;
+    const { length } = this.#absent;
+    return length > 0 && !hasQuorumWithout(length, this.#voters.length);
+  }
+
+  get #absent(): readonly string[] {
     const away = this.#away;
-    const absent = this.#voters.filter((member) => away.includes(member) || this.#lostNs.has(member));
-    return absent.length > 0 && !hasQuorumWithout(absent.length, this.#voters.length);
+    return this.#voters.filter((member) => away.includes(member) || this.#lostNs.has(member));
+  }
+
+  /** Whether some role of a target file has lost more processes than the file says it may. */
+  get #exceedsPromise(): boolean {
+    const consequences = this.#consequences();
+    return consequences.some(({ promise }) => {
+      if (promise === undefined) return false;
+      const ofRole = consequences.filter((other) => other.promise?.role === promise.role);
+      const lost = promise.isServing ? this.#absent : ofRole.flatMap(({ members = [] }) => members);
+      return new Set(lost).size > promise.mayLose;
+    });
+  }
+
+  /** The processes that are taken out under a target file's promise. */
+  get lostUnderPromise(): readonly string[] {
+    return this.#consequences().flatMap(({ promise, members = [] }) => (promise === undefined ? [] : members));
   }
 
   /** Whether a fault is active that can explain anything. */
@@ -106,7 +128,7 @@ export class Availability {
     const consequences = this.#consequences();
     if (consequences.length < this.#faults.size) return null;
     if (consequences.some(({ demands }) => demands === "nothing")) return null;
-    if (!consequences.some(leavesFloor)) return null;
+    if (!consequences.some(leavesFloor) || this.#exceedsPromise) return null;
 
     const view = this.#view();
     const majority = workingMajority(view);
@@ -117,6 +139,7 @@ export class Availability {
 
   /** Whether the store is known to be down by design. */
   get lacksQuorum(): boolean {
+    if (this.#exceedsPromise) return true;
     return this.#consequences().some(({ demands }) => demands === "nothing") || lacksQuorum(this.#view());
   }
 

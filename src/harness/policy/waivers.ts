@@ -2,9 +2,11 @@
  * The policy on what a verdict may forgive. Evidence is never dropped: `waive` lowers it under the name of a row of
  * `WAIVERS`, and every output counts it. The caller establishes the fact that the row needs.
  */
+
 import { STEP_DOWN_MS } from "../apps/model/checks.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../model/doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "../model/outcome.ts";
+import { RECOVERY_ELECTIONS } from "../model/plan.ts";
 
 /**
  * A check that threw may have missed anything. So may the other two: a check whose `observe` threw is recorded as a
@@ -40,7 +42,7 @@ export const WAIVER_LIMITS = {
    * The recovery time after a fault, in election timeouts. It has a minimum while a member is away, because Go etcd
    * forwards a keepalive to a silent leader, and waits for it for a whole request timeout after the election.
    */
-  recovery: { elections: 10, whileAway: { seconds: 5, elections: 4 } },
+  recovery: { elections: RECOVERY_ELECTIONS as number, whileAway: { seconds: 5, elections: 4 } },
   /** A delay explains nothing if this many round trips fit into both the deadline and the election timeout. */
   harmlessRoundTrips: 10,
   /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
@@ -149,12 +151,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
   "default-check": {
-    shown: "a default check that the user may not run",
+    shown: "a default check whose request the store refuses",
     scope: "run",
-    covers: ["missing-right"],
+    covers: ["missing-right", "missing-call"],
     becomes: "warning",
-    needs: "Before the load, an external cluster denied the user a request that a default check needs.",
-    limit: "A check that the plan lists in `checks` stays INCONCLUSIVE.",
+    needs:
+      "Before the load, an external cluster denied the user a request that a default check needs, or every member said that it does not implement it.",
+    limit:
+      "A check that the plan lists in `checks` stays INCONCLUSIVE, and so does one whose call an etcd or etcd-ts should have.",
   },
   "damaged-member": {
     shown: "a member that exited on damaged data",
@@ -327,13 +331,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
 
   "exempt-row": {
-    shown: "a known bug, a declared deviation or a call of a later release",
+    shown: "a known bug, a declared difference or a call of a later release",
     scope: "conformance",
     covers: ["violation", "threshold"],
     becomes: "known",
     needs:
-      "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that only a later release has.",
-    limit: "A wrong response must have the symptom of that bug or deviation.",
+      "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that the target file lists in `lacks` or that only a later release has.",
+    limit:
+      "A wrong response must have the symptom of that bug or deviation, and a row in `lacks` must be refused. With `--against`, the previous build must not pass a declared row.",
   },
   "unchanged-row": {
     shown: "a row that the previous build does not pass either",

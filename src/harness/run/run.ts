@@ -56,6 +56,7 @@ import { withCluster } from "./launch/with-cluster.ts";
 import type { Recording } from "./layout.ts";
 import { startRecording } from "./layouts.ts";
 import { type LoadResult, runLoad } from "./observe/load.ts";
+import { recordMissingCalls } from "./observe/missing-calls.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
 import { atTestedCommits } from "./tested-source.ts";
@@ -167,6 +168,7 @@ class Run {
       onAppOutput?.(event.bytes);
     });
     const implementation = await identifyStore(plan.target, registry.targets, subject.cluster);
+    await recordMissingCalls(this.#options, subject.cluster, journal);
     const precautions = await this.#takePrecautions(subject);
     let profiler: Profiler | null = null;
     try {

@@ -1,4 +1,5 @@
 /** Finds the thresholds that a plan's run will be unable to decide. */
+
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
 import { measureOf } from "../metrics/measures.ts";
@@ -7,6 +8,7 @@ import { readThresholds } from "../metrics/thresholds.ts";
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
+import { hasStatusLeader } from "../model/roles.ts";
 import type { Threshold } from "../model/threshold.ts";
 import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
@@ -28,7 +30,7 @@ function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry):
   const metric = splitMetricName(standardName(figure));
   if (metric === null) return null;
   const role = roleOf(plan.target);
-  if (metric.what === "cluster" && role?.hasLeader === false)
+  if (metric.what === "cluster" && role !== undefined && !hasStatusLeader(role))
     return `${text} is always INCONCLUSIVE, because ${role.name} has no leader`;
 
   const disruptions = plannedDisruptions(plan, registry);

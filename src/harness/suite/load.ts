@@ -5,7 +5,8 @@ import { assert } from "../../base/assert.ts";
 import { pathArgument } from "../../base/shell-word.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
-import { isFileTarget, type PlannedFault } from "../model/plan.ts";
+import { isFileTarget, type PlannedFault, type Target } from "../model/plan.ts";
+import { whyPromisesLess } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
 import { scaleOf } from "../plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
@@ -73,6 +74,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     folder,
     trust: options.trust === true,
   });
+  if (options.isAgainstUnknown !== true) refuseConcessions(parsed, options);
   const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, runtime: options.runtime, pluginArguments };
   return thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
 }
@@ -89,6 +91,19 @@ async function withThresholdFile(suite: Suite, file: string): Promise<Suite> {
       : lost.map((text) => `${text}: no plan has this metric once it is fitted to the target`);
   if (messages.length === 0) return fitted;
   throw new PlanError(messages.map((message) => `${displayName(file)}: ${message}`).join("\n"));
+}
+
+/** A build under test must not pass by declaring more than the previous one does. */
+function refuseConcessions(suite: Pick<Suite, "against" | "entries">, options: LoadSuiteOptions): void {
+  const { against } = suite;
+  if (against === null) return;
+  const compared = suite.entries.filter(({ part }) => ["conformance", "upgrades", "compare"].includes(part));
+  const read = (text: string): Target => readTarget(text, options.registry.targets, "faultline");
+  for (const text of options.target ?? compared.flatMap(({ targets }) => targets)) {
+    const conceded = whyPromisesLess(read(against), read(text), [against, text]);
+    if (conceded !== null)
+      throw new PlanError(`faultline: --against: ${conceded}; if that is intended, declare it for both`);
+  }
 }
 
 function findSuite(argument: string): string | null {

@@ -29,8 +29,5 @@ test("every output of a suite shows the values of both builds", async (t) => {
   assert.equal(code, 1, stderr + stdout);
   const files = [junit, markdown, join(place.reports, "history.jsonl"), join(place.reports, "index.html")];
   for (const text of [stdout, ...files.map((file) => readFileSync(file, "utf8"))])
-    assert.match(
-      text.replace(/\s+/g, " "),
-      /in 3 of 3 runs: [\w-]+\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/,
-    );
+    assert.match(text.replace(/\s+/g, " "), /in 3 of 3 runs: [\w-]+\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/);
 });

@@ -61,7 +61,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "stalled-host": { from: ["liveness"], to: "host-stall" },
   "explained-by-fault": { from: ["liveness"], to: "pass" },
   "planned-errors": { from: ["liveness"], to: "warning" },
-  "default-check": { from: ["missing-right"], to: "warning" },
+  "default-check": { from: ["missing-right", "missing-call"], to: "warning" },
   "damaged-member": { from: ["liveness"], to: "warning" },
   "assumed-timing": { from: ["liveness"], to: "unknown-timing" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },

@@ -10,6 +10,7 @@ import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome
 import type { Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { whyPromisesLess } from "../../plan/concessions.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
@@ -74,6 +75,8 @@ class ComparisonRunner {
     const { reportsDir, plan, dropped, progress, interruption } = this.#options;
     checkReportsDir(reportsDir);
     for (const { summary } of dropped) progress.log(`warning: ${summary}`);
+    const conceded = whyPromisesLess(this.#options.a.target, this.#options.b.target, this.#names);
+    if (conceded !== null) this.#evidence.push({ subject: "promise", kind: "threshold", summary: conceded });
     try {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];

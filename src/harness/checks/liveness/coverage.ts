@@ -87,6 +87,7 @@ export function coverageEvidence(
   counted: Coverage,
   { spans, excusing }: Disruptions,
   isFloorChecked: boolean,
+  lacksPromise = false,
 ): Evidence[] {
   const { requests, unexcused, checked, lastCheckedNs, failoverRequests } = counted;
   assert(checked <= unexcused, "an excused request is never checked", { checked, unexcused });
@@ -100,6 +101,7 @@ export function coverageEvidence(
     runsWithFailover: Number(failoverRequests >= ERRORS_MIN),
     runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
     ...(longest && { excusedBy: { fault: longest[0], otherFaults: others.length, isFloorChecked } }),
+    ...(longest && lacksPromise && { lacksPromise }),
   };
   const note: Evidence = { subject: "liveness", kind: "liveness", summary: coverageText(coverage), coverage };
   return [waive("explained-by-fault", note, requests - unexcused)];

@@ -53,6 +53,8 @@ export interface LivenessOptions extends Allowances {
   readonly electionTimeoutMs: number;
   /** Whether the cluster's real election timeout may be longer. Default: false. */
   readonly isTimingAssumed?: boolean | undefined;
+  /** Whether the store is no Raft group, and its target file does not say what it may lose. Default: false. */
+  readonly lacksPromise?: boolean | undefined;
   readonly deadlineMs: number;
   /** The longest round trip of the plan's topology. Default: 0. */
   readonly topologyRttMs?: number | undefined;
@@ -129,7 +131,8 @@ export function checkLiveness(
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
   notes.push(...excusedOutages(state.floor, found));
-  if (!wasCutShort(events)) notes.push(...coverageEvidence(coverage, disruptions, state.floor.isChecked));
+  if (!wasCutShort(events))
+    notes.push(...coverageEvidence(coverage, disruptions, state.floor.isChecked, options.lacksPromise));
   if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];
   const preload = events.find((event) => event.kind === "preloaded");
   if (preload?.failure !== undefined) {

@@ -28,6 +28,8 @@ export interface SectionSource {
   expected(): ReadonlyMap<string, Expected>;
   /** Whether the harness has changed the entry since the comparison began. */
   hasChanged(entry: string): boolean;
+  /** Whether the store is an etcd whose version has the section's calls. Default: it may lack them. */
+  mustImplement?(): Promise<boolean>;
   /** Waits before a read is repeated. */
   pause(): Promise<void>;
 }
@@ -46,7 +48,9 @@ export async function compareSection(source: SectionSource): Promise<MetadataCom
       Object.entries(values).every(([member, value]) => earlier.get(entry)?.[member] === value),
     );
   }
-  return { mismatches: suspects.slice(0, MISMATCHES_MAX), ...omissionsOf(source, errors) };
+  const saysUnimplemented = [...errors.values()].some(({ code }) => code === StatusCode.UNIMPLEMENTED);
+  const isDefect = saysUnimplemented && (await source.mustImplement?.()) === true;
+  return { mismatches: suspects.slice(0, MISMATCHES_MAX), ...omissionsOf(source, errors, isDefect) };
 }
 
 async function readRound(source: SectionSource, errors: Map<string, GrpcError>): Promise<Round> {
@@ -96,11 +100,13 @@ function allows(expected: Expected | undefined, value: string, section: Metadata
 function omissionsOf(
   source: SectionSource,
   errors: ReadonlyMap<string, GrpcError>,
+  isDefect: boolean,
 ): Omit<MetadataComparison, "mismatches"> {
   const { section, members } = source;
   const isRefusedByAll =
     errors.size === members.length && [...errors.values()].every((error) => mayMeanUnsupported(error, source));
-  const isUnsupported = ({ code }: GrpcError): boolean => isRefusedByAll || code === StatusCode.UNIMPLEMENTED;
+  const isUnsupported = ({ code }: GrpcError): boolean =>
+    !isDefect && (isRefusedByAll || code === StatusCode.UNIMPLEMENTED);
   const lacking = [...errors].filter(([, error]) => isUnsupported(error));
   const names = lacking.map(([member]) => member).join(", ");
   return {

@@ -1,5 +1,6 @@
 /** The roles of a target file: their commands with the placeholders replaced, and when their processes are up. */
 import { authority } from "../../../base/authority.ts";
+import { Exposition } from "../../../base/exposition.ts";
 import { Prng } from "../../../base/prng.ts";
 import { accepts } from "../../host/accepts.ts";
 import { uses } from "../../targets/file/parse.ts";
@@ -7,6 +8,7 @@ import { expand } from "../../targets/file/placeholders.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
 import type { CommandTemplate } from "../../targets/file/schema.ts";
 import { LaunchError } from "../cluster.ts";
+import { MemberHttp } from "../member-http.ts";
 import { MemberProbe } from "../probe.ts";
 import { exitText, pollStartup } from "../ready.ts";
 import type { Command } from "../supervisor.ts";
@@ -14,6 +16,7 @@ import { peerUrlOf } from "./layout.ts";
 import type { Instance, LaunchRole, RoleMember } from "./role.ts";
 
 const PROBE_TIMEOUT_MS = 5000;
+const LEADER_TIMEOUT_MS = 2000;
 
 type Limit = "readyTimeout" | "startTimeout";
 
@@ -36,11 +39,29 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
     prepare: (member) => prepare(found, member),
     waitUntilUp: (member) => waitUntilUp(found, member),
     responds: (member, timeoutMs) => responds(member.upgradedRole ?? found, member, timeoutMs),
-    metricsAt: ({ metricsPort, clientPort }) => ({
-      port: uses(found, "metrics") ? metricsPort : clientPort,
-      path: found.metrics,
-    }),
+    leads: (member) => leads(member.upgradedRole ?? found, member),
+    metricsAt: (instance) => metricsAt(found, instance),
   }));
+}
+
+function metricsAt(found: FoundRole, { metricsPort, clientPort }: Instance): { port: number; path: string } {
+  return { port: uses(found, "metrics") ? metricsPort : clientPort, path: found.metrics };
+}
+
+async function leads(found: FoundRole, member: RoleMember): Promise<boolean | null> {
+  const { leader } = found;
+  if (leader === undefined) return false;
+  if (!("metric" in leader)) {
+    const late = AbortSignal.timeout(LEADER_TIMEOUT_MS);
+    const exit = await member.run(commandOf(found, member, leader), late, false).catch(() => null);
+    return exit === null || late.aborted ? null : exit.code === 0;
+  }
+  const { port, path } = metricsAt(found, member.instance);
+  const http = new MemberHttp(`http://${authority(member.instance.host, port)}`, {});
+  const response = await http.get(path, LEADER_TIMEOUT_MS).finally(() => http.close());
+  if (response?.status !== 200) return null;
+  const metrics = new Exposition(response.body.toString("latin1"), [leader.metric]);
+  return metrics.series(leader.metric, leader.labels).some(({ value }) => value === 1);
 }
 
 function startCommandOf(found: FoundRole, member: RoleMember): Command {

@@ -47,6 +47,8 @@ export interface LaunchRole extends Role {
   waitUntilUp?(member: RoleMember): Promise<void>;
   /** For a role without etcd's API: whether the process is up. */
   responds?(member: RoleMember, timeoutMs: number): Promise<boolean>;
+  /** For a role with `hasLeaderProbe`: whether the process says that it leads, or null if it is silent. */
+  leads?(member: RoleMember): Promise<boolean | null>;
   /** Where a process serves its metrics. Default: /metrics on its client port. */
   metricsAt?(instance: Instance): { readonly port: number; readonly path: string };
 }

@@ -15,9 +15,10 @@ import {
   TxnRequest,
 } from "../../../proto/gen/etcdserverpb.ts";
 import { KV, Lease, Maintenance } from "../../../proto/gen/rpc.ts";
+import type { ApiRow } from "../../model/api-rows.ts";
 import { hasNoSpaceAlarm } from "../../model/etcd-errors.ts";
 import { NOT_CONNECTED_REASON } from "../../model/history.ts";
-import type { Profile } from "../../model/store-traits.ts";
+import { offers, type StoreTraits } from "../../model/store-traits.ts";
 import { isExpectedError, shapeOf } from "../account/shapes.ts";
 import type { LoadMember } from "../kind.ts";
 import type { Connection, Link } from "../link.ts";
@@ -47,9 +48,8 @@ export interface ProbedMember extends LoadMember {
   readonly link: Link;
 }
 
-export interface AttemptOptions {
+export interface AttemptOptions extends Omit<StoreTraits, "deviations"> {
   readonly member: ProbedMember;
-  readonly profile: Profile;
   readonly clock: Clock;
   readonly deadlineMs: number;
   /** The prefix of the probe's keys. It ends in a slash. */
@@ -79,6 +79,12 @@ export class ProbeAttempt {
     this.options = options;
     this.range = { key: start, rangeEnd: prefixEnd(start) };
     this.key = new TextEncoder().encode(options.key || `${folder}key`);
+  }
+
+  /** Whether the store accepts this request, which kube-apiserver does not send. */
+  maySend(row: ApiRow): boolean {
+    const { profile, lacks } = this.options;
+    return offers({ traits: { profile, lacks, deviations: [] } }, ["etcd-api", row]);
   }
 
   /** The connection for a request of this shape. */
@@ -159,10 +165,10 @@ export class ProbeAttempt {
     return (await this.read()).header?.revision ?? 0;
   }
 
-  /** Puts the key, in the way that the store's profile allows. Resolves with the revision. */
+  /** Puts the key, in the way that the store allows. Resolves with the revision. */
   async write(lease = 0n): Promise<number> {
     const put = { key: this.key, value: VALUE, lease };
-    if (this.options.profile === "kubernetes") return await this.swap(op.put(put));
+    if (!this.maySend("put.create")) return await this.swap(op.put(put));
     return (await this.send(KV.Put, PutRequest.create(put))).header?.revision ?? 0;
   }
 
@@ -174,10 +180,10 @@ export class ProbeAttempt {
     return (await this.send(KV.Txn, TxnRequest.create(txn))).header?.revision ?? 0;
   }
 
-  /** Runs `use` with a new lease, and revokes it if the store's profile has that call. */
+  /** Runs `use` with a new lease, and revokes it if the store has that call. */
   async withLease(use: (id: bigint) => Promise<unknown>): Promise<void> {
     const { id } = await this.send(Lease.LeaseGrant, LeaseGrantRequest.create({ ttl: LEASE_TTL_SECONDS }));
     await use(id);
-    if (this.options.profile === "etcd") await this.send(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id }));
+    if (this.maySend("lease.revoke")) await this.send(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id }));
   }
 }

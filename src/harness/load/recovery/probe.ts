@@ -58,7 +58,7 @@ export interface ProbeSettings extends ThrottleSettings {
 
 export interface RecoveryProbeOptions
   extends ProbeSettings,
-    Pick<AttemptOptions, "profile" | "clock" | "prefix">,
+    Pick<AttemptOptions, "profile" | "lacks" | "clock" | "prefix">,
     Pick<LinkOptions, "network" | "prng"> {
   readonly members: readonly ProbedMember[];
   /** The login of root, if authentication is on. */

@@ -30,9 +30,8 @@ const multiWrite: RecoveryProbe = (a) => txn(a, op.deleteRange({ key: a.range.ke
 
 const lease: RecoveryProbe = (a) =>
   a.withLease(async (id) => {
-    if (a.options.profile === "kubernetes") return;
-    await a.stream(Lease.LeaseKeepAlive, LeaseKeepAliveRequest.create({ id }));
-    await a.send(Lease.LeaseTimeToLive, LeaseTimeToLiveRequest.create({ id }));
+    if (a.maySend("lease.keep-alive")) await a.stream(Lease.LeaseKeepAlive, LeaseKeepAliveRequest.create({ id }));
+    if (a.maySend("lease.time-to-live")) await a.send(Lease.LeaseTimeToLive, LeaseTimeToLiveRequest.create({ id }));
   });
 
 const lock: RecoveryProbe = (a) =>

@@ -7,6 +7,7 @@ import { trimDetails } from "./details.ts";
 import { evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
 import {
+  isListing,
   type ResultDocument,
   type ResultSection,
   sectionsFor,
@@ -66,7 +67,8 @@ export function sectionsMarkdown(sections: readonly ResultSection[]): string {
 }
 
 function blockMarkdown(block: TextBlock): string {
-  if (typeof block === "string" || "text" in block) return lineStart(styled(block).text);
+  if (typeof block === "string" || "text" in block)
+    return (isListing(block) ? codeBlock : lineStart)(styled(block).text);
   if ("facts" in block)
     return block.facts.map(([name, value]) => `- ${lineStart(`${name}: ${styled(value).text}`)}`).join("\n");
   return table(

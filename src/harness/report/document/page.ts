@@ -7,6 +7,7 @@ import { evidenceLabel, evidenceText, type HeadSource, headOf, splitAtCode } fro
 import { type Html, hrefOf, html } from "./html.ts";
 import {
   type Block,
+  isListing,
   listedEvidence,
   type NextStep,
   type ResultDocument,
@@ -76,6 +77,7 @@ function isChart(block: Block): block is Chart {
 export function blockHtml(block: Exclude<Block, Chart>): Html {
   if (typeof block === "string" || "text" in block) {
     const { text, style } = styled(block);
+    if (isListing(block)) return html`<pre class="command">${text}</pre>`;
     return style === "warning" ? html`<p class="warning">${text}</p>` : html`<p>${textHtml(block)}</p>`;
   }
   if ("facts" in block) return factTable(block.facts.map(([name, value]) => [name, textHtml(value)]));

@@ -112,6 +112,12 @@ export function styled(text: Text): StyledText {
   return typeof text === "string" ? { text } : text;
 }
 
+/** Whether the text is several lines of code, which every medium shows as they are, so that they can be pasted. */
+export function isListing(given: Text): boolean {
+  const { text, style } = styled(given);
+  return style === "code" && text.includes("\n");
+}
+
 const STATUS_STYLES = { PASS: "good", FAIL: "bad", INCONCLUSIVE: "warning" } as const;
 
 export function statusText(status: Status): Text {

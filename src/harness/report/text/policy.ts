@@ -54,6 +54,8 @@ function availabilityText({ notes, reasons }: Outcome): string | null {
   const all = notes.flatMap(({ coverage }) => coverage ?? []);
   if (all.length === 0 || reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return null;
   const total = all.reduce(addCoverage);
+  if (total.lacksPromise === true)
+    return `${coverageText(total)}; faults excused every error, because the target file has no \`availability.mayLose\``;
   if (total.excusedBy !== undefined && total.checkedRequests < total.requests)
     return `${coverageText(total)}; ${excusedText(total.excusedBy)}`;
   const isShort = total.runs === 1 && total.runsWithFailover + total.runsWithLoadAfterFaults === 0;

@@ -288,7 +288,9 @@ class Schedule {
     const { plan, prng, drawFor } = this.#options;
     const { target } = plan;
     for (let tries = 0; tries < TRIES; tries++) {
-      const role = isFileTarget(target) ? prng.pick(target.roles) : undefined;
+      const role = isFileTarget(target)
+        ? prng.pick(target.roles.filter(({ isManaged }) => isManaged !== true))
+        : undefined;
       const draw = drawFor(plan, role?.count ?? plan.members);
       const written = kind.ranges?.settings === undefined ? randomSettings(prng, kind) : kind.ranges.settings(draw);
       const own = written !== null && "app" in written && plan.apps !== undefined ? undefined : role;

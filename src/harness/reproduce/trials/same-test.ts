@@ -7,6 +7,7 @@ import type { App } from "../../apps/model/app.ts";
 import type { Plan } from "../../model/plan.ts";
 import { quotaBytesOf } from "../../model/quota.ts";
 import { traitsOf } from "../../model/store-traits.ts";
+import { concessionsOf } from "../../plan/concessions.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 
 /** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
@@ -53,13 +54,11 @@ function changedApps(old: readonly App[], changed: readonly App[]): string | nul
   return null;
 }
 
-/** A target's profile limits the load, and each deviation that it declares switches off a rule of the checks. */
+/** A target's profile shapes the load, so even a wider one makes another test. */
 function changedTraits(old: Plan, changed: Plan): string | null {
-  const before = traitsOf(old.target);
-  const after = traitsOf(changed.target);
-  if (before.profile !== after.profile) return `profile ${before.profile}`;
-  const added = after.deviations.find((deviation) => !before.deviations.includes(deviation));
-  return added === undefined ? null : `rule against ${added}`;
+  const { profile } = traitsOf(old.target);
+  if (profile !== traitsOf(changed.target).profile) return `profile ${profile}`;
+  return concessionsOf(old.target, changed.target)[0] ?? null;
 }
 
 function changedKey<Settings extends object>(old: Settings, changed: Settings, free: readonly string[]): string | null {

@@ -9,7 +9,8 @@ import { Periods } from "../../metrics/periods.ts";
 import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
+import { isFileTarget, isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
+import { promisedLoss } from "../../model/roles.ts";
 import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
@@ -66,6 +67,7 @@ function livenessOptionsOf(
   starvation: LivenessOptions["starvation"],
   account: LivenessOptions["account"],
 ): LivenessOptions {
+  const roles = isFileTarget(plan.target) ? plan.target.roles : [];
   return {
     intervals,
     faults: plan.faults,
@@ -74,6 +76,7 @@ function livenessOptionsOf(
     hasHealthyInterval: hasHealthyInterval(plan),
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     isTimingAssumed: launchedSettings(plan, registry).isTimingAssumed,
+    lacksPromise: roles.some((role) => promisedLoss(role, roles) === undefined),
     deadlineMs: plan.clients.deadlineMs,
     topologyRttMs: longestRttMs(plan.topology),
     mayOverload: plan.clients.mayOverload,

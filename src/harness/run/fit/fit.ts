@@ -2,6 +2,7 @@
  * Fits a plan that was written for etcd to stores that offer less. The result is a list of `--set` values, so that a
  * command line can repeat it, and the fitted plan is validated like any other.
  */
+
 import { knownMetrics } from "../../metrics/known.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
@@ -19,6 +20,7 @@ import {
   roleOf,
   type Target,
 } from "../../model/plan.ts";
+import { hasStatusLeader } from "../../model/roles.ts";
 import { firstMissing, type HasTraits, offers, traitsOf } from "../../model/store-traits.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { checkErrors, defaultChecks, idleChecks } from "../../plan/checks.ts";
@@ -71,8 +73,8 @@ export function fitPlan(loaded: LoadedPlan, targets: readonly Target[], foreignF
 export function isMeasurable(metric: string, { target }: Plan): boolean {
   const measure = measureOf(metric);
   if (measure === undefined || !isFileTarget(target)) return true;
-  if (measure.isEtcdGauge) return target.roles.some(({ hasLeader }) => hasLeader);
-  return roleOf(target)?.hasLeader !== false || !measure.subjects.includes("cluster");
+  if (measure.isEtcdGauge) return target.roles.some(hasStatusLeader);
+  return target.roles.slice(-1).every(hasStatusLeader) || !measure.subjects.includes("cluster");
 }
 
 /** Whether a run of `plan` can decide the threshold. */
@@ -275,7 +277,9 @@ class Fitter {
   #variantsOf(planned: PlannedFault, kept: readonly PlannedFault[]): readonly PlannedFault[] {
     const { fault } = planned;
     const roles = this.#targets.flatMap((target) => (isFileTarget(target) ? target.roles : []));
-    const onRoles = roles.filter(({ hasLeader }) => hasLeader).map(({ name }) => ({ ...planned, role: name }));
+    const onRoles = roles
+      .filter(({ hasLeader, isManaged }) => hasLeader && !isManaged)
+      .map(({ name }) => ({ ...planned, role: name }));
     const variants = [planned, ...onRoles];
     const { thresholds } = readThresholds(this.#original.plan);
     // A growth is fitted between restarts, and the first member may be the only one.

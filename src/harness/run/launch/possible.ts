@@ -5,6 +5,7 @@
 
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import { type DiskFaultType, whyNotInContainers, whyNotInPods, whyUnsupported } from "../../cluster/disk-faults.ts";
+import { whyNotOffered } from "../../faults/catalogue.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
@@ -109,7 +110,12 @@ export function whyOutsideProfile({ plan, registry }: LoadedPlan): string | null
 function whyNotOnExternal({ plan, registry }: LoadedPlan): string | null {
   if (!isDeclaredDisposable(plan.target)) return null;
   if ((plan.clients.users ?? 0) > 0) return "clients.users needs a cluster that faultline launches; log in with --user";
-  return whyNotOnRoles(plan, registry.faults);
+  const unoffered = firstReason(plan.faults, ({ name, fault }) => {
+    const kind = kindOf(fault.kind, registry);
+    const reason = kind === undefined ? null : whyNotOffered(kind, fault, plan.target);
+    return reason === null ? null : `fault ${name}: ${reason}`;
+  });
+  return whyNotOnRoles(plan, registry.faults) ?? unoffered;
 }
 
 /** What an upgrade between two target files needs. The fault itself refuses a file together with another target. */

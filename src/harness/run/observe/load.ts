@@ -28,7 +28,8 @@ import { type PhaseGroup, phaseGroups } from "../../model/alternation.ts";
 import { hasFailedPreload } from "../../model/data-set.ts";
 import { deniedChecks, type RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, formatRate } from "../../model/format.ts";
-import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, SNAPSHOT } from "../../model/plan.ts";
+import { isExternal, isIdle, type Phase, type Plan, type PlannedFault, roleOf, SNAPSHOT } from "../../model/plan.ts";
+import { isRaftGroup } from "../../model/roles.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { Availability } from "../../policy/availability.ts";
@@ -160,7 +161,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       members: cluster.members.map(loadMember),
       spares: cluster.launched?.spares.map(loadMember) ?? [],
       plan,
-      profile: traitsOf(plan.target).profile,
+      ...traitsOf(plan.target),
       workloads: context.registry.workloads,
       network: context.network,
       tls: context.tls,
@@ -210,9 +211,13 @@ async function watchMembers(
   const awaitsSnapshot = plan.faults.some(
     ({ after, until }) => after === SNAPSHOT || until === SNAPSHOT || recordsSnapshots === true,
   );
+  // Only Raft has an applied index. In another store, a member is back once it has the others' revision.
+  const role = roleOf(plan.target);
+  const usesRevisions = role?.mayLose !== undefined && !isRaftGroup(role);
+  const positions = usesRevisions ? { appliedIndexes: () => cluster.revisions() } : cluster;
   await Promise.all([
     watchLeaders({ cluster, nowNs, record, isReplaced, signal }),
-    watchCatchUp({ cluster, availability, record, clock: nodeClock, nowNs }, signal),
+    watchCatchUp({ cluster: positions, availability, record, clock: nodeClock, nowNs }, signal),
     awaitsSnapshot && cluster.launched !== null && watchSnapshots({ cluster: cluster.launched, nowNs, record, signal }),
   ]);
 }

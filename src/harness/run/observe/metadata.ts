@@ -11,6 +11,7 @@ import {
   lacksAuthStatus,
   whyNoMembershipChange,
 } from "../../cluster/cluster.ts";
+import { mustHaveCallsOf } from "../../cluster/implementation.ts";
 import { compareSection } from "../../cluster/metadata/compare.ts";
 import { MEMBER_COUNT } from "../../cluster/metadata/entries.ts";
 import { expectedLeases } from "../../cluster/metadata/leases.ts";
@@ -18,6 +19,7 @@ import type { MetadataLedger } from "../../cluster/metadata/ledger.ts";
 import { readSection } from "../../cluster/metadata/read.ts";
 import { votersOf } from "../../faults/members/learners.ts";
 import type { Recorder } from "../../history/recorder.ts";
+import type { ApiRow } from "../../model/api-rows.ts";
 import {
   type Expected,
   isDivergence,
@@ -26,7 +28,7 @@ import {
   type MetadataSection,
 } from "../../model/metadata.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
+import { firstMissing, traitsOf } from "../../model/store-traits.ts";
 import { hasPluginClients, type Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
 
@@ -72,9 +74,21 @@ export async function compareMetadata(
   return comparison.mismatches.some(isDivergence);
 }
 
+/** The row of each section's calls, and the minor release of etcd 3 since which it has them. */
+const SECTION_CALLS: Readonly<Record<MetadataSection, { readonly row: ApiRow; readonly since: number }>> = {
+  membership: { row: "member.list", since: 0 },
+  alarms: { row: "maintenance.alarm", since: 0 },
+  leases: { row: "lease.list", since: 3 },
+  users: { row: "auth.users", since: 0 },
+  roles: { row: "auth.roles", since: 0 },
+  "auth status": { row: "auth.status", since: 5 },
+};
+
 /** Why the members must not be asked for this section; null if they may. */
 export function whyIncomparable(section: MetadataSection, plan: Plan, cluster: LaunchedCluster): string | null {
   if (traitsOf(plan.target).profile === "kubernetes") return "the profile kubernetes cannot list them";
+  const lacked = firstMissing(plan.target, [SECTION_CALLS[section].row]);
+  if (lacked !== null) return `the store lacks ${lacked}`;
   if (!clientsTalkToVoters(cluster)) return "the target's endpoints are not the members of one Raft group";
   return section === "auth status" && lacksAuthStatus(cluster) ? "etcd 3.4 lacks AuthStatus" : null;
 }
@@ -98,6 +112,7 @@ async function compareSections(
     const reason = whyIncomparable(section, plan, cluster);
     if (reason !== null) return { mismatches: [], skipped: [{ section, reason }], unread: [] };
     return await compareSection({
+      mustImplement: () => mustHaveCallsOf(SECTION_CALLS[section].since, plan.target, cluster),
       section,
       members: [...clients.keys()],
       read: (member) => readSection(clients.get(member) as EtcdClient, section, { signal }),

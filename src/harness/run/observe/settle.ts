@@ -15,7 +15,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { isRefusedCall } from "../../load/outcomes.ts";
 import type { PhaseRun } from "../../load/phase-runner.ts";
 import type { Plan } from "../../model/plan.ts";
-import { traitsOf } from "../../model/store-traits.ts";
+import { offers } from "../../model/store-traits.ts";
 import { effectiveSettings, requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { exemptMembers, hasQuorumWithout } from "../../policy/exempt.ts";
 import type { Registry } from "../../registry.ts";
@@ -256,7 +256,7 @@ async function membersFailingWrites(
 ): Promise<readonly string[]> {
   const { cluster, prng, signal } = context;
   if (cluster.launched === null) return [];
-  const { profile } = traitsOf(cluster.launched.builds.initial);
+  const profile = offers(cluster.launched.builds.initial, ["etcd-api", "delete.missing"]) ? "etcd" : "kubernetes";
   const failing = cluster.members.map(async ({ name, directClientEndpoint }) => {
     const probe = new MemberProbe(directClientEndpoint, prng.fork(), {
       login: cluster.logins?.operator,

@@ -28,6 +28,7 @@ const consequence = z
   .object({
     demands: z.enum(["floor", "nothing"]),
     members: texts,
+    promise: z.object({ role: text, isServing: z.boolean(), mayLose: number }),
     impaired: texts,
     links,
     clients: texts,
@@ -52,7 +53,7 @@ export const EVENT: Format<StoredEvent> = format(
       uptimeNs: number.optional(),
     }),
     ofMember.extend({ kind: z.literal("stop-timed-out"), afterNs: number }),
-    ofMember.extend({ kind: z.literal("leader"), term: number }),
+    ofMember.extend({ kind: z.literal("leader"), term: number, isProbed: z.literal(true).optional() }),
     ofMember.extend({ kind: z.literal("election"), term: number }),
     ofMember.extend({ kind: z.literal("snapshot-sent"), to: text.optional() }),
     ofMember.extend({ kind: z.literal("member-added"), isLearner: z.boolean() }),
@@ -113,7 +114,13 @@ export const EVENT: Format<StoredEvent> = format(
       waitedNs: number.optional(),
       progressing,
     }),
-    event.extend({ kind: z.literal("check-denied"), check: text, reason: text, isDefault: z.boolean() }),
+    event.extend({
+      kind: z.literal("check-denied"),
+      check: text,
+      reason: text,
+      isDefault: z.boolean(),
+      cause: z.literal("missing-call").optional(),
+    }),
     event.extend({ kind: z.literal("observed"), check: text, members: z.record(text, text.nullable()), text }),
     event.extend({
       kind: z.literal("preloaded"),

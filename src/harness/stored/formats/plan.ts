@@ -53,7 +53,9 @@ export const PLAN_OUTLINE: z.ZodType = z.object({
     kind: text,
     traits: TRAITS.optional(),
     endpoints: texts.optional(),
-    availability: z.object({ electionTimeoutMs: z.number().positive().optional() }).optional(),
+    availability: z
+      .object({ electionTimeoutMs: z.number().positive().optional(), recoveryMs: z.number().positive().optional() })
+      .optional(),
   }),
   members: z.int().nonnegative(),
   plugins: texts.optional(),

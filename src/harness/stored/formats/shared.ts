@@ -62,6 +62,7 @@ const coverage = z.object({
   runsWithFailover: number,
   runsWithLoadAfterFaults: number,
   excusedBy: z.object({ fault: text, otherFaults: number, isFloorChecked: z.boolean() }).optional(),
+  lacksPromise: z.literal(true).optional(),
 });
 const evidence = z.object({
   subject: text,

@@ -29,6 +29,8 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
     const source = SHIPPED_TARGETS.includes(named.source) ? named.source : resolve(named.source);
     const { description, sha256 } = read(named.source);
     const { name, profile, deviations, lacks = [], availability, members, disposable = false } = description;
+    // Each role has its own part of `mayLose`.
+    const { mayLose: _, ...timing } = availability ?? {};
     const endpoints = members?.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
     if (named.version !== undefined && description.version === undefined)
       throw new PlanError(`${named.source} has no \`version\` for @${named.version} to override`);
@@ -40,7 +42,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
       sha256,
       traits: { profile, deviations, ...(lacks.length > 0 && { lacks }) },
       roles: rolesOf(description),
-      ...(availability && { availability }),
+      ...(availability && { availability: timing }),
       ...(endpoints && { endpoints, disposable }),
     };
   },

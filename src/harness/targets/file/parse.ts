@@ -1,7 +1,11 @@
 /** Parses and validates the text of a target file. */
 
 import type { z } from "zod";
-import { ACTIONS, REVERSALS, type Role } from "../../model/roles.ts";
+import { plural } from "../../model/format.ts";
+import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
+import { MEMBERS_MAX } from "../../model/plan.ts";
+import { ACTIONS, type Loss, lossOf, REVERSALS, type Role } from "../../model/roles.ts";
+import { offers, type StoreTraits } from "../../model/store-traits.ts";
 import { suggestion } from "../../plan/advice.ts";
 import { parseLeniently } from "../../plan/coerce.ts";
 import { refuseOtherKind } from "../../plan/file-kind.ts";
@@ -36,13 +40,31 @@ export function parseTargetFile(text: string, file: string): TargetDescription {
   const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
     throw written.toError(validationErrorsOf(parsed.error.issues.map(explained), targetJsonSchema()));
-  const errors = parsed.data.members === undefined ? launchErrors(parsed.data) : memberErrors(parsed.data);
+  const errors = [
+    ...(parsed.data.members === undefined ? launchErrors(parsed.data) : memberErrors(parsed.data)),
+    ...promiseErrors(parsed.data),
+    ...lackErrors(parsed.data),
+  ];
   if (errors.length > 0) throw written.toError(errors);
   return parsed.data;
 }
 
 /** What plans and faults need to know of each role. */
-export function rolesOf({ name, roles, members, leader = true, commands = {} }: TargetDescription): readonly Role[] {
+export function rolesOf(description: TargetDescription): readonly Role[] {
+  const { mayLose } = description.availability ?? {};
+  const roles = rolesWithoutPromise(description);
+  if (mayLose === undefined) return roles;
+  const losses = new Map(Object.entries(mayLose));
+  return roles.map((role) => ({ ...role, mayLose: losses.get(role.name) ?? 0 }));
+}
+
+function rolesWithoutPromise({
+  name,
+  roles,
+  members,
+  leader = true,
+  commands = {},
+}: TargetDescription): readonly Role[] {
   const actions = ACTIONS.filter((action) => commands[action] !== undefined);
   if (members !== undefined)
     return [{ name, count: members.length, hasApi: true, hasLeader: leader, hasPeers: leader, links: [], actions }];
@@ -54,7 +76,9 @@ export function rolesOf({ name, roles, members, leader = true, commands = {} }: 
       name: role.name,
       count: role.count ?? (isServing ? null : 1),
       hasApi: isServing || role.ready === "range" || role.ready === "leader",
-      hasLeader: role.ready === "leader",
+      hasLeader: role.ready === "leader" || role.leader !== undefined,
+      ...(role.leader !== undefined && { hasLeaderProbe: true }),
+      ...(role.managed === true && { isManaged: true }),
       hasPeers: used.includes("peers") || role.peerDialing === "redirect",
       ...(role.peerDialing === "redirect" && { isRedirected: true }),
       links: roles.map(({ name }) => name).filter((name) => uses(role, `link.${name}`)),
@@ -73,9 +97,10 @@ export function commandsOf({
   prepare,
   command,
   ready,
+  leader,
 }: RoleDescription): readonly (readonly [string, CommandTemplate])[] {
-  return Object.entries({ prepare, command, ready }).flatMap(([key, line]) =>
-    typeof line === "object" ? [[key, line] as const] : [],
+  return Object.entries({ prepare, command, ready, leader }).flatMap(([key, line]) =>
+    Array.isArray(line) ? [[key, line] as const] : [],
   );
 }
 
@@ -100,6 +125,30 @@ function launchErrors(description: TargetDescription): readonly ValidationError[
       .map((key) => ({ path: [key], message: "applies only to a running cluster's `members`, not to `roles`" })),
     ...description.roles.flatMap((_, index) => roleErrors(description, index)),
   ];
+}
+
+function promiseErrors(description: TargetDescription): readonly ValidationError[] {
+  const roles = rolesOf(description);
+  const names = roles.map(({ name }) => name);
+  const whyInvalid = (name: string, loss: Loss): string | null => {
+    const role = roles.find((each) => each.name === name);
+    if (role === undefined) return `there is no role ${name} (${names.join(", ")})${suggestion(name, names)}`;
+    const count = role.count ?? MEMBERS_MAX;
+    if (typeof loss === "number" && loss > count) return `${name} has only ${plural(count, "process", "processes")}`;
+    const losesAll = role === roles.at(-1) && lossOf(loss, count) === count;
+    return losesAll ? `${name} serves the clients, so one of its processes must remain` : null;
+  };
+  return Object.entries(description.availability?.mayLose ?? {}).flatMap(([name, loss]) => {
+    const message = whyInvalid(name, loss);
+    return message === null ? [] : [{ path: ["availability", "mayLose", name], message }];
+  });
+}
+
+/** Every run reads its keys, and every check needs some write. */
+function lackErrors(traits: StoreTraits): readonly ValidationError[] {
+  const isOffered = (name: OperationClass): boolean => offers({ traits }, OPERATIONS[name].requires);
+  if (isOffered("get-linearizable") && (isOffered("put") || isOffered("update"))) return [];
+  return [{ path: ["lacks"], message: "faultline needs range.key, and either put or txn.update, to test a store" }];
 }
 
 function memberErrors({ roles, members = [], commands = {} }: TargetDescription): readonly ValidationError[] {
@@ -135,6 +184,10 @@ function roleErrors({ roles, version }: TargetDescription, index: number): reado
   ];
   const reject = (key: string, message: string): void => void errors.push({ path: [key], message });
   if (earlier.some(({ name }) => name === role.name)) reject("name", `duplicate role name "${role.name}"`);
+  if (role.managed === true && index === roles.length - 1)
+    reject("managed", "the last role serves the clients, so it is the store under test");
+  if (role.leader !== undefined && role.ready === "leader")
+    reject("leader", "`ready: leader` already finds the leader through Status; remove one of the two");
   if (errors.length === 0 && !uses(role, "client"))
     reject("command", "must tell the program where to listen, with {client} or {client.port}");
   const hasPeers = placeholdersOf(role).includes("peers");

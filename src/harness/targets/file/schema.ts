@@ -2,8 +2,8 @@
 
 import { z } from "zod";
 import { API_GROUPS, API_ROWS, rowsNamed } from "../../model/api-rows.ts";
-import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, type StatedAvailability } from "../../model/plan.ts";
-import type { Action } from "../../model/roles.ts";
+import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, RECOVERY_ELECTIONS, type StatedAvailability } from "../../model/plan.ts";
+import { type Action, LOSS_WORDS, type Loss } from "../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import { suggestion } from "../../plan/advice.ts";
 import {
@@ -22,10 +22,17 @@ import { jsonSchemaOf } from "../../plan/json-schema.ts";
 /** A version may become part of a path, so it has no slash and does not start with a dot. */
 export const VERSION: RegExp = /^\w[\w.+-]{0,39}$/;
 const ROLES_MAX = 5;
+const RECOVERY_MAX_MS = RECOVERY_ELECTIONS * ELECTION_TIMEOUT_MAX_MS;
 const READY_PROBES = ["range", "leader", "tcp"] as const;
 
 /** A program and its arguments, with placeholders. */
 export type CommandTemplate = readonly string[];
+
+/** A series of a process's metrics that is 1 while the process leads. */
+interface LeaderMetric {
+  readonly metric: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
 
 export interface RoleDescription {
   readonly name: string;
@@ -37,6 +44,8 @@ export interface RoleDescription {
   readonly user?: string | undefined;
   readonly image?: string | undefined;
   readonly ready: (typeof READY_PROBES)[number] | CommandTemplate;
+  readonly leader?: CommandTemplate | LeaderMetric | undefined;
+  readonly managed?: boolean | undefined;
   /** In milliseconds, as is `startTimeout`. */
   readonly readyTimeout: number;
   readonly startTimeout: number;
@@ -50,7 +59,7 @@ export interface TargetDescription extends StoreTraits {
   readonly name: string;
   readonly description: string;
   readonly version?: string | undefined;
-  readonly availability?: StatedAvailability | undefined;
+  readonly availability?: (StatedAvailability & { readonly mayLose?: Readonly<Record<string, Loss>> }) | undefined;
   /** Empty if the file lists `members`. */
   readonly roles: readonly RoleDescription[];
   /** The members of a cluster that is already running. The remaining keys apply only to such a cluster. */
@@ -59,6 +68,17 @@ export interface TargetDescription extends StoreTraits {
   readonly disposable?: boolean | undefined;
   readonly commands?: Readonly<Partial<Record<Action, CommandTemplate | undefined>>> | undefined;
 }
+
+const leaderMetric = z.strictObject({
+  metric: z
+    .string()
+    .regex(/^[a-zA-Z_:][\w:]{0,199}$/, "must be a metric's name alone; its labels go under `labels`")
+    .describe("A metric of the process that is 1 while it leads."),
+  labels: z
+    .record(z.string().max(100), argument)
+    .default({})
+    .describe("Selects that metric's series, as in `{ role: leader }`."),
+});
 
 const role = z.strictObject({
   name: roleName.describe("Names the role in `{link.NAME}`, in a fault's `role`, and in logs."),
@@ -89,6 +109,18 @@ const role = z.strictObject({
     .describe(
       "When a process is up. `range`: it serves a read. `leader`: all name the same leader. `tcp`: it accepts connections. A command: that exits with 0.",
     ),
+  leader: z
+    .union([commandLine, leaderMetric])
+    .describe(
+      "How to find the leader if Status does not name it: a command that exits with 0 only for the leader, or a metric.",
+    )
+    .optional(),
+  managed: z
+    .boolean()
+    .describe(
+      "The role stands for a managed service, such as object storage. Hunts and `conformance` leave it running. Default: false.",
+    )
+    .optional(),
   readyTimeout: duration.prefault("15s").describe("How long one run of a `ready` command may take."),
   startTimeout: duration
     .prefault("2m")
@@ -128,16 +160,42 @@ const commands = z
   })
   .partial();
 
+/** A number in quotes would otherwise be taken for an unknown word. */
+const loss = z.preprocess(
+  (given) => (typeof given === "string" && /^\d+$/.test(given) ? Number(given) : given),
+  z.union([z.int().min(0).max(MEMBERS_MAX), z.enum(LOSS_WORDS)]),
+);
+
 const availability = z
   .strictObject({
+    mayLose: z
+      .record(roleName, loss)
+      .describe(
+        "For each role, how many processes the store can lose and still serve: a number, `minority`, `all-but-one` or `all`. A role that is not listed may lose none.",
+      )
+      .optional(),
+    recoveryTime: duration
+      .refine((ms) => ms >= 1000 && ms <= RECOVERY_MAX_MS, `must be 1s to ${RECOVERY_MAX_MS / 1000}s`)
+      .describe(
+        "How soon the store serves again after such a loss, or after any other fault. Default: ten election timeouts.",
+      )
+      .optional(),
     electionTimeout: duration
       .refine((ms) => ms <= ELECTION_TIMEOUT_MAX_MS, `must be at most ${ELECTION_TIMEOUT_MAX_MS / 1000}s`)
       .describe(
-        "The members' election timeout. The recovery time after a fault is ten times this. For `roles`, the flag `--election-timeout` overrides it. Default: `1s`.",
+        "In place of `recoveryTime`: the members' election timeout. For `roles`, the flag `--election-timeout` overrides it. Default: `1s`.",
       )
       .optional(),
   })
-  .transform(({ electionTimeout }) => ({ electionTimeoutMs: electionTimeout }));
+  .refine(({ recoveryTime, electionTimeout }) => recoveryTime === undefined || electionTimeout === undefined, {
+    path: ["recoveryTime"],
+    message: "state `recoveryTime` or `electionTimeout`, not both",
+  })
+  .transform(({ mayLose, recoveryTime, electionTimeout }) => ({
+    electionTimeoutMs: electionTimeout,
+    ...(recoveryTime !== undefined && { recoveryMs: recoveryTime }),
+    ...(mayLose !== undefined && { mayLose }),
+  }));
 
 const LACKABLE: readonly string[] = [...API_GROUPS, ...API_ROWS];
 
@@ -166,7 +224,7 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
     .transform(rowsNamed)
     .optional(),
   deviations: z.array(z.enum(DEVIATIONS)).default([]).describe("Where the store differs from etcd by design."),
-  availability: availability.describe("How fast the store recovers from a fault.").optional(),
+  availability: availability.describe("The store's promise: what it may lose, and how fast it recovers.").optional(),
   roles: z
     .array(role)
     .max(ROLES_MAX)

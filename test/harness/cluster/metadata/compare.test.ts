@@ -104,3 +104,10 @@ test("an audit may be incomplete, and its mismatch counts in one epoch", async (
   equal(within(4e9, 8e9).findings.length, 1);
   deepEqual(within(8e9, 12e9).findings, []);
 });
+
+test("UNIMPLEMENTED skips a section, unless the store is an etcd that has its calls", async () => {
+  for (const isEtcd of [false, true]) {
+    const event = await compared("U U U", { mustImplement: async () => isEtcd });
+    deepEqual([event.skipped.length, event.unread.length], isEtcd ? [0, 3] : [1, 0]);
+  }
+});

@@ -1,5 +1,8 @@
 /** Random plans are valid for their target, dense, cover every feature of a plan, and avoid known bugs. */
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { z } from "zod";
 import { API } from "../../../../src/harness/load/kinds/api/kind.ts";
@@ -90,6 +93,27 @@ test("each target accepts its plans, which can be repeated without consent", asy
     }
   assert.ok(plansFor("kine", 30).every(({ clients }) => typeof clients.watchFrom !== "number"));
   assert.ok(plansFor("kine-postgres", 12).some(({ faults }) => faults.some(({ role }) => role !== undefined)));
+});
+
+test("plans send nothing that a store lacks, and spare a managed role", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, "store.yaml");
+  const roles = [
+    { name: "bucket", managed: true, ready: "tcp", command: ["b", "{client}"] },
+    { name: "cache", ready: "tcp", command: ["c", "{client}"] },
+    { name: "server", command: ["s", "{client}", "{link.bucket}"], leader: { metric: "leads" } },
+  ];
+  for (const lacks of [
+    ["txn.nested", "lock", "watch.progress-request", "watch.future", "watch.cancel", "maintenance", "compact"],
+    ["put", "delete", "txn.delete", "lease", "watch"],
+  ]) {
+    writeFileSync(file, JSON.stringify({ name: "store", lacks, roles }));
+    const plans = plansFor(file, 25);
+    for (const plan of plans) refuseImpossible({ plan, registry: BUILT_IN });
+    const hit = new Set(plans.flatMap(({ faults }) => faults.map(({ role }) => role ?? "server")));
+    assert.deepEqual([...hit].sort(), ["cache", "server"]);
+  }
 });
 
 test("members get the assertions, flags and seed that their build has", () => {

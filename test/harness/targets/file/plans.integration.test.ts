@@ -80,7 +80,9 @@ test("a target as plan.json has recorded it is found again by its source and ver
     {},
   );
   const { source, version, roles } = plan.target as FileTarget;
-  assert.deepEqual([source, version, roles], [stored.source, stored.version, stored.roles]);
+  // The shipped file has gained a promise since.
+  const promised = stored.roles.map((role, index) => ({ ...role, mayLose: [0, "all-but-one"][index] }));
+  assert.deepEqual([source, version, roles], [stored.source, stored.version, promised]);
 });
 
 test("a file that changed after the plan was loaded is not run", async () => {

@@ -1,0 +1,94 @@
+/** Runs the commands on stores whose target files declare what they lack and promise. */
+import { doesNotMatch, equal, match } from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { faultline } from "../../../support/faultline.ts";
+
+const FOLDER = mkdtempSync(join(tmpdir(), "declarations-"));
+after(() => rmSync(FOLDER, { recursive: true }));
+const OUT = ["--out", join(FOLDER, "reports")];
+
+const program = (path: string): readonly string[] => [process.execPath, fileURLToPath(new URL(path, import.meta.url))];
+const SERVER = [
+  ...program("../../../../src/etcd/main.js"),
+  "--name={name}",
+  "--data-dir={data}",
+  "--listen-client-urls=http://{client}",
+  "--advertise-client-urls=http://{client}",
+  "--listen-peer-urls=http://{peer}",
+  "--initial-advertise-peer-urls=http://{peer}",
+];
+/** One etcd-ts behind a front that lacks HashKV. */
+const BEHIND_FRONT = [
+  { name: "backend", command: [...SERVER, "--initial-cluster={name}=http://{peer}"] },
+  { name: "front", count: 1, command: [...program("front.js"), "{client.port}", "{link.backend}", "HashKV"] },
+];
+
+function write(name: string, content: object | string): string {
+  const file = join(FOLDER, `${name}.yaml`);
+  writeFileSync(file, typeof content === "string" ? content : JSON.stringify({ name, ...content }));
+  return file;
+}
+
+function planOf(seconds: number, more: object = {}): string {
+  const phases = [{ name: "a", open: { ratePerSecond: 60 }, duration: `${seconds}s`, mix: { put: 1 } }];
+  return write("plan", { seed: 1, clients: { watchersPerMember: 0 }, phases, ...more });
+}
+
+test("a store without HashKV passes without the default check, and conformance says what to declare", async () => {
+  const plain = write("plain", { roles: BEHIND_FRONT });
+  const run = await faultline("run", planOf(1), "--target", plain, ...OUT);
+  equal(run.code, 0, run.stdout + run.stderr);
+  match(run.stdout, /check hashes was left out: the store does not implement HashKV/);
+  const listed = await faultline("run", planOf(1, { checks: ["hashes"] }), "--target", plain, ...OUT);
+  match(listed.stdout, /INCONCLUSIVE.*does not implement HashKV/s);
+
+  const conformance = (target: string) =>
+    faultline("conformance", "--target", target, "--only", "range.key,maintenance.hash-kv", ...OUT);
+  const before = await conformance(plain);
+  equal(before.code, 1, before.stdout + before.stderr);
+  const [pasted] = /^lacks: \[maintenance\.hash-kv\]\ndeviations: \[\]$/m.exec(before.stdout) ?? [];
+  const declared = write("declared", `name: declared\nroles: ${JSON.stringify(BEHIND_FRONT)}\n${pasted}`);
+  const afterwards = await conformance(declared);
+  equal(afterwards.code, 0, before.stdout + afterwards.stdout);
+  doesNotMatch(afterwards.stdout, /For the target file/);
+});
+
+test("a new side that lacks more is refused by a suite and by fixed", async () => {
+  const old = write("old", { roles: BEHIND_FRONT });
+  const changed = write("new", { roles: BEHIND_FRONT, lacks: ["lock"] });
+  const suite = write("suite", { budget: "1m", conformance: true, plans: [planOf(1)] });
+  for (const words of [
+    ["suite", suite, "--target", changed, "--against", old, "--list"],
+    ["fixed", planOf(1), "--old", old, "--new", changed, ...OUT],
+  ]) {
+    const { code, stderr } = await faultline(...words);
+    equal(code, 64, stderr);
+    match(stderr, /promises less than .*: it gives up the support for lock/);
+  }
+  equal((await faultline("suite", suite, "--target", old, "--against", changed, "--list")).code, 0);
+});
+
+test("an outage fails a store that has promised to serve, and is said to be unchecked without a promise", async () => {
+  const plan = planOf(9, { faults: [{ kill: { member: "n1" }, role: "backend", at: "500ms", duration: "8s" }] });
+  const runWith = (availability: object) =>
+    faultline("run", plan, "--target", write("store", { roles: BEHIND_FRONT, availability }), ...OUT);
+  const broken = await runWith({ recoveryTime: "1s", mayLose: { backend: "all" } });
+  equal(broken.code, 1, broken.stdout + broken.stderr);
+  match(broken.stdout, /FAIL.*put/s);
+  const silent = await runWith({});
+  equal(silent.code, 0, silent.stdout + silent.stderr);
+  match(silent.stdout.replace(/\s+/g, " "), /not across a failover.*target file has no `availability\.mayLose`/);
+});
+
+test("a role's own probe finds the leader", async () => {
+  const command = [...SERVER.slice(0, -1), "--initial-advertise-peer-urls={peerUrl}", "--initial-cluster={peers}"];
+  const roles = [{ name: "server", command, peerDialing: "socks5", leader: { metric: "etcd_server_is_leader" } }];
+  const plan = planOf(2, { faults: [{ "cut-clients": { member: "leader" }, at: "500ms", duration: "500ms" }] });
+  const run = await faultline("run", plan, "--target", write("probed", { roles }), ...OUT);
+  equal(run.code, 0, run.stdout + run.stderr);
+  match(run.stdout + run.stderr, /leader n\d|n\d \(leader\)/);
+});
