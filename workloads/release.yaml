@@ -20,8 +20,8 @@ plans:
   - lease-churn
   - { plan: operations, comparePrevious: true }
   - bugs/etcd-15247
-  # Optional, so that a build without a program that restores backups, such as `ts@git:`, leaves it out by name.
-  - { plan: restore, optional: true }
+  # Some builds, such as `ts@git:`, have no program that restores a backup.
+  - { plan: restore, skipIfUnsupported: true }
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
   - plan: soak

@@ -20,7 +20,7 @@ import { formatTable } from "../shared/table.ts";
 
 const OPTIONS = {
   targets: targetsOption("ts"),
-  against: option("<target>", "the previous build: a row that it does not pass either fails nothing"),
+  against: option("<target>", "the previous build: a row fails only if it has become worse"),
   profile: choice("<profile>", "the profile that decides the exit code (default: the target's)", [
     "etcd",
     "kubernetes",

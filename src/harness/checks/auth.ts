@@ -95,6 +95,10 @@ export const AUTH: CheckKind = {
         : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.`;
     const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
     const checked = served + permissions.served + permissions.denied;
+    if (permissions.unanswered !== undefined && violations === 0) {
+      const untested = `No member responded to these requests, so their rights are untested: ${permissions.unanswered.join(", ")}.`;
+      return findings.result(AUTH, checked, "missing-data", untested);
+    }
     return findings.result(AUTH, checked, lacksData ? "missing-data" : "valid", summary);
   },
 };

@@ -118,4 +118,10 @@ export interface AttemptEntry {
   readonly denial: string | null;
 }
 
-export type PermissionsEntry = RightsEntry | AttemptEntry;
+/** The requests of the final sweep to which no member responded, so that their rights are unknown. */
+export interface UnansweredEntry {
+  readonly kind: "unanswered";
+  readonly requests: readonly SentKind[];
+}
+
+export type PermissionsEntry = RightsEntry | AttemptEntry | UnansweredEntry;

@@ -326,7 +326,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["no-result"],
     becomes: "warning",
     needs:
-      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it is optional, and the target cannot take one of its faults.",
+      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it has `skipIfUnsupported`, and the build cannot take one of its faults.",
     limit: "The entry is skipped, and never counts as passed. At most half of a target's entries may be skipped.",
   },
 

@@ -11,6 +11,7 @@ import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../mode
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
+import { NO_RESTORE_PROGRAM } from "../targets/go-etcd-restore.ts";
 import { commandAtCommit } from "../targets/source/tested.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
@@ -49,7 +50,8 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
   return listedJobs(facts.suite, facts.attempts).flatMap((job) => {
     // The reference runs measure the host, not a target.
     if (job.part === "before" || job.part === "after") return [];
-    if (job.entry.whyUnfit !== undefined) return [unfit(job, job.entry.whyUnfit, facts)];
+    const whyUnfit = job.entry.whyUnfit ?? whyUnsupported(job);
+    if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
     if (job.ended.length === 0) return [skipped(job, facts)];
     if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
     if (job.entry.comparesPrevious) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
@@ -237,6 +239,14 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     broken: [],
     figures: [],
   };
+}
+
+/** Only a run finds out whether this machine has the program that restores a build's backups. */
+function whyUnsupported({ entry, ended }: Job): string | undefined {
+  const [first] = ended;
+  if (!entry.skipsIfUnsupported || first?.exitCode !== EXIT.environment) return undefined;
+  const start = first.headline.indexOf(NO_RESTORE_PROGRAM);
+  return start < 0 ? undefined : first.headline.slice(start);
 }
 
 /** Its command is that of the plan as it was written, which shows the target's refusal. */

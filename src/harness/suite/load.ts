@@ -170,7 +170,7 @@ async function loadOn(
     return { written, fit: { plan: (loaded ?? written).plan, settings, changes, whyUnfit: whyPointless } };
   }
   const whyRefused = refusesImpossible || runtime !== undefined ? whyImpossible : whyOutsideProfile;
-  const maySkip = request.isOptional === true && request.part === "plans";
+  const maySkip = request.skipsIfUnsupported === true;
   const whyInvalid = (loaded: LoadedPlan): string | null => whyRefused(maySkip ? withoutFaults(loaded) : loaded);
   const written = await load(target, request, options, whyInvalid).catch((error: Error) => {
     throw fitted ?? error;
@@ -183,7 +183,7 @@ async function loadOn(
   return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit } };
 }
 
-/** An optional plan is skipped on a build that cannot take one of its faults. Nothing else in it may be impossible. */
+/** `skipIfUnsupported` covers only the faults of a plan. Nothing else in it may be impossible. */
 function withoutFaults(loaded: LoadedPlan): LoadedPlan {
   return { ...loaded, plan: { ...loaded.plan, faults: [] } };
 }

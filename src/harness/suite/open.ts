@@ -139,6 +139,7 @@ export function digestOf({ entries, against, known, failsOnRegression, accepted,
       keepFaults: entry.keepFaults,
       isOptional,
       comparesPrevious: entry.comparesPrevious,
+      skipsIfUnsupported: entry.skipsIfUnsupported,
       plan: hashed,
     };
   });

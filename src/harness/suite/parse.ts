@@ -20,7 +20,7 @@ import { validateSuite } from "./validate.ts";
 /** One plan of a suite, with the options that `faultline run` will get for it. */
 export type PlanRequest = Pick<
   SuitePlan,
-  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious" | "isOptional"
+  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious" | "skipsIfUnsupported"
 > &
   Pick<Suite, "against">;
 
@@ -221,7 +221,8 @@ async function planOf(
   const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
   const optional = entry.optional === true ? { isOptional: true as const } : {};
   const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
-  const switches = { ...bugs, ...faults, ...optional, ...previous };
+  const unsupported = entry.skipIfUnsupported === true ? { skipsIfUnsupported: true as const } : {};
+  const switches = { ...bugs, ...faults, ...optional, ...previous, ...unsupported };
   const found = await find({ part, argument, scale, set, targets, against, ...switches });
   return typeof found === "string"
     ? found

@@ -7,6 +7,7 @@ import { formatMetric, plural } from "../model/format.ts";
 import { splitMetricName } from "../model/metric.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { PairedMetric, PreviousBuild } from "../model/suite-run.ts";
+import { waive } from "../policy/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { worseInAll } from "./grossly-worse.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
@@ -29,7 +30,12 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
   if (state === "worse") {
     assert(names.length > 0 && pairs.length === PAIRS, "a failure is confirmed by every pair", { pairs: pairs.length });
     const summary = `Grossly worse than the previous build in ${PAIRS} of ${PAIRS} runs: ${worstText(names, pairs, against)}`;
-    return [{ subject, kind: "regression", summary, details }, ...warnings];
+    const failure: Evidence = { subject, kind: "regression", summary, details };
+    const isNoisy = runs.ended.some((run) => run.isNoisy === true);
+    return [
+      isNoisy ? waive("noisy-node", { ...failure, summary: `${summary} (on a noisy node)` }) : failure,
+      ...warnings,
+    ];
   }
   const open =
     names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against)}; not confirmed`;

@@ -31,8 +31,9 @@ export interface EntrySettings {
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
   readonly optional?: boolean | undefined;
-  /** Only in `plans`. */
+  /** These two are only in `plans`. */
   readonly comparePrevious?: boolean | undefined;
+  readonly skipIfUnsupported?: boolean | undefined;
   /** Only comparisons have `limits` and `keepFaults`, only hunts `includeKnownBugs`, and only these two `budget`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
@@ -145,9 +146,7 @@ const entry = z
     targets: targets.describe("Overrides the suite's targets.").optional(),
     optional: z
       .boolean()
-      .describe(
-        "Runs after the other entries, and is skipped with a warning if it does not fit, or if the target cannot take its faults. Default: false.",
-      )
+      .describe("Runs after the other entries, and is skipped with a warning if it does not fit. Default: false.")
       .optional(),
     thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's."),
     metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
@@ -158,6 +157,10 @@ const planned = entry.safeExtend({
   comparePrevious: z
     .boolean()
     .describe("Fails if outages, errors, elections or latencies are grossly worse than on `against`. Default: false.")
+    .optional(),
+  skipIfUnsupported: z
+    .boolean()
+    .describe("Skips the plan with a warning on a build that cannot take one of its faults. Default: false.")
     .optional(),
 });
 const compared = z.strictObject({
@@ -339,7 +342,7 @@ const suiteSchema = z
       .default(mustFail.parse({})),
     conformance: z
       .boolean()
-      .describe("Runs `faultline conformance` on each target. With `against`, only the rows that it passes can fail.")
+      .describe("Runs `faultline conformance` on each target. With `against`, a row fails only if it has become worse.")
       .default(false),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
     plans: listOf(planned).describe(

@@ -178,13 +178,19 @@ export class SuiteRunner {
   #withSuiteRules(ended: Attempt): Attempt {
     // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
     const attempt = hasStalled(ended) ? { ...ended, figures: [] } : ended;
-    if (SELF_CHECKS.includes(attempt.part) || attempt.isPrevious) return attempt;
-    const current = this.result();
+    if (SELF_CHECKS.includes(attempt.part)) return attempt;
     const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
+    const { registry } = entry as SuitePlan;
+    if (attempt.isPrevious) {
+      // The previous build probably has the targets' known failures too, and must still set their limits.
+      const known = this.#share.known.map((one) => ({ ...one, target: attempt.target }));
+      return { ...attempt, evidence: withKnown(attempt, known, registry) };
+    }
+    const current = this.result();
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
     return {
       ...attempt,
-      evidence: withKnown(attempt, this.#share.known, (entry as SuitePlan).registry),
+      evidence: withKnown(attempt, this.#share.known, registry),
       missed: [...attempt.missed, ...missed],
     };
   }

@@ -8,7 +8,7 @@ import type { Registry } from "../registry.ts";
  * The parts of a suite run, in execution order.
  * - `before`, `after`: runs of a fixed reference build, which detect a noisy host.
  * - `mustFail`: a server with a deliberate bug, which the checks must detect.
- * - `conformance`: the rows of `faultline conformance` that the previous build passes, or all without one.
+ * - `conformance`: `faultline conformance`, against the previous build if there is one.
  * - `upgrades`: rolling upgrades from the previous build to each target.
  * - `plans`: measured runs, whose metrics are compared with the history.
  * - `compare`: performance comparisons of each target with the previous build.
@@ -93,6 +93,8 @@ export interface SuitePlan {
   readonly comparesPrevious?: true;
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
   readonly isOptional?: true;
+  /** Whether it is skipped on a build that cannot take one of its faults. */
+  readonly skipsIfUnsupported?: true;
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
 }

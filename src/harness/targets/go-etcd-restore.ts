@@ -2,11 +2,14 @@
 
 import { dirname, join } from "node:path";
 import { onPath, programIn, runCommand } from "../host/exec.ts";
+import { withBuildErrors } from "./build-errors.ts";
 import { cacheRoot } from "./cache.ts";
 import { buildGoProgram, repositoryOf } from "./go-etcd-build.ts";
-import type { ResolveContext } from "./target.ts";
+import { type ResolveContext, TargetError } from "./target.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
+/** Begins every error about a missing tool, so that a suite can tell it from a build that fails to start. */
+export const NO_RESTORE_PROGRAM = "restoring a backup needs";
 
 export function restoreToolName(version: string): string {
   return version.startsWith("3.4.") ? "etcdctl" : "etcdutl";
@@ -19,7 +22,7 @@ export function canBumpRevision(minor: number, patch: number): boolean {
 
 /**
  * The path of the tool of the server's own version: beside the server, on the PATH, or else built into the cache.
- * Rejects as `buildGoProgram` does.
+ * Rejects with `TargetError`.
  */
 export async function findRestoreProgram(server: string, version: string, context: ResolveContext): Promise<string> {
   const { environment } = context;
@@ -31,8 +34,12 @@ export async function findRestoreProgram(server: string, version: string, contex
   if (programIn([folder], name) === null) {
     const module = `go.etcd.io/etcd/${name}/v3`;
     const main = name === "etcdctl" ? { repository: repositoryOf(environment), path: "./etcdctl" } : { path: module };
-    const withoutGo = `restoring a backup needs ${name} ${version}: put it on the PATH, or install Go to build it`;
-    await buildGoProgram({ name, module, version, main, withoutGo }, folder, context);
+    const withoutGo = "install Go to build it";
+    const build = buildGoProgram({ name, module, version, main, withoutGo }, folder, context);
+    await withBuildErrors(build, context.signal).catch((error: unknown) => {
+      if (!(error instanceof TargetError)) throw error;
+      throw new TargetError(`${NO_RESTORE_PROGRAM} ${name} ${version} beside etcd or on the PATH: ${error.message}`);
+    });
   }
   return join(folder, name);
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunHistory } from "../../../src/harness/history/run-history.ts";
+import { PERMISSIONS_ENTRY } from "../../../src/harness/model/permissions.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
 
@@ -19,7 +20,11 @@ const OPTIONS = {
  * Checks a history of one successful put and one that failed with `reason`. `serves`: whether each member served an
  * unauthenticated read.
  */
-async function verdictOf(reason: string, serves: Readonly<Record<string, boolean | null>>): Promise<string> {
+async function verdictOf(
+  reason: string,
+  serves: Readonly<Record<string, boolean | null>>,
+  custom: object[] = [],
+): Promise<string> {
   const unused = async (): Promise<never> => assert.fail();
   const observed = await AUTH.observe?.({
     revisions: unused,
@@ -32,7 +37,7 @@ async function verdictOf(reason: string, serves: Readonly<Record<string, boolean
   const [put] = operations;
   assert.ok(put !== undefined);
   const refused = { ...put, id: 1, outcome: { kind: "failed", reason } } as const;
-  const tables = { operations: Operations.of([put, refused]), events } as unknown as RunHistory;
+  const tables = { operations: Operations.of([put, refused]), events, custom } as unknown as RunHistory;
   const { verdict, findings } = AUTH.check(tables, OPTIONS) as CheckResult;
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
@@ -44,6 +49,12 @@ test("rejecting an authorized user or serving an unauthenticated client is a vio
   assert.equal(await verdictOf(LATE, { n1: false, n2: false }), "valid");
   assert.equal(await verdictOf(DENIED, { n1: false }), `invalid: n1 rejected an authorized user: ${DENIED}`);
   assert.equal(await verdictOf(LATE, { n1: false, n2: true }), "invalid: n2 served an unauthenticated client");
+});
+
+test("a request of the permission sweep that no member answered makes the check inconclusive", async () => {
+  const data = { kind: "unanswered", requests: ["auth-disable"] };
+  const entry = { type: "custom", name: PERMISSIONS_ENTRY, startNs: 3, endNs: 3, data };
+  assert.equal(await verdictOf(LATE, { n1: false }, [entry]), "unknown");
 });
 
 test("a member that does not respond makes the check inconclusive", async () => {

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { NO_RESTORE_PROGRAM } from "../../../src/harness/targets/go-etcd-restore.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
@@ -40,14 +41,14 @@ async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RU
 test("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
   const { outcome, plans, afterComparison } = await release(t, RELEASE.budgetMs, {}, "failover");
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual(afterComparison, ["faults again", "restore", "soak", "hunt"]);
+  assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);
   assert.equal(outcome.status, "PASS");
   assert.equal(outcome.waived, undefined);
 });
 
 test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
   const { outcome, afterComparison, reports } = await release(t, 39 * MINUTE_MS);
-  assert.deepEqual(afterComparison, ["faults again", "restore", "faults again"]);
+  assert.deepEqual(afterComparison, ["faults again", "faults again"]);
   assert.equal(outcome.status, "PASS");
   assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
   assert.deepEqual(readSuiteHistory(reports).suiteRuns[0].outcome, outcome);
@@ -66,9 +67,9 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
 });
 
-test("a fault that the build cannot take skips an optional entry by name, but not a required one", async (t) => {
-  const load = (optional: boolean, more = {}) => {
-    const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, optional: ${optional} }] }`;
+test("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
+  const load = (skip: boolean, more = {}) => {
+    const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, skipIfUnsupported: ${skip} }] }`;
     return loadSuite("-", { registry: BUILT_IN, target: ["ts@git:."], ...more }, text);
   };
   const { outcome, runs } = await fakeSuiteRunner(t).run(await load(true), () => ({}));
@@ -76,6 +77,15 @@ test("a fault that the build cannot take skips an optional entry by name, but no
   assert.match(runs[1].headline, /^Skipped: fault restore-backup-leader: this target has no program that restores/);
   assert.equal((await load(true, { target: ["ts"] })).entries[1].whyUnfit, undefined);
   await assert.rejects(load(false, { refusesImpossible: true }), /has no program that restores/);
+
+  const statusAfter = async (skip: boolean, headline: string) => {
+    const script = (run: string) => (run.startsWith("restore") ? { exitCode: 69, headline } : {});
+    return (await fakeSuiteRunner(t).run(await load(skip, { target: ["etcd"] }), script)).outcome.status;
+  };
+  const noTool = `faultline: ${NO_RESTORE_PROGRAM} etcdutl 3.8.0`;
+  assert.equal(await statusAfter(true, noTool), "PASS");
+  assert.equal(await statusAfter(false, noTool), "INCONCLUSIVE");
+  assert.equal(await statusAfter(true, "faultline: n1 did not start"), "INCONCLUSIVE");
 });
 
 test("an optional entry that a signal prevented is not waived", async (t) => {

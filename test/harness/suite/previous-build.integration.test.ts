@@ -67,6 +67,20 @@ test("a previous build that crashes, stalls or is missing sets no limits", async
   assert.equal(await play(t, GOOD, CRASHED, GOOD), "PASS: ts etcd etcd; warning");
 });
 
+test("a known crash of both builds does not prevent the comparison", async (t) => {
+  const suite = await suiteOf(`${HEAD}plans: [${ENTRY}]\nknown: [{ target: ts, plan: steady, crash: panic }]\n`);
+  const statusAfter = async (previous: ScriptedResult) =>
+    (await fakeSuiteRunner(t).run(suite, (run) => (run.endsWith("ts") ? CRASHED : previous))).outcome.status;
+  assert.equal(await statusAfter(CRASHED), "PASS");
+  assert.equal(await statusAfter({ ...CRASHED, ...GOOD }), "FAIL");
+  assert.equal(await statusAfter({ ...CRASHED, crashes: ["another"] }), "INCONCLUSIVE");
+});
+
+test("a difference on a noisy node is a warning", async (t) => {
+  const noisy = { ...SLOW, isNoisy: true } as const;
+  assert.equal(await play(t, noisy, GOOD, noisy, GOOD, noisy, GOOD), "PASS: ts etcd ts etcd ts etcd; warning");
+});
+
 test("a violation of the previous build, or an interval that it lacks, is a warning", async (t) => {
   assert.equal(await play(t, GOOD, { ...GOOD, exitCode: 2, broken: ["watch"] }), "PASS: ts etcd; warning");
   assert.equal(await play(t, withOutages({ cut: 2, kill: 7 }), GOOD), "PASS: ts etcd; warning");

@@ -17,7 +17,7 @@ const RPC_REASONS: Reasons = {
   "only members send it, to each other, and every plan has several": Object.keys(services.Peer).map(
     (method) => `Peer.${method}`,
   ),
-  "it belongs to gRPC, and etcd's clients do not use it": ["Health.Watch"],
+  "no row has it, but the permission sweep of `operations` sends it": ["Health.Watch"],
 };
 
 const DRAWN_BY_THE_HUNT = [

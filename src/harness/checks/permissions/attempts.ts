@@ -22,6 +22,8 @@ export interface PermissionsState {
   /** The numbers of attempts that were rightly served, and rightly denied. */
   readonly served: number;
   readonly denied: number;
+  /** The requests of the final sweep that got no response. Absent if there are none. */
+  readonly unanswered?: readonly string[];
 }
 
 export const NO_ATTEMPTS: PermissionsState = { rights: [], served: 0, denied: 0 };
@@ -41,11 +43,15 @@ export function checkAttempts(
 ): PermissionsState {
   const rights = [...earlier.rights];
   const indexAt = (ns: number): number => partitionPoint(rights, ({ fromNs }) => fromNs < ns) - 1;
-  let { served, denied } = earlier;
+  let { served, denied, unanswered } = earlier;
   for (const record of custom.filter(({ name }) => name === PERMISSIONS_ENTRY)) {
     const entry = record.data as PermissionsEntry;
     if (entry.kind === "rights") {
       rights.push({ ...entry, fromNs: record.endNs });
+      continue;
+    }
+    if (entry.kind === "unanswered") {
+      unanswered = entry.requests;
       continue;
     }
     const first = indexAt(record.startNs);
@@ -61,7 +67,7 @@ export function checkAttempts(
     else if (isPermitted) served++;
     else denied++;
   }
-  return { rights: rights.slice(Math.max(0, indexAt(settledNs))), served, denied };
+  return { rights: rights.slice(Math.max(0, indexAt(settledNs))), served, denied, ...(unanswered && { unanswered }) };
 }
 
 /** `need` is what the caller lacked, or null if it was denied although it lacked nothing. */

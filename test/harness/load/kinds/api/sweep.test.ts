@@ -20,7 +20,7 @@ function hastyClock(): Clock {
   return { monotonicMs: () => nowMs, after } as unknown as Clock;
 }
 
-async function sweep(...members: Member[]): Promise<{ sent: SentKind[]; untested: readonly SentKind[] }> {
+async function sweep(...members: Member[]) {
   const sent: SentKind[] = [];
   const probers = members.map((respond) => ({
     async attemptKind(kind: SentKind, caller: Caller) {
@@ -28,8 +28,8 @@ async function sweep(...members: Member[]): Promise<{ sent: SentKind[]; untested
       return respond(kind, caller);
     },
   }));
-  const untested = await new Sweep(probers, { clock: hastyClock(), signal: new AbortController().signal }).run();
-  return { sent, untested };
+  const result = await new Sweep(probers, { clock: hastyClock(), signal: new AbortController().signal }).run();
+  return { sent, ...result };
 }
 
 const denying: Member = () => "denied";
@@ -48,17 +48,25 @@ test("nothing is sent after a harmful request that was served", async () => {
   assert.equal(sent.indexOf("grant-root"), sent.length - 1);
 });
 
-test("a silent member is given up at its first request, and the others are still tested", async () => {
+test("a silent member is given up after three requests, and the others are still tested", async () => {
   const tried = new Set<SentKind>();
   const silent: Member = (kind) => {
     tried.add(kind);
     return null;
   };
   assert.deepEqual((await sweep(silent, denying)).untested, []);
-  assert.equal(tried.size, 1);
+  assert.equal(tried.size, 2);
+});
+
+test("a request that hangs on every member is unanswered, and does not keep the others from being sent", async () => {
+  const hanging: Member = (kind) => (kind === HARMLESS_KINDS[0] ? null : "denied");
+  const { untested, unanswered } = await sweep(hanging, hanging);
+  assert.deepEqual([untested, unanswered], [[HARMLESS_KINDS[0]], [HARMLESS_KINDS[0]]]);
 });
 
 test("a request that no member serves or denies to one of the callers is untested", async () => {
-  const { untested } = await sweep((kind, caller) => (kind === "hash" && caller === "anonymous" ? "other" : "denied"));
-  assert.deepEqual(untested, ["hash"]);
+  const { untested, unanswered } = await sweep((kind, caller) =>
+    kind === "hash" && caller === "anonymous" ? "other" : "denied",
+  );
+  assert.deepEqual([untested, unanswered], [["hash"], []]);
 });

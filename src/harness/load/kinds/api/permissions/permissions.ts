@@ -1,5 +1,5 @@
 /** The part of the `api` workload that `api.permissions` turns on. */
-import type { SentKind } from "../../../../model/permissions.ts";
+import { PERMISSIONS_ENTRY, type SentKind, type UnansweredEntry } from "../../../../model/permissions.ts";
 import type { WorkloadContext } from "../../../kind.ts";
 import type { Pauses } from "../../../pause.ts";
 import type { ApiClient } from "../client.ts";
@@ -47,7 +47,10 @@ export class ApiPermissions {
   async sweep(): Promise<readonly SentKind[]> {
     // If this fails, the two requests that need the URLs are refused as invalid, and so are among the untested ones.
     await this.#user.readPeerUrls();
-    return await new Sweep(this.#probers, this.#context).run();
+    const { untested, unanswered } = await new Sweep(this.#probers, this.#context).run();
+    const entry: UnansweredEntry = { kind: "unanswered", requests: unanswered };
+    if (unanswered.length > 0) this.#context.record(PERMISSIONS_ENTRY, entry, this.#context.nowNs());
+    return untested;
   }
 
   /** Call it when the cluster has been restored from a backup. */
