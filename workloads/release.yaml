@@ -12,7 +12,8 @@ plans:
   - { plan: faults, comparePrevious: true }
   - { plan: failover, comparePrevious: true }
   - { plan: partial-partition, comparePrevious: true }
-  - { plan: five-members, comparePrevious: true }
+  # With `members`, a target file that fixes another count skips the entry.
+  - { plan: five-members, members: 5, comparePrevious: true }
   # The plan's own rate saturates a runner with two slow cores.
   - { plan: kubernetes, rate: 300, comparePrevious: true }
   - api

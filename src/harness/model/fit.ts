@@ -47,5 +47,5 @@ export function unfitText(reason: string, changes: readonly PlanChange[] = []): 
 /** The warning that reports the changes to `what`, such as "the safety plan". Empty if there are none. */
 export function fitWarning(what: string, changes: readonly PlanChange[]): readonly Evidence[] {
   if (changes.length === 0) return [];
-  return [{ subject: `fit of ${what}`, kind: "warning", summary: `Fitted ${what}: ${changesText(changes)}` }];
+  return [{ subject: what, kind: "warning", summary: `Fitted ${what}: ${changesText(changes)}` }];
 }

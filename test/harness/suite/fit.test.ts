@@ -27,6 +27,7 @@ test("the release suite loads for kine, and its list shows what is fitted and sk
   const { text } = suiteListing(suite, warnings);
   assert.match(text, /^upgrade +upgrade, fitted +\d+ s +kine$/m);
   assert.match(text, /^locks +plan.* skipped +kine$/m);
+  assert.match(text, /^five-members +plan.* skipped +kine$/m);
   assert.match(text, /^warning: soak: fitted to kine: .*the flag snapshot-count/m);
   assert.doesNotMatch(warnings.join("\n"), /cannot run on|always INCONCLUSIVE/);
 });
