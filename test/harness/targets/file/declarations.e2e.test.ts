@@ -12,15 +12,14 @@ after(() => rmSync(FOLDER, { recursive: true }));
 const OUT = ["--out", join(FOLDER, "reports")];
 
 const program = (path: string): readonly string[] => [process.execPath, fileURLToPath(new URL(path, import.meta.url))];
-const SERVER = [
-  ...program("../../../../src/etcd/main.js"),
+const FLAGS = [
   "--name={name}",
   "--data-dir={data}",
   "--listen-client-urls=http://{client}",
   "--advertise-client-urls=http://{client}",
   "--listen-peer-urls=http://{peer}",
-  "--initial-advertise-peer-urls=http://{peer}",
 ];
+const SERVER = [...program("../../../../src/etcd/main.js"), ...FLAGS, "--initial-advertise-peer-urls=http://{peer}"];
 /** One etcd-ts behind a front that lacks HashKV. */
 const BEHIND_FRONT = [
   { name: "backend", command: [...SERVER, "--initial-cluster={name}=http://{peer}"] },
@@ -85,7 +84,7 @@ test("an outage fails a store that has promised to serve, and is said to be unch
 });
 
 test("a role's own probe finds the leader", async () => {
-  const command = [...SERVER.slice(0, -1), "--initial-advertise-peer-urls={peerUrl}", "--initial-cluster={peers}"];
+  const command = ["etcd", ...FLAGS, "--initial-advertise-peer-urls={peerUrl}", "--initial-cluster={peers}"];
   const roles = [{ name: "server", command, peerDialing: "socks5", leader: { metric: "etcd_server_is_leader" } }];
   const plan = planOf(2, { faults: [{ "cut-clients": { member: "leader" }, at: "500ms", duration: "500ms" }] });
   const run = await faultline("run", plan, "--target", write("probed", { roles }), ...OUT);
