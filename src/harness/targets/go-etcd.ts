@@ -18,7 +18,7 @@ import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { OFFICIAL_PROGRAM } from "./go-etcd-image.ts";
 import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
 import { overlayDigest } from "./go-overlay.ts";
-import { buildGoSource } from "./source/build-go.ts";
+import { buildGoSource, buildGoTool } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
 import type { SourceIdentity } from "./source/snapshot.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
@@ -206,11 +206,21 @@ async function findRestoreTool(
     const image = await builder.fromRelease(source.version);
     if (image !== null) return { image, command: [join(dirname(OFFICIAL_PROGRAM), restoreToolName(source.version))] };
   }
-  const { binary, version } = await findGoEtcd(source, context, target);
-  const program = await withBuildErrors(findRestoreProgram(binary, version, context), context.signal);
+  const etcd = await findGoEtcd(source, context, target);
+  const program = await withBuildErrors(restoreProgramOf(source, etcd, context), context.signal);
   if (builder === undefined) return { command: [program] };
   assert(builder.fromTool !== undefined, "a restore in pods is refused");
-  return { command: [], image: await builder.fromTool(program, version) };
+  return { command: [], image: await builder.fromTool(program, etcd.version) };
+}
+
+/** A checkout's restore tool is under test too, so no stock one may stand in for it. */
+async function restoreProgramOf(source: EtcdSource, etcd: GoEtcd, context: ResolveContext): Promise<string> {
+  const { binary, version, builtFrom } = etcd;
+  if (source.kind !== "git") return await findRestoreProgram(binary, version, context);
+  assert(builtFrom !== undefined, "a source build has an identity");
+  const tool = restoreToolName(version);
+  const built = await pinned(`${tool} ${builtFrom.tree}`, () => buildGoTool(tool, source, builtFrom, context));
+  return built.binary;
 }
 
 function nameOf(

@@ -1,11 +1,14 @@
 /** Workspaces and vendor folders in source targets, with a real Go and a server that only prints a constant. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { onPath } from "../../../src/harness/host/exec.ts";
 import { withBuildErrors } from "../../../src/harness/targets/build-errors.ts";
+import { GO_ETCD } from "../../../src/harness/targets/go-etcd.ts";
 import { buildGoSource } from "../../../src/harness/targets/source/build-go.ts";
+import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
 import { ScratchRepository } from "../../support/git.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
@@ -17,6 +20,9 @@ const raftModule = (name: string) => ({
   [`${name}/go.mod`]: `module ${RAFT}\ngo 1.22\n`,
   [`${name}/raft.go`]: raftSource(name),
 });
+
+const printing = (text: string): string =>
+  `package main\nimport "os"\nfunc main() { os.Stdout.WriteString("${text}") }\n`;
 
 function setUp(t: TestContext) {
   const folder = temporaryDirectory(t);
@@ -34,20 +40,27 @@ function setUp(t: TestContext) {
   // Go's own cache would follow XDG_CACHE_HOME, and the runtime would be compiled again.
   const caches = { GOCACHE: go("env", "GOCACHE"), XDG_CACHE_HOME: folder };
   const messages: string[] = [];
+  const contextWith = (variables: NodeJS.ProcessEnv = {}) => ({
+    environment: { ...env, ...caches, ...variables },
+    log: (text: string) => messages.push(text),
+    signal: t.signal,
+  });
   const builtRaft = async (variables: NodeJS.ProcessEnv = {}): Promise<string> => {
     const { signal } = t;
-    const context = {
-      environment: { ...env, ...caches, ...variables },
-      log: (text: string) => messages.push(text),
-      signal,
-    };
+    const context = contextWith(variables);
     const { binary } = await withBuildErrors(
       buildGoSource({ kind: "git", repository: repository.root }, {}, context),
       signal,
     );
     return spawnSync(binary, { encoding: "utf8" }).stderr;
   };
-  return { repository, go, messages, builtRaft };
+  const target = { kind: "etcd", source: { kind: "git", repository: repository.root } } as const;
+  const buildServer = () => GO_ETCD.resolve(target, contextWith());
+  const builtTool = async (): Promise<string> => {
+    const { command } = await GO_ETCD.describe(target).findRestoreTool(contextWith());
+    return spawnSync(command[0], { encoding: "utf8" }).stdout;
+  };
+  return { repository, go, messages, builtRaft, buildServer, builtTool };
 }
 
 test("a workspace and its vendor folder are built, although git ignores them", { skip }, async (t) => {
@@ -71,4 +84,36 @@ test("a module's vendor folder is built, and one that Go does not use is reporte
   await assert.rejects(builtRaft(), /the build failed: inconsistent vendoring$/);
   assert.equal(await builtRaft({ GOFLAGS: "-mod=mod" }), "stock");
   assert.match(messages.join(), /warning: Go does not use server\/vendor\/ for the server/);
+});
+
+test("a checkout's restore tool is built from the same files as its server", { skip }, async (t) => {
+  const { repository, buildServer, builtTool } = setUp(t);
+  repository.commit("second", {
+    "server/main.go": printing("etcd Version: 3.7.5"),
+    "etcdutl/go.mod": "module example.com/etcdutl\ngo 1.22\n",
+    "etcdutl/main.go": printing("committed"),
+  });
+  await withPinnedSources(async () => {
+    await buildServer();
+    repository.write({ "etcdutl/main.go": printing("edited") });
+    assert.equal(await builtTool(), "committed");
+  });
+  assert.equal(await builtTool(), "edited");
+  await withPinnedSources(async () => {
+    await buildServer();
+    repository.write({ "etcdutl/main.go": printing("edited again") });
+    await assert.rejects(builtTool(), /has changed since etcd was built/);
+  });
+});
+
+test("the restore tool of 3.4 is etcdctl, a package of the server's module", { skip }, async (t) => {
+  const { repository, builtTool } = setUp(t);
+  rmSync(join(repository.root, "server"), { recursive: true });
+  repository.commit("second", {
+    "go.mod": "module example.com/etcd\ngo 1.22\n",
+    "main.go": printing("etcd Version: 3.4.23"),
+    "etcdmain/main.go": "package etcdmain\n",
+    "etcdctl/main.go": printing("own"),
+  });
+  assert.equal(await builtTool(), "own");
 });

@@ -14,19 +14,19 @@ const OWN_BUILD = "build etcd, and use etcd=BINARY";
 /** The tokens of go.mod and go.work: a comment, a string, a parenthesis or a word. */
 const TOKEN = /\/\/.*|"[^"]*"|`[^`]*`|[()]|(?:(?!\/\/)[^\s()])+/g;
 
-/** The paths that Go reads for a build of the server, and that repositories often tell git to ignore. */
-export const DEPENDENCY_PATHS: readonly string[] = [".", SERVER].flatMap((folder) =>
+/** The paths that Go reads to build the server or its restore tool, and that git is often told to ignore. */
+export const DEPENDENCY_PATHS: readonly string[] = [".", SERVER, "etcdutl"].flatMap((folder) =>
   [WORKSPACE, `${WORKSPACE}.sum`, VENDOR].map((name) => join(folder, name)),
 );
 
 interface GoModules {
-  /** The folder of the server's module. */
+  /** The folder of the program's module. */
   readonly folder: string;
   /** The value of GOWORK: a path, or "off". */
   readonly workspace: string;
   /** The value of `-mod`. */
   readonly mode: "mod" | "readonly" | "vendor";
-  /** The vendor folders that Go does not use for the server, relative to the checkout. */
+  /** The vendor folders that Go does not use for the program, relative to the checkout. */
   readonly unusedVendors: readonly string[];
 }
 
@@ -36,10 +36,14 @@ interface Allowed {
   readonly vendor: boolean;
 }
 
-/** `checkout` is an extracted snapshot. Throws `TargetError` if it lacks a module, and system errors. */
-export function goModulesOf(checkout: string, allowed: Allowed): GoModules {
+/**
+ * `checkout` is an extracted snapshot, and `program` the folder of a main package, which since 3.5 is a module of its
+ * own. Throws `TargetError` if it lacks a module, and system errors.
+ */
+export function goModulesOf(checkout: string, allowed: Allowed, program: string = SERVER): GoModules {
   const root = realpathSync(checkout);
-  const folder = existsSync(join(root, SERVER, "main.go")) ? join(root, SERVER) : root;
+  const marker = program === SERVER ? "main.go" : MANIFEST;
+  const folder = existsSync(join(root, program, marker)) ? join(root, program) : root;
   if (!existsSync(join(folder, MANIFEST)))
     throw new TargetError("this etcd has no go.mod, so it is too old to be built here");
   const present = (name: string): readonly string[] =>
