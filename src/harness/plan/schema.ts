@@ -305,7 +305,9 @@ const planSchema = (kinds: PlanKinds) =>
         "Extra etcd flags for every member, such as `snapshot-count: 100`. faultline sets names, directories, addresses, bootstrap and logging itself.",
       ),
     env: envSchema
-      .describe("Environment variables for every member, such as `ETCD_VERIFY: all`. Most need `--trust`.")
+      .describe(
+        "Environment variables for every member, such as `ETCD_VERIFY: all`. Most need `--trust`. A flag of the plan or of a fault overrides the variable of the same setting.",
+      )
       .optional(),
     peerTls: z
       .boolean()

@@ -24,6 +24,15 @@ export function formatFlags({ capabilities }: ServerBuild, flags: MemberFlags): 
     .map(([name, value]) => `${name.replace("?", "")}=${value}`);
 }
 
+/** Drops the variables that `flags`, as `--name=value`, override: etcd refuses to start if it gets both. */
+export function withoutOverridden(
+  environment: Readonly<Record<string, string>>,
+  flags: readonly string[],
+): Readonly<Record<string, string>> {
+  const overridden = flags.map((flag) => variableOf(flag.replace(/^--|=.*$/gs, "")));
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !overridden.includes(name)));
+}
+
 /** The flags that every etcd accepts. `member.extraFlags` come last, so they override the timeouts. */
 export function etcdFlags(member: MemberSettings): readonly string[] {
   // etcd refuses to start if a flag and its variable are both set.

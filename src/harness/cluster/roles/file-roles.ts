@@ -1,8 +1,10 @@
 /** The roles of a target file: their commands with the placeholders replaced, and when their processes are up. */
+
 import { authority } from "../../../base/authority.ts";
 import { Exposition } from "../../../base/exposition.ts";
 import { Prng } from "../../../base/prng.ts";
 import { accepts } from "../../host/accepts.ts";
+import { withoutOverridden } from "../../targets/command-line.ts";
 import { uses } from "../../targets/file/parse.ts";
 import { expand } from "../../targets/file/placeholders.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
@@ -65,7 +67,8 @@ async function leads(found: FoundRole, member: RoleMember): Promise<boolean | nu
 }
 
 function startCommandOf(found: FoundRole, member: RoleMember): Command {
-  return commandOf(found, member, [...found.command, ...member.extraFlags]);
+  const command = commandOf(found, member, [...found.command, ...member.extraFlags]);
+  return { ...command, environment: withoutOverridden(command.environment, member.extraFlags) };
 }
 
 function commandOf(found: FoundRole, member: RoleMember, [program = "", ...args]: CommandTemplate): Command {

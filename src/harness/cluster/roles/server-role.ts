@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 import { authority } from "../../../base/authority.ts";
+import { withoutOverridden } from "../../targets/command-line.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import type { ClusterOptions } from "../options.ts";
 import type { Command } from "../supervisor.ts";
@@ -33,6 +34,7 @@ function command(member: RoleMember): Command {
   const { name, role, host, proxyHost, dialPorts } = instance;
   const all = member.instances.filter((each) => each.role === role);
   const current = joins === null ? all.slice(0, role.count) : all.filter((each) => joins.includes(peerUrlOf(each)));
+  const environment = withoutOverridden(member.environment, member.extraFlags);
   const flags = server.flags({
     name,
     token: basename(options.runDir),
@@ -51,7 +53,7 @@ function command(member: RoleMember): Command {
     }),
     logLevel: options.logLevel ?? "info",
     extraFlags: member.extraFlags,
-    environment: member.environment,
+    environment,
   });
-  return { argv: [...server.command, ...flags], environment: member.environment, image: server.reference };
+  return { argv: [...server.command, ...flags], environment, image: server.reference };
 }

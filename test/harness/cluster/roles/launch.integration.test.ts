@@ -143,3 +143,24 @@ test("a program that rejects a flag is quoted from before its usage text", async
     /exited with code 2; .*\nno such option: -timout\nUsage:\n\.\.\.\n96\n97\n98\n99\n100$/,
   );
 });
+
+test("a flag of a fault or of the plan overrides the same setting in `env`, for a built-in target and for a role", async () => {
+  const file = join(folder, "with-variable.json");
+  const urls = [
+    "listen-peer-urls=http://{peer}",
+    "listen-client-urls=http://{client}",
+    "advertise-client-urls=http://{client}",
+  ];
+  const command = [process.execPath, SERVER, "--data-dir={data}", ...urls.map((url) => `--${url}`)];
+  writeFileSync(file, JSON.stringify({ name: "store", roles: [{ name: "db", command }] }));
+  const common = { members: 1, env: { ETCD_QUOTA_BACKEND_BYTES: 1_000_000_000 } };
+  for (const [target, text] of [
+    ["ts", clusterPlanText(common, [{ quota: { megabytes: 4 } }])],
+    [file, clusterPlanText({ ...common, flags: { "quota-backend-bytes": 2 ** 22 } }, [])],
+  ]) {
+    const loaded = await loadPlanText(text, "plan", ".", { target, trust: true });
+    const { session, stop } = await holdCluster(loaded, { out: reportsDir, log: () => undefined });
+    const metrics = await session.cluster.httpGet("n1", "/metrics", 10_000).finally(stop);
+    assert.match(String(metrics?.body), /^etcd_server_quota_backend_bytes 4\.?\d+/m);
+  }
+});
