@@ -13,13 +13,14 @@ import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
-import { classifyError, isDenied } from "../model/etcd-errors.ts";
+import { classifyError, ETCD_MESSAGES, isDenied } from "../model/etcd-errors.ts";
 import { declares, type HasTraits, offers } from "../model/store-traits.ts";
 import { formatEndpoints, normalizedEndpoint } from "../targets/endpoints.ts";
 import { TargetError } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
+import { MemberHttp } from "./member-http.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { Rights } from "./rights.ts";
 
@@ -32,6 +33,8 @@ const REMOVE_PAGE_KEYS = 100;
 const DELETE_RANGE = ["etcd-api", "delete.range"] as const;
 const encoder = new TextEncoder();
 
+type Identity = Pick<StatusResponse, "header" | "isLearner" | "version">;
+
 export interface EndpointsOptions extends HasTraits {
   /** The client URLs of the members of one cluster. */
   readonly endpoints: readonly string[];
@@ -41,6 +44,8 @@ export interface EndpointsOptions extends HasTraits {
   readonly user?: Credentials | undefined;
   /** The prefix of all this run's keys, which no other client uses. Ends in "/". */
   readonly keyPrefix: string;
+  /** Whether to refuse a user who may not send Status. Default: false. */
+  readonly needsStatus?: boolean;
   readonly prng: Prng;
   /** Adds a note for the user. */
   readonly log: (text: string) => void;
@@ -57,13 +62,13 @@ export async function connectEndpoints(
   const { endpoints, tls, prng } = options;
   const login = options.user === undefined ? undefined : new Login(options.user);
   const network = endpoints.some((endpoint) => endpoint.startsWith("https:")) ? tlsStreams(tls) : nodeStreams;
-  const statuses: StatusResponse[] = [];
+  const statuses: Identity[] = [];
   for (const endpoint of endpoints) {
     // Send the status requests one at a time: a round-robin balancer shows different members only if no other
     // connection comes between.
-    const seen: StatusResponse[] = [];
-    for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await fetchStatus(endpoint, tls, prng, login));
-    const [first] = seen as [StatusResponse];
+    const seen: Identity[] = [];
+    for (let i = 0; i < STATUS_REQUESTS; i++) seen.push(await identify(endpoint, options, login));
+    const [first] = seen as [Identity];
     const hasOwnId = Boolean(first.header?.memberId) && !declares(options, "backend-member-ids");
     if (hasOwnId && seen.some((each) => each.header?.memberId !== first.header?.memberId))
       throw new TargetError(await balancerText(endpoint, options, login));
@@ -84,7 +89,7 @@ export async function connectEndpoints(
   });
   try {
     const canList = offers(options, ["etcd-api", "member.list"]) && !declares(options, "backend-member-ids");
-    const { members } = canList ? await client.cluster.memberList() : { members: [] };
+    const members = canList ? await listMembers(client) : [];
     const names = namesOf(statuses, members);
     const version = [...new Set(statuses.map((status) => status.version))].join(", ");
     return create({ ...options, login, network, client, names, version });
@@ -124,15 +129,10 @@ export function ownEndpointsOf(members: readonly Member[], balancer: string): re
   return own.length > 1 && own.length === advertised.length ? own.toSorted() : null;
 }
 
-async function fetchStatus(
-  endpoint: string,
-  tls: TlsOptions,
-  prng: Prng,
-  user: Login | undefined,
-): Promise<StatusResponse> {
+async function identify(endpoint: string, options: EndpointsOptions, user: Login | undefined): Promise<Identity> {
   const client = clientOf([endpoint], {
-    tls,
-    prng: prng.fork(),
+    tls: options.tls,
+    prng: options.prng.fork(),
     timeoutMs: STATUS_TIMEOUT_MS,
     dialTimeoutMs: STATUS_TIMEOUT_MS,
     pinned: true,
@@ -146,18 +146,53 @@ async function fetchStatus(
       throw new TargetError(
         `${endpoint} refuses the request: ${message}; it has authentication enabled, so pass --user`,
       );
-    if (isDenied(message))
-      throw new TargetError(
-        `${endpoint} denies this user the Status request, which faultline needs; early releases of etcd 3.6 require the role root for it`,
-      );
-    throw new TargetError(`${endpoint} does not respond: ${message}`);
+    if (!isDenied(message)) throw new TargetError(`${endpoint} does not respond: ${message}`);
+    if (options.needsStatus === true)
+      throw new TargetError(`${endpoint} denies this user the Status request, which faults need: log in as root`);
+    return await identifyWithoutStatus(endpoint, client, options);
   } finally {
     client.close();
   }
 }
 
+/** Some releases reserve Status for root. A read has the same header, and `/version` needs no login. */
+async function identifyWithoutStatus(
+  endpoint: string,
+  { kv }: EtcdClient,
+  { keyPrefix, tls }: EndpointsOptions,
+): Promise<Identity> {
+  try {
+    const { header } = await kv.range({ key: `${keyPrefix}probe` });
+    return { header, isLearner: false, version: await versionOverHttp(endpoint, tls) };
+  } catch (error) {
+    const { message } = error as Error;
+    if (message.endsWith(ETCD_MESSAGES.notForLearner)) return { header: null, isLearner: true, version: "" };
+    if (!isDenied(message)) throw new TargetError(`${endpoint} does not respond: ${message}`);
+    throw new TargetError(
+      `${endpoint} denies this user both Status and the keys under ${keyPrefix}; pass another --user, or choose another prefix`,
+    );
+  }
+}
+
+async function versionOverHttp(endpoint: string, tls: TlsOptions): Promise<string> {
+  const http = new MemberHttp(endpoint, tls);
+  const response = await http.get("/version", STATUS_TIMEOUT_MS);
+  http.close();
+  return /"etcdserver":\s*"([\w.+-]{1,40})"/.exec(response?.body.toString() ?? "")?.[1] ?? "unknown";
+}
+
+/** Empty if the user may not list them, as in 3.6.9, which reserves that for root. */
+async function listMembers({ cluster }: EtcdClient): Promise<readonly Member[]> {
+  try {
+    return (await cluster.memberList()).members;
+  } catch (error) {
+    if (classifyError((error as Error).message) === "permission-denied") return [];
+    throw error;
+  }
+}
+
 /** The members' own names, or n1, n2, ... if those are missing or not unique. */
-function namesOf(statuses: readonly StatusResponse[], members: readonly Member[]): readonly string[] {
+function namesOf(statuses: readonly Identity[], members: readonly Member[]): readonly string[] {
   const names = statuses.map(({ header }) => members.find(({ id }) => id === header?.memberId)?.name ?? "");
   return names.includes("") || new Set(names).size < names.length ? statuses.map((_, i) => `n${i + 1}`) : names;
 }

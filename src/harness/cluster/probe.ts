@@ -5,7 +5,7 @@ import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
-import type { HashKVResponse, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
+import type { HashKVResponse, ResponseHeader, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { classifyError, isCompacted } from "../model/etcd-errors.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
@@ -39,6 +39,14 @@ export function noOpTxn(bytes: number, key: Uint8Array = probeKeyOf()): Partial<
   return { compare: [compare(key, { modRevision: 1 })], success: [put], failure: [op.range({ key })] };
 }
 
+/** A part of `raft.status` in `/debug/vars`. */
+interface RaftStatus {
+  readonly term: number;
+  /** The leader's ID in hexadecimal. */
+  readonly lead: string;
+  readonly applied: number;
+}
+
 export interface ProbeOptions {
   /** The TLS settings for an https endpoint. */
   readonly tls?: TlsOptions | undefined;
@@ -59,6 +67,7 @@ export class MemberProbe {
   readonly #prng: Prng;
   readonly #key: Uint8Array;
   readonly #client: EtcdClient;
+  #isStatusDenied = false;
 
   constructor(endpoint: string, prng: Prng, { tls = {}, login, keyPrefix }: ProbeOptions = {}) {
     this.#endpoint = endpoint;
@@ -71,28 +80,19 @@ export class MemberProbe {
 
   async status(): Promise<MemberStatus | null> {
     try {
-      const {
-        header,
-        leader,
-        raftTerm,
-        raftAppliedIndex: applied,
-        version,
-      } = await this.#client.maintenance.status({
-        timeoutMs: STATUS_TIMEOUT_MS,
-      });
-      if (header === null) return null;
-      return {
-        memberId: header.memberId,
-        leaderId: leader,
-        term: raftTerm,
-        // kine leaves the revision out of Status. An etcd starts at revision 1.
-        revision: header.revision || (await this.#readRevision()),
-        applied,
-        version,
-      };
-    } catch {
-      return null;
+      const status = await this.#status();
+      this.#isStatusDenied = false;
+      return status;
+    } catch (error) {
+      if (classifyError((error as Error).message) !== "permission-denied") return null;
+      this.#isStatusDenied = true;
+      return await this.#statusWithoutRoot().catch(() => null);
     }
+  }
+
+  /** The member's revision, if it denies Status. Unlike `status`, this needs no `/debug/vars`. */
+  async revisionWithoutStatus(): Promise<number | null> {
+    return this.#isStatusDenied ? ((await this.#localHeader().catch(() => null))?.revision ?? null) : null;
   }
 
   /**
@@ -100,13 +100,8 @@ export class MemberProbe {
    * instead, which does not change while the member campaigns without success.
    */
   async currentTerm(): Promise<number | null> {
-    try {
-      const { body } = await this.http.request("/debug/vars", TERM_TIMEOUT_MS);
-      const { term } = JSON.parse(body.toString())["raft.status"];
-      return Number.isSafeInteger(term) ? term : null;
-    } catch {
-      return null;
-    }
+    const term = (await this.#raftStatus(TERM_TIMEOUT_MS).catch(() => null))?.term;
+    return term !== undefined && Number.isSafeInteger(term) ? term : null;
   }
 
   /** Whether the member serves a linearizable read in time. Unlike a write, this leaves the store unchanged. */
@@ -192,6 +187,39 @@ export class MemberProbe {
   close(): void {
     this.#client.close();
     this.http.close();
+  }
+
+  async #status(): Promise<MemberStatus | null> {
+    const response = await this.#client.maintenance.status({ timeoutMs: STATUS_TIMEOUT_MS });
+    const { header, leader, raftTerm, raftAppliedIndex, version } = response;
+    if (header === null) return null;
+    return {
+      memberId: header.memberId,
+      leaderId: leader,
+      term: raftTerm,
+      // kine leaves the revision out of Status. An etcd starts at revision 1.
+      revision: header.revision || (await this.#readRevision()),
+      applied: raftAppliedIndex,
+      version,
+    };
+  }
+
+  /** Some releases reserve Status for root. Any user can read the same facts from a header and from `/debug/vars`. */
+  async #statusWithoutRoot(): Promise<MemberStatus | null> {
+    const [header, { lead, applied }] = await Promise.all([this.#localHeader(), this.#raftStatus(STATUS_TIMEOUT_MS)]);
+    if (header === null) return null;
+    const { memberId, raftTerm: term, revision } = header;
+    return { memberId, leaderId: BigInt(`0x${lead}`), term, revision, applied, version: "" };
+  }
+
+  async #localHeader(): Promise<ResponseHeader | null> {
+    const request = { key: this.#key, serializable: true };
+    return (await this.#client.kv.range(request, { timeoutMs: STATUS_TIMEOUT_MS })).header;
+  }
+
+  async #raftStatus(timeoutMs: number): Promise<RaftStatus> {
+    const { body } = await this.http.request("/debug/vars", timeoutMs);
+    return JSON.parse(body.toString())["raft.status"];
   }
 
   async #readRevision(): Promise<number> {

@@ -39,7 +39,9 @@ export abstract class ProbedCluster {
   }
 
   revisions(): Promise<ByMember<number | null>> {
-    return this.#probeAll(async (probe, name) => (await this.#status(probe, name))?.revision ?? null);
+    return this.#probeAll(
+      async (probe, name) => (await this.#status(probe, name))?.revision ?? (await probe.revisionWithoutStatus()),
+    );
   }
 
   appliedIndexes(): Promise<ByMember<number | null>> {

@@ -14,6 +14,7 @@ export const ETCD_MESSAGES = {
   permissionDenied: "etcdserver: permission denied",
   authFailed: "etcdserver: authentication failed, invalid user ID or password",
   noLeader: "etcdserver: no leader",
+  notForLearner: "etcdserver: rpc not supported for learner",
   noElectionLeader: "election: no leader",
 } as const;
 

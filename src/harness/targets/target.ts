@@ -129,7 +129,7 @@ export interface MemberStatus {
   readonly revision: number;
   /** The applied Raft index. */
   readonly applied: number;
-  /** The server version that the member reports, such as "3.7.3". */
+  /** The server version that the member reports, such as "3.7.3". Empty if it denies the user Status. */
   readonly version: string;
 }
 

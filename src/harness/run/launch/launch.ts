@@ -136,7 +136,7 @@ export async function connectMembers(
   const options = { endpoints, traits, ...access, keyPrefix, prng: prng.fork(), log };
   const cluster = await (disposable === null
     ? connectEndpoints(options)
-    : connectDisposable(disposable, folder, options));
+    : connectDisposable(disposable, folder, { ...options, needsStatus: plan.faults.length > 0 }));
   const description = `version ${cluster.version} at ${endpoints.join(", ")}, external cluster`;
   const machine = { ...inspectMachine(), ...UNKNOWN_STORAGE };
   // The Status RPC reports a version and no commit.
