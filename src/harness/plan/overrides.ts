@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { readThresholds } from "../metrics/thresholds.ts";
 import {
+  isDeclaredDisposable,
   isExternal,
   memberCount,
   type Plan,
@@ -19,7 +20,11 @@ import { validatePlan } from "./plan.ts";
 import { type PlanScale, scaled } from "./scale.ts";
 import type { PlanKinds } from "./schema.ts";
 import { readLaunchedTarget, readTarget } from "./target.ts";
-import { NO_TOPOLOGY_OUTSIDE } from "./topology.ts";
+import type { ValidationError } from "./text.ts";
+
+/** A cluster on which no rule about the target rejects a plan. */
+const ORDINARY_TARGET: Target = { kind: "ts" };
+const ORDINARY_MEMBERS = 3;
 
 /** Settings that override the plan's own. Null or absent keeps the plan's value. */
 export interface PlanOverrides {
@@ -41,26 +46,49 @@ export function withOverrides(plan: Plan, overrides: PlanOverrides, kinds: PlanK
   const target = typeof wanted === "string" ? readTarget(wanted, kinds.targets, "faultline: --target") : wanted;
   if (overrides.upgradeTo !== undefined)
     readLaunchedTarget(overrides.upgradeTo, kinds.targets, "faultline: --upgrade-to");
-  const members = isExternal(target) ? target.endpoints.length : memberCount(target, plan.members);
   const runtime = overrides.runtime ?? plan.runtime;
   const proxy = overrides.proxy ?? plan.proxy;
   const misplaced = whyMisplaced({ ...plan, target, runtime });
   if (misplaced !== null) throw new PlanError(`${file}: ${misplaced}`);
-  if (plan.topology !== undefined && isExternal(target))
-    throw new PlanError(`${file}: topology: ${NO_TOPOLOGY_OUTSIDE}`);
   const faults = overrides.upgradeTo === undefined ? plan.faults : upgradingTo(overrides.upgradeTo, plan, file);
   const overridden = {
     ...withTarget(plan, target, kinds),
     faults,
     runtime,
     proxy,
-    members,
     seed: overrides.seed ?? plan.seed,
   };
-  const resized = overrides.scale === undefined ? overridden : withScale(overridden, overrides.scale, kinds, file);
+  const resized = overrides.scale === undefined ? overridden : withScale(overridden, overrides.scale, file);
   // Another target may lack a member that a threshold names, and a run evaluates only the thresholds that it can read.
   refuseInvalidThresholds(resized, `${file}, with overrides`);
+  const errors = errorsOnTarget(resized, kinds);
+  if (errors.length > 0)
+    throw new PlanError(errors.map((error) => `${file}, with overrides: ${errorText(error)}`).join("\n"));
   return withThresholds(resized, overrides.thresholds ?? [], "--threshold");
+}
+
+/**
+ * Why a plan that was valid is not on its present target, or null. Only the rules that depend on the target count,
+ * because a command may derive a plan that no file could describe.
+ */
+export function whyInvalidOnTarget(plan: Plan, kinds: PlanKinds): string | null {
+  const errors = errorsOnTarget(plan, kinds).map(errorText);
+  if (errors.length === 0) return null;
+  const ordinary = { ...plan, target: ORDINARY_TARGET, members: Math.max(plan.members, ORDINARY_MEMBERS) };
+  const general = validatePlan(ordinary, kinds).map(errorText);
+  return errors.find((error) => !general.includes(error)) ?? null;
+}
+
+/** Leaves out what is refused later, with a remedy: a check that the store cannot take, and faults without consent. */
+function errorsOnTarget(plan: Plan, kinds: PlanKinds): readonly ValidationError[] {
+  const takesFaults = !isExternal(plan.target) || isDeclaredDisposable(plan.target);
+  // The errors of `members` are about the faults that need more.
+  const refusedLater: readonly unknown[] = takesFaults ? ["checks"] : ["checks", "faults", "members"];
+  return validatePlan(plan, kinds).filter(({ path }) => !refusedLater.includes(path[0]));
+}
+
+function errorText({ path, message }: ValidationError): string {
+  return `${path.join(".")}: ${message}`;
 }
 
 /** The part of `whyImpossible` that already keeps a plan from loading: keys that its runtime or target cannot have. */
@@ -75,7 +103,8 @@ export function whyMisplaced({ apps, resources, runtime, target }: Plan): string
 
 /** Replaces the plan's target. Default checks are replaced by those that the new target's store allows. */
 export function withTarget(plan: Plan, target: Target, kinds: PlanKinds): Plan {
-  const moved = { ...plan, target, members: memberCount(target, plan.members) };
+  const members = isExternal(target) ? target.endpoints.length : memberCount(target, plan.members);
+  const moved = { ...plan, target, members };
   return isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds)) &&
     !isDeepStrictEqual(traitsOf(target), traitsOf(plan.target))
     ? { ...moved, checks: defaultChecks(moved, kinds) }
@@ -100,7 +129,7 @@ function upgradingTo(to: string, { faults }: Plan, file: string): Plan["faults"]
   return withUpgradeTargets(faults, () => to);
 }
 
-function withScale(plan: Plan, scale: PlanScale, kinds: PlanKinds, file: string): Plan {
+function withScale(plan: Plan, scale: PlanScale, file: string): Plan {
   if (scale.members !== undefined && isExternal(plan.target))
     throw new PlanError("--members applies only to clusters that faultline launches, not to endpoints");
   const { name, count = null } = roleOf(plan.target) ?? {};
@@ -109,10 +138,5 @@ function withScale(plan: Plan, scale: PlanScale, kinds: PlanKinds, file: string)
   const resized = scaled(plan, scale);
   if (resized === null)
     throw new PlanError(`${file}: --rate and --duration apply to open-loop phases, and the plan has none`);
-  const errors = validatePlan(resized, kinds);
-  if (errors.length > 0)
-    throw new PlanError(
-      errors.map(({ path, message }) => `${file}, with overrides: ${path.join(".")}: ${message}`).join("\n"),
-    );
   return resized;
 }

@@ -5,7 +5,7 @@ import { z } from "zod";
 import { appErrors } from "../apps/plan/apps.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { FINAL_PHASE } from "../model/history.ts";
-import { isExternal, memberCount, type Plan } from "../model/plan.ts";
+import { memberCount, type Plan } from "../model/plan.ts";
 import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
@@ -205,15 +205,7 @@ function crossChecks(plan: Plan): ValidationError[] {
         message: `"${FINAL_PHASE}" is reserved for the reads after the load`,
       });
   });
-  for (const key of isExternal(plan.target) ? startSettingsOf(plan) : [])
-    errors.push({ path: [key], message: "cannot be set for an external cluster, which is already running" });
   return [...errors, ...preloadErrors(plan)];
-}
-
-/** The keys with which the plan changes how members are started. */
-function startSettingsOf({ flags = {}, env = {}, peerTls = false }: Plan): readonly string[] {
-  const isSet = { flags: Object.keys(flags).length > 0, env: Object.keys(env).length > 0, peerTls };
-  return Object.entries(isSet).flatMap(([key, set]) => (set ? [key] : []));
 }
 
 /** The JSON schema of a plan file, for editors. It accepts aliases, and marks them as deprecated. */

@@ -11,7 +11,7 @@ const RTT_MAX_MS = 10_000;
 const NAME = "[a-z][a-z0-9-]{0,19}";
 const MEMBER = /^(?:(.+)-)?n[1-9]\d?$/;
 
-export const NO_TOPOLOGY_OUTSIDE = "cannot be set for an external cluster, whose links have no proxies";
+const NO_TOPOLOGY_OUTSIDE = "cannot be set for an external cluster, whose links have no proxies";
 
 const siteName = z
   .string()

@@ -17,6 +17,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...thresholdWarnings(plan, registry),
     ...checkWarnings(plan, registry),
     ...triggerWarnings(plan),
+    ...startWarnings(plan),
     ...lengthWarnings(plan, registry),
     ...nemesisWarnings(plan, registry.faults),
     ...appWarnings(plan),
@@ -36,6 +37,15 @@ function triggerWarnings({ faults, target }: Plan): readonly string[] {
   return [
     "the run is likely to be INCONCLUSIVE, because every fault waits for a trigger and none causes one: add a fault without `after`",
   ];
+}
+
+/** The keys that change how members are started. */
+function startWarnings({ target, flags = {}, env = {}, peerTls = false }: Plan): readonly string[] {
+  if (!isExternal(target)) return [];
+  const isSet = { flags: Object.keys(flags).length > 0, env: Object.keys(env).length > 0, peerTls };
+  return Object.entries(isSet).flatMap(([key, set]) =>
+    set ? [`\`${key}\` does not change a cluster that is already running`] : [],
+  );
 }
 
 /** Braces may belong to a script, so a placeholder that looks misspelt is no error. */

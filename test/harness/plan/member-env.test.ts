@@ -35,8 +35,4 @@ test("variables that faultline controls, and those that no process can have, are
     await assert.rejects(load(`${PLAN}env: { ${name}: x }`, true), /faultline controls this setting itself/);
   await assert.rejects(load(`${PLAN}env: { "GOGC=1 PATH": x }`, true), /must be the name of an environment variable/);
   await assert.rejects(load(`${PLAN}env: { GOGC: "1\\0" }`, true), /must not contain a NUL character/);
-  await assert.rejects(
-    load(`${PLAN}target: endpoints=127.0.0.1:1\nenv: { GOGC: 1 }`),
-    /env: cannot be set for an external/,
-  );
 });

@@ -109,7 +109,6 @@ test("members get the plan's etcd flags, except those that faultline reserves", 
     assert.throws(() => parsePlan(text.replace(from, to), "b.yaml", () => 7, BUILT_IN), error);
   wrong("snapshot-count: 500", "data-dir: /tmp", /flags\.data-dir: faultline sets this flag itself/);
   wrong("snapshot-count: 500", "--snapshot-count: 100", /flags\.--snapshot-count: /);
-  wrong("target: etcd", "target: endpoints=127.0.0.1:2379", /flags: cannot be set for an external cluster/);
 });
 
 test("unnamed faults are named by kind and target, and numbered in run order", () => {

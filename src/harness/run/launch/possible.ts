@@ -22,7 +22,7 @@ import {
 import { firstMissing, offers, traitsOf } from "../../model/store-traits.ts";
 import { checkErrors } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
-import { whyMisplaced } from "../../plan/overrides.ts";
+import { whyInvalidOnTarget, whyMisplaced } from "../../plan/overrides.ts";
 import { whyNotOnRoles } from "../../plan/roles.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { descriptionOf } from "../../targets/file/kind.ts";
@@ -72,7 +72,7 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
   if (invalid !== null) return new PlanError(invalid);
   const unfitLoad = use.withoutLoad ? null : (whyOutsideProfile(use) ?? whyTooLong(plan, use.registry));
   if (unfitLoad !== null) return new RunError(unfitLoad, "usage");
-  if (isExternal(target)) return null;
+  if (isExternal(target)) return refusalOfRules(use);
   const targets = [target, ...otherTargets(plan, use.registry).values()];
   const unsupported =
     whyNotOnRoles(plan, use.registry.faults) ??
@@ -84,7 +84,13 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
   const conflict = need === null ? null : whyNotInPrivateNetwork(plan, need);
   if (conflict !== null) return new RunError(conflict, "usage");
   const unavailable = whyNotInRuntime(plan) ?? firstReason(targets, (launched) => whyNoImage(launched, use));
-  return unavailable === null ? null : new RunError(unavailable, "environment");
+  return unavailable === null ? refusalOfRules(use) : new RunError(unavailable, "environment");
+}
+
+/** A comparison or a bisection gives a plan another target after it has been loaded. */
+function refusalOfRules({ plan, registry, withoutLoad }: PlanUse): PlanError | null {
+  const reason = withoutLoad ? null : whyInvalidOnTarget(plan, registry);
+  return reason === null ? null : new PlanError(`plan ${plan.name}: ${reason}`);
 }
 
 /** What the load and the checks need that the store's profile excludes, or that it lacks. Faults declare their own. */
