@@ -97,7 +97,7 @@ async function withThresholdFile(suite: Suite, file: string): Promise<Suite> {
 function refuseConcessions(suite: Pick<Suite, "against" | "entries">, options: LoadSuiteOptions): void {
   const { against } = suite;
   if (against === null) return;
-  const compared = suite.entries.filter(({ part }) => ["conformance", "upgrades", "compare"].includes(part));
+  const compared = suite.entries.filter((entry) => entry.part === "conformance" || usesPrevious(entry));
   const read = (text: string): Target => readTarget(text, options.registry.targets, "faultline");
   for (const text of options.target ?? compared.flatMap(({ targets }) => targets)) {
     const conceded = whyPromisesLess(read(against), read(text), [against, text]);

@@ -98,6 +98,11 @@ test("the previous build decides the fit too, wherever both run the plan", async
   assert.deepEqual(isFitted, [true, false, true]);
 });
 
+test("a target that promises less is refused if only a plan compares it with the previous build", async () => {
+  const loading = suiteOf("against: ts, plans: [{ plan: objects, comparePrevious: true }]");
+  await assert.rejects(loading, /kine promises less than ts/);
+});
+
 test("an entry that asks for another size than the target file has is skipped", async () => {
   const { entries } = await suiteOf("plans: [{ plan: objects, members: 5 }]");
   assert.equal(entries[0].whyUnfit, "it asks for 5 members, and the target file has 1");
