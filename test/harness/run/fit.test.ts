@@ -22,9 +22,10 @@ function written(name: string, text: string): string {
 }
 
 /** A store whose three members elect a leader. */
-function replicated(lacks: string, flag = "--listen-client-urls"): string {
+function replicated(lacks: string, flag = "--listen-client-urls", more = ""): string {
   const role = `{ name: s, ready: leader, command: [s, "${flag}={client}", "{peer}", "{peers}"] }`;
-  return written(`${lacks}${flag}.yaml`, `{ name: store, lacks: [${lacks}], roles: [${role}] }`);
+  const file = `${lacks}${flag}${more.replace(/\W/g, "")}.yaml`;
+  return written(file, `{ name: store, lacks: [${lacks}], roles: [${role}], ${more} }`);
 }
 
 function targetsOf(...texts: readonly string[]) {
@@ -74,9 +75,17 @@ test("only what a store lacks is taken out of a workload and of the clients", as
 });
 
 test("a shipped plan's flags are left out for a program that is not etcd, but the user's own stay", async () => {
-  const { loaded, changes } = await fitted("soak", replicated("", "--listen"), ["flags.cache-size=5"]);
+  const { loaded, changes } = await fitted("soak", replicated("election", "--listen"), ["flags.cache-size=5"]);
   assert.deepEqual(changes, [{ kind: "flag", name: "snapshot-count" }]);
   assert.deepEqual(loaded.flags, { "cache-size": 5 });
+});
+
+test("a program that may be a script around etcd gets a shipped plan's flags, unless its file says otherwise", async () => {
+  const flagsWith = async (more: string) => (await fitted("soak", replicated("", "--listen", more))).loaded.flags ?? {};
+  for (const more of ["", "deviations: [own-compaction]"])
+    assert.deepEqual(await flagsWith(more), { "snapshot-count": 10000 }, more);
+  for (const more of ["profile: kubernetes", "deviations: [no-key-version]", "availability: { mayLose: { s: 1 } }"])
+    assert.deepEqual(await flagsWith(more), {}, more);
 });
 
 test("a fault that waits for a renamed one still follows it", async () => {

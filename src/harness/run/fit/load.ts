@@ -1,7 +1,8 @@
 /** Loads a plan for targets that may refuse it as it is written. */
 import { EXIT } from "../../model/exit.ts";
 import type { PlanChange } from "../../model/fit.ts";
-import { isFileTarget, type Target } from "../../model/plan.ts";
+import { isFileTarget, roleOf, type Target } from "../../model/plan.ts";
+import { traitsOf } from "../../model/store-traits.ts";
 import { withUpgradeTargets } from "../../plan/faults.ts";
 import { isSet } from "../../plan/settings.ts";
 import { shippedFile } from "../../plan/shipped.ts";
@@ -50,8 +51,10 @@ export async function loadFitted<Loaded>(
   const unchanged = (loaded: Loaded) => ({ settings: [], changes: [], original: null, loaded, whyPointless: null });
   if (!targets.some(isFileTarget)) return unchanged(await load(set));
   const asWritten = await orRefusal(load(set));
-  // A store refuses an unknown flag only when it is launched. Those of a shipped plan are known to be etcd's.
-  const mayHaveForeignFlags = shippedFile(argument) === findPlan(argument) && targets.some(isForeign);
+  // A store refuses an unknown flag only when it is launched. Those of a shipped plan are known to be etcd's. A command
+  // without etcd's flags may still be a script that passes them on to etcd, so that alone changes no plan.
+  const isOtherStore = (target: Target): boolean => isForeign(target) && declaresOtherStore(target);
+  const mayHaveForeignFlags = shippedFile(argument) === findPlan(argument) && targets.some(isOtherStore);
   if (!(asWritten instanceof Error || mayHaveForeignFlags)) return unchanged(asWritten);
   const found = await orRefusal(findFit(argument, options, targets));
   if (found === null || found instanceof Error) {
@@ -114,10 +117,19 @@ export async function orRefusal<Value>(attempt: Promise<Value>): Promise<Value |
   }
 }
 
-/** Whether the target's program would not know etcd's flags. */
+/** Whether the target's command shows no sign of knowing etcd's flags. */
 function isForeign(target: Target): boolean {
   const serving = isFileTarget(target) ? descriptionOf(target).roles.at(-1) : undefined;
   return serving !== undefined && !takesEtcdFlags(serving);
+}
+
+/** Whether the target says something of its store that is not true of etcd, or that etcd would not need to say. */
+function declaresOtherStore(target: Target): boolean {
+  const { profile, lacks = [], deviations } = traitsOf(target);
+  const { hasLeaderProbe = false, mayLose } = roleOf(target) ?? {};
+  // etcd has this deviation too if it compacts automatically.
+  const deviates = deviations.some((name) => name !== "own-compaction");
+  return profile !== "etcd" || lacks.length > 0 || deviates || hasLeaderProbe || mayLose !== undefined;
 }
 
 /** The errors on the target may bury the plan's own mistake among things that would have been fitted. */
