@@ -33,7 +33,9 @@ export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly Serv
   const { stretches = [] } = run;
   const firstFaultNs = Math.min(...stretches.flatMap(({ faults, startNs }) => (faults.length > 0 ? [startNs] : [])));
   const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
-  return scopesOf(run)
+  const scopes = scopesOf(run);
+  const inherited = inheritedOutages(scopes, stretches);
+  return scopes
     .filter(isCompared)
     .flatMap((scope) =>
       readingsOf(scope, deadlineNs).map(({ measure, ...values }) => ({
@@ -43,7 +45,27 @@ export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly Serv
         durationNs: scope.interval?.durationNs ?? 0,
         isFaulted: faulted.has(scope.where),
       })),
-    );
+    )
+    .filter(({ name }) => !inherited.has(name));
+}
+
+/**
+ * The names of the outages that belong to the next interval's fault. An outage begins with the last success, which is
+ * by chance just before or just after the fault does, and it counts in full in every interval that it overlaps.
+ */
+function inheritedOutages(scopes: readonly Scope[], stretches: NonNullable<Samples["stretches"]>): ReadonlySet<string> {
+  const pooled = scopes.filter(({ side, place, outage }) => side === undefined && place === undefined && outage);
+  const outages = new Map(pooled.map((scope) => [joinMetricName({ ...scope, measure: "outage" }), scope.outage?.ns]));
+  const subjects = new Set(pooled.map(({ what }) => what));
+  const names = stretches.flatMap((stretch, i) => {
+    const next = stretches[i + 1];
+    if (next === undefined || next.faults.every((fault) => stretch.faults.includes(fault))) return [];
+    return [...subjects].flatMap((what) => {
+      const nameIn = (where: string): string => joinMetricName({ what, where, measure: "outage" });
+      return outages.get(nameIn(stretch.name)) === outages.get(nameIn(next.name)) ? [nameIn(stretch.name)] : [];
+    });
+  });
+  return new Set(names);
 }
 
 /** Single members are left out, because another one leads in each run. An interval that has sides counts by them. */

@@ -41,10 +41,10 @@ test("a longer election timeout allows a longer outage", () => {
 });
 
 /** Puts whose successes all took 1 ms, and whose errors were timeouts. */
-function puts(ok: number, timeouts: number): object {
+function puts(ok: number, timeouts: number, outageNs = 1e9): object {
   const latency = { count: ok, meanNs: 1e6, maxNs: 1e6, percentilesNs: { p50: 1e6 } };
   const put = { class: "put", ok, failed: 0, unknown: timeouts, timeouts, latency, withTimeoutsNs: { p50: 1e6 } };
-  return { classes: [put], outagesNs: { put: 1e9 } };
+  return { classes: [put], outagesNs: { put: outageNs } };
 }
 
 test("sides replace members and the pooled requests, timeouts count, and a side without successes has no latency", () => {
@@ -54,7 +54,7 @@ test("sides replace members and the pooled requests, timeouts count, and a side 
   ];
   const places = [{ name: "n1", members: ["n1"], ...puts(50, 0) }];
   const stretches = [
-    { name: "steady", faults: [], startNs: 0, durationNs: 5e9, places, ...puts(100, 0) },
+    { name: "steady", faults: [], startNs: 0, durationNs: 5e9, places, ...puts(100, 0, 1e8) },
     { name: "cut", faults: ["cut"], startNs: 5e9, durationNs: 9e9, elections: 1, places, sides, ...puts(75, 75) },
     { name: "after-cut", faults: [], startNs: 14e9, durationNs: 1e9, ...puts(19, 0) },
   ];
@@ -62,7 +62,7 @@ test("sides replace members and the pooled requests, timeouts count, and a side 
   assert.deepEqual(
     levels.map(({ name, value, isFaulted }) => [name, value, isFaulted]),
     [
-      ["put.steady.outage", 1e9, false],
+      ["put.steady.outage", 1e8, false],
       ["put.steady.errors", 0, false],
       ["put.steady.mean", 1e6, false],
       ["put.steady.p50", 1e6, false],
@@ -74,5 +74,18 @@ test("sides replace members and the pooled requests, timeouts count, and a side 
       ["put@others.cut.p50", 1e6, true],
       ["cluster.cut.elections", 1, true],
     ],
+  );
+});
+
+test("an outage that reaches into a fault counts there, and not in the interval before it", () => {
+  const stretches = [
+    { name: "steady", faults: [], startNs: 0, durationNs: 5e9, ...puts(100, 0, 4e9) },
+    { name: "kill-all", faults: ["kill-all"], startNs: 5e9, durationNs: 1e9, ...puts(0, 20, 4e9) },
+    { name: "after-kill-all", faults: [], startNs: 6e9, durationNs: 5e9, ...puts(40, 60, 4e9) },
+  ];
+  const names = serviceLevelsOf({ stretches } as unknown as Samples, 2e9).map(({ name }) => name);
+  assert.deepEqual(
+    names.filter((name) => name.endsWith(".outage")),
+    ["put.kill-all.outage", "put.after-kill-all.outage"],
   );
 });
