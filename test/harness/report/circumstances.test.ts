@@ -56,5 +56,5 @@ test("data that an early end left missing is no cause of its own", () => {
 test("a waived default check is named with the right that it needs", () => {
   const summary = "The check hashes was left out: user team may not call HashKV, which needs the role root";
   const outcome = decideOutcome([], [waive("default-check", doubt("missing-right", summary))]);
-  assert.equal(waivedText(outcome), `Waived: a default check that the user may not run. ${summary}`);
+  assert.equal(waivedText(outcome), `Waived: a default check whose request the store refuses. ${summary}`);
 });
