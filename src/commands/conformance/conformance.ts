@@ -1,16 +1,20 @@
 /** `faultline conformance`: its options, and where its result goes. */
 
+import type { BenchTarget } from "../../harness/bench/target.ts";
 import { completeRows, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
 import { testConformance } from "../../harness/conformance/conformance.ts";
 import { saveConformance } from "../../harness/conformance/document.ts";
 import type { Row } from "../../harness/conformance/row.ts";
 import { subjectPlanText } from "../../harness/conformance/subject.ts";
+import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { checkReportsDir } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
+import { whyTargetMissing } from "../../harness/targets/missing.ts";
 import { targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
+import { CommandError } from "../shared/exit.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { ACCESS_OPTIONS, membersOption, outOption, parsePrefix, RUNTIME, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -66,6 +70,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   const targets = await targetsOf(options, load);
   const [against] =
     options.against === undefined ? [] : await targetsOf({ ...options, targets: [options.against] }, load);
+  if (against !== undefined) await requirePresent(against);
   const settings = {
     targets,
     against,
@@ -83,6 +88,12 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     const result = await testConformance(settings, namingTargets(context, names));
     return await saveConformance(result, command, options.out);
   });
+}
+
+/** The previous build starts only if a row fails, so a mistyped path would go unnoticed until then. */
+async function requirePresent({ name, plan, registry }: BenchTarget): Promise<void> {
+  const reason = await whyTargetMissing(plan, registry.targets, process.env);
+  if (reason !== null) throw new CommandError(`--against ${name} is missing: ${reason}`, EXIT.environment);
 }
 
 /** The rows as `--list` prints them. */

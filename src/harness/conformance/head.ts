@@ -38,10 +38,12 @@ export function conformanceHead(
 
 function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof conformanceHead> {
   const profiles = [...new Set(targets.map(({ profile }) => profile))].join(" or ");
-  const known = outcome.notes.filter(({ kind }) => kind === "known").length;
+  const unchanged = outcome.notes.filter(({ waived }) => waived?.by === "unchanged-row").length;
+  const known = outcome.notes.filter(({ kind }) => kind === "known").length - unchanged;
   const harmless = targets.flatMap(({ profile, rows }) => (profile === "kubernetes" ? rows.filter(isHarmless) : []));
   const exceptions = [
     ...(known === 0 ? [] : [`${known} known or declared`]),
+    ...(unchanged === 0 ? [] : [`${unchanged} that the previous build does not pass either`]),
     ...(harmless.length === 0 ? [] : [plural(harmless.length, "harmless difference")]),
   ];
   const apart = exceptions.length === 0 ? "" : `, apart from ${exceptions.join(" and ")}`;

@@ -3,12 +3,8 @@ import { type RowObservation, statusText } from "./result.ts";
 import type { RowResult } from "./verdict.ts";
 
 /** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
-export function needsPreviousBuild({ status, cause, exemption }: RowResult): boolean {
-  return status !== "supported" && cause !== "stopped" && (exemption === undefined || isDeclared(exemption));
-}
-
-function isDeclared({ kind }: NonNullable<RowResult["exemption"]>): boolean {
-  return kind === "lack" || kind === "deviation";
+export function needsPreviousBuild({ status, cause }: RowResult): boolean {
+  return status !== "supported" && cause !== "stopped";
 }
 
 /** Exempts each row that is no worse than on the build `name`, whose results are `previous`. */
@@ -20,7 +16,7 @@ export function exemptUnchanged(
   return rows.map((row) => {
     const before = previous.find(({ id }) => id === row.id);
     if (before === undefined || !needsPreviousBuild(row)) return row;
-    // Two releases often share a target file, so a declaration must not excuse what the previous one could do.
+    // No exemption covers what the previous build could do, not even a declaration in a target file that both share.
     const { exemption, ...unexcused } = row;
     if (exemption !== undefined) return before.status === "supported" ? unexcused : row;
     if (!isNoWorse(row, before)) return row;

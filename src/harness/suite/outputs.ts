@@ -86,7 +86,14 @@ function stepsAfter(
   const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
   if (regression) return [{ text: regressionAdvice(regression) }];
   const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
-  const report = runs.find((run) => runSubject(run) === subject && run.outcome === wanted)?.report;
+  const { report, previous } = runs.find((run) => runSubject(run) === subject && run.outcome === wanted) ?? {};
+  // Each of the two runs has passed, so neither report alone shows what is wrong.
+  const previousReport = previous?.runs.at(-1)?.report;
+  if (report && previousReport && outcome.reasons[0]?.kind === "regression")
+    return [
+      { text: `Open the report of ${subject}, whose own checks passed: \`${join(reportsDir, report)}\`` },
+      { text: `Compare its timeline with that of the previous build: \`${join(reportsDir, previousReport)}\`` },
+    ];
   const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];
   return [...open, ...nextStepsOf(outcome)];
 }

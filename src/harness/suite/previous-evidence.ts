@@ -24,7 +24,7 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
   if (state === "moot" || state === "within-margins") return [];
   const names = worseInAll(pairs);
   const command = runs.previous.slice(-1).map((run) => `previous build: ${run.command}`);
-  const details = [...valueLines(names, pairs, against), ...command];
+  const details = [...command, ...valueLines(names, pairs, against)];
   const warnings = [...failedBaselines(runs, pairs, against), ...missingIntervals(runs, pairs, against)];
   if (state === "no-worse") return [...unconfirmed(pairs, against), ...warnings];
   if (state === "worse") {

@@ -27,6 +27,8 @@ test("every output of a suite shows the values of both builds", async (t) => {
   const outputs = ["--out", place.reports, "--junit", junit, "--markdown", markdown];
   const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", ...outputs);
   assert.equal(code, 1, stderr + stdout);
+  assert.match(stdout, /Compare its timeline with that of the previous build/);
+  assert.match(readFileSync(markdown, "utf8"), /previous build: .* --target ts /);
   const files = [junit, markdown, join(place.reports, "history.jsonl"), join(place.reports, "index.html")];
   for (const text of [stdout, ...files.map((file) => readFileSync(file, "utf8"))])
     assert.match(text.replace(/\s+/g, " "), /in 3 of 3 runs: [\w-]+\.\w+\.\w+ is [\d.]+ m?s \([\d.]+ .s on ts\)/);

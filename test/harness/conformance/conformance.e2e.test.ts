@@ -76,6 +76,7 @@ describe("faultline conformance", { concurrency: true }, () => {
     assert.deepEqual([unchanged.code, unchanged.outcome.waived], [0, [{ by: "unchanged-row", count: 1 }]]);
     assert.equal(unchanged.targets[0]?.verdicts[0]?.answer, "no");
     assert.equal((await conformance(...args, "--against", "ts")).code, 2);
+    assert.equal((await faultline("conformance", "--only", "range.key", "--against", "ts=/nonexistent")).code, 69);
   });
 
   test("on an external cluster, only the run's own keys are touched, and they are removed", async (t) => {

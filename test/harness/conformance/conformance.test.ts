@@ -268,6 +268,11 @@ test("waiver unchanged-row stops at a row that has become worse, at a crash, and
   assert.deepEqual(codesAfter("not-tested"), [2, 1, 0]);
   assert.deepEqual(codesAfter("unsupported"), [2, 0, 3]);
   assert.deepEqual(codesAfter("wrong"), [0, 0, 0]);
+  const old: StoreFacts = { ...PLAIN, version: "3.4.23" };
+  const { rows } = targetWith({ "range.stream": "unsupported" }, { facts: old }).target;
+  const exemptionsIn = (some: typeof rows) => some.flatMap(({ exemption }) => exemption?.kind ?? []);
+  assert.deepEqual(exemptionsIn(rows), ["newer-call"]);
+  assert.deepEqual(exemptionsIn(exemptUnchanged(rows, targetWith({}).target.rows, "last")), []);
   assert.equal(exitCodeOf("wrong", "wrong", { crashed: ["n1"] }), 1);
   assert.equal(exitCodeOf("wrong", "wrong", { selected: selectRows({ only: ["txn.update"] }) }), 3);
 });

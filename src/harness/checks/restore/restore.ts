@@ -48,7 +48,12 @@ function checkKeys(
   const scope = [plural(fork.kept.length, "restored key"), ...alsoCompared].join(", ");
   const checked = 1 + fork.kept.length;
   if (findings.total > 0)
-    return findings.result(RESTORED, checked, "valid", `${scope}: ${plural(findings.total, "violation")}.`);
+    return findings.result(
+      RESTORED,
+      checked,
+      "valid",
+      `${plural(findings.total, "violation")} in what the restore must keep (${scope}).`,
+    );
   if (analysis === null)
     return findings.result(RESTORED, checked, "missing-data", `${scope}: the history before them has anomalies.`);
   if (analysis.verdictOn(MODEL_CHECKS) === "unknown")
