@@ -9,7 +9,7 @@ const TABLES = ["net/tcp", "net/tcp6"];
 
 /** Matches a row's remote port and inode, given patterns for its ports. The inode is 0 once the socket is closed. */
 function rowPattern(localPort: string, remotePort: string): RegExp {
-  return new RegExp(String.raw`:${localPort} \w+:(${remotePort})(?: +\S+){6} +([1-9]\d*)`, "g");
+  return new RegExp(String.raw`:${localPort} \w+:(${remotePort})(?: +\S+){6} +(\d+)`, "g");
 }
 
 function readTable(table: string): Promise<string> {
@@ -25,7 +25,10 @@ export async function remotePortsOf(pids: readonly number[]): Promise<readonly n
     .map(([, port]) => Number(`0x${port}`));
 }
 
-/** The other end of a connection within this host, as `filesOf` names it. Null if its process has closed it. */
+/** What `otherEndOf` finds once the process at that end has closed its socket. */
+export const CLOSED_END = "socket:[0]";
+
+/** The other end of a connection within this host, as `filesOf` names it. Null if this system does not list it. */
 export async function otherEndOf({ localPort = 0, remotePort = 0 }: Socket): Promise<string | null> {
   const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, "0");
   for (const table of TABLES) {

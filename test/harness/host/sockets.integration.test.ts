@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
-import { filesOf, otherEndOf, remotePortsOf } from "../../../src/harness/host/sockets.ts";
+import { CLOSED_END, filesOf, otherEndOf, remotePortsOf } from "../../../src/harness/host/sockets.ts";
 
 const skip = process.platform !== "linux" && "needs /proc";
 
@@ -20,5 +20,5 @@ test("the other end of a connection is a file of its process, until that closes 
   assert.notEqual(await otherEndOf(client), end);
   assert.ok((await remotePortsOf([process.pid])).includes(accepted.localPort as number));
   await once(client.destroy(), "close");
-  assert.equal(await otherEndOf(accepted), null);
+  assert.equal(await otherEndOf(accepted), CLOSED_END);
 });

@@ -8,7 +8,7 @@ import { PROXY_NAME } from "../../cluster/host.ts";
 import { localUrl } from "../../cluster/proxies.ts";
 import { exitText } from "../../cluster/ready.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
-import { filesOf, otherEndOf } from "../../host/sockets.ts";
+import { CLOSED_END, filesOf, otherEndOf } from "../../host/sockets.ts";
 import type { LaunchOptions } from "../../runtimes/process/local-host.ts";
 import type { AppEvent, Applications, CommandOptions } from "../cluster/applications.ts";
 import { instanceNames } from "../model/app.ts";
@@ -138,6 +138,9 @@ export class AppDeployment implements Applications {
       running.trafficOf(name).serve(socket, member, linkPorts.get(member) as number);
       return;
     }
+    // A caller that has given up meanwhile has no owner any more. Relaying what it sent would bypass its proxies.
+    if ((await otherEndOf(socket)) === CLOSED_END) socket.destroy();
+    if (socket.destroyed) return;
     this.#strays.opened++;
     socket.once("close", () => this.#strays.closed++);
     if (this.#store === null) socket.destroy();
