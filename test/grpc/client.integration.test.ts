@@ -177,6 +177,8 @@ describe("a client's call", () => {
 
   it("fails with reached=true and resets its stream when it exceeds its deadline", async () => {
     const { connection, peer } = rig();
+    // Until the settings have arrived, a call waits without being sent.
+    await peer.settle();
     await fails(call(connection, "slow", { timeoutMs: 20 }), StatusCode.DEADLINE_EXCEEDED, true);
     const opened = await peer.frame(({ type }) => type === FrameType.HEADERS);
     assert.ok(opened.fields.includes("20m"));
