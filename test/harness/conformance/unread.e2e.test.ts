@@ -35,11 +35,16 @@ function targetFile(bug: LaxBug): string {
   return path;
 }
 
-/** Few keys make comparisons fail. */
+/** Few keys make comparisons fail. Many removals are sent, so that some succeed even when all requests overlap. */
 function runObjects(bug: LaxBug) {
-  const changes = ["phases.0.duration=1s", "phases.0.open.ratePerSecond=400", "keys.count=32"];
+  const changes = [
+    "phases.0.duration=1s",
+    "phases.0.open.ratePerSecond=400",
+    "phases.0.mix.remove=60",
+    "keys.count=32",
+  ];
   const settings = changes.flatMap((change) => ["--set", change]);
-  return faultline("run", "objects", "--target", targetFile(bug), ...settings, "--out", place.reports);
+  return faultline("run", "objects", "--target", targetFile(bug), ...settings, "--seed", "1", "--out", place.reports);
 }
 
 async function conformance(bug: LaxBug, ...args: readonly string[]) {

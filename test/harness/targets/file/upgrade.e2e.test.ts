@@ -28,7 +28,18 @@ function targetFile(name: string, dataDir: string): string {
 
 function upgradeTo(file: string) {
   const from = targetFile("old", "{data}/db");
-  return faultline("run", workspace.plan, "--target", from, "--upgrade-to", file, "--out", workspace.reports);
+  return faultline(
+    "run",
+    workspace.plan,
+    "--target",
+    from,
+    "--upgrade-to",
+    file,
+    "--seed",
+    "1",
+    "--out",
+    workspace.reports,
+  );
 }
 
 test("the new file's command takes over the data", async () => {
