@@ -124,10 +124,8 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
   const relevant = rows.filter(({ profiles }) => profiles.includes(profile));
   if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
-  if (relevant.every(({ exemption }) => exemption?.kind === "previous-build"))
-    return own("inconclusive", "neither it nor the previous build passes any selected row");
-  if (relevant.every(({ exemption }) => exemption?.kind === "lack"))
-    return own("inconclusive", "it lacks every selected row");
+  if (relevant.every(({ exemption }) => exemption?.kind === "lack" || exemption?.kind === "previous-build"))
+    return own("inconclusive", "it lacks or fails every selected row, so nothing was shown to work");
   return own("pass", "no member was seen to crash");
 }
 

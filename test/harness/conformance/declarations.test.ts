@@ -50,6 +50,12 @@ test("only a refused row can be lacked, in either profile and whatever the previ
   equal(statusOf(resultsOf({ "txn.nested": "unsupported" }, NESTED), NESTED), "INCONCLUSIVE");
 });
 
+test("a store that lacks one row and fails the other as before cannot pass", () => {
+  const statuses = { "txn.nested": "unsupported", "range.key": "wrong" } as const;
+  const rows = exemptUnchanged(resultsOf(statuses, NESTED), resultsOf(statuses), "old");
+  equal(statusOf(rows, NESTED), "INCONCLUSIVE");
+});
+
 test("a declaration does not excuse a row that the previous build passes", () => {
   const declared: Declarations = { ...NESTED, deviations: ["no-key-version"] };
   for (const [id, status] of [
