@@ -62,6 +62,23 @@ export function worseInAll(pairs: readonly (readonly PairedMetric[])[]): readonl
   return [...first].filter((name) => later.every((names) => names.has(name)));
 }
 
+/**
+ * The names of the metrics that are grossly worse in the first pair, and that no later pair clears. A pair that lacks
+ * the metric clears it only if it compares the same requests by other measures.
+ */
+export function notCleared(pairs: readonly (readonly PairedMetric[])[]): readonly string[] {
+  const clears = (pair: readonly PairedMetric[], name: string): boolean => {
+    const metric = pair.find((one) => one.name === name);
+    return metric === undefined ? pair.some((one) => requestsOf(one.name) === requestsOf(name)) : !isWorse(metric);
+  };
+  return worseInAll(pairs.slice(0, 1)).filter((name) => !pairs.some((pair) => clears(pair, name)));
+}
+
+/** A metric's name without its measure. */
+function requestsOf(name: string): string {
+  return name.slice(0, name.length - (splitMetricName(name)?.measure.length ?? 0));
+}
+
 /** The margin depends only on the new build's run. */
 function ruleOf(level: ServiceLevel, timing: Timing): { readonly factor: number; readonly margin: number } {
   const { name, samples, durationNs, isFaulted } = level;

@@ -11,7 +11,7 @@ import type { PairedMetric } from "../model/suite-run.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { electionTimeoutMsOf } from "../run/observe/recovery.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { mayBeWorse, pairMetrics, type Timing, worseInAll } from "./grossly-worse.ts";
+import { mayBeWorse, notCleared, pairMetrics, type Timing, worseInAll } from "./grossly-worse.ts";
 import type { SuitePlan } from "./suite.ts";
 
 /** A metric fails only if it is grossly worse in this many pairs of runs in a row. */
@@ -31,6 +31,7 @@ export interface BothBuilds {
  * - `within-margins`: no value is high enough to be grossly worse than any other.
  * - `needs-target`, `needs-previous`: that build has to run next.
  * - `no-baseline`: the previous build gave nothing to compare with, and is not tried again.
+ * - `not-measured-again`: a metric was worse in each pair that has it, but not all pairs have it.
  */
 type ComparisonState =
   | "moot"
@@ -38,6 +39,7 @@ type ComparisonState =
   | "needs-target"
   | "needs-previous"
   | "no-baseline"
+  | "not-measured-again"
   | "no-worse"
   | "worse";
 
@@ -64,9 +66,10 @@ export function compareWithPrevious({ entry, ended, previous }: BothBuilds): Pre
     const pair = pairMetrics(serviceLevels, baseline.serviceLevels ?? [], timing);
     if (!hasRequests(pair)) return result("no-baseline");
     pairs.push(pair);
-    if (worseInAll(pairs).length === 0) return result("no-worse");
+    if (notCleared(pairs).length === 0) return result("no-worse");
   }
-  return result(pairs.length === PAIRS ? "worse" : "needs-target");
+  if (pairs.length < PAIRS) return result("needs-target");
+  return result(worseInAll(pairs).length > 0 ? "worse" : "not-measured-again");
 }
 
 /**

@@ -9,7 +9,7 @@ import type { Evidence } from "../model/outcome.ts";
 import type { PairedMetric, PreviousBuild } from "../model/suite-run.ts";
 import { waive } from "../policy/waivers.ts";
 import type { Attempt } from "./attempt.ts";
-import { worseInAll } from "./grossly-worse.ts";
+import { notCleared, worseInAll } from "./grossly-worse.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
 
 type Pairs = PreviousComparison["pairs"];
@@ -22,7 +22,7 @@ const LISTED_MAX = 8;
 export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: string): readonly Evidence[] {
   const { state, pairs } = compareWithPrevious(runs);
   if (state === "moot" || state === "within-margins") return [];
-  const names = worseInAll(pairs);
+  const names = state === "worse" ? worseInAll(pairs) : notCleared(pairs);
   const command = runs.previous.slice(-1).map((run) => `previous build: ${run.command}`);
   const details = [...command, ...valueLines(names, pairs, against)];
   const warnings = [...failedBaselines(runs, pairs, against), ...missingIntervals(runs, pairs, against)];
@@ -39,9 +39,12 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
   }
   const open =
     names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against)}; not confirmed`;
-  const cause = state === "no-baseline" ? "not-comparable" : "too-few-runs";
-  const reason = state === "no-baseline" ? whyNoBaseline(runs, pairs) : whyNotRun;
-  return [{ subject, kind: "inconclusive", cause, summary: `${open}: ${reason}`, details }];
+  const inconclusive = (cause: "not-comparable" | "too-few-runs", reason: string): readonly Evidence[] => [
+    { subject, kind: "inconclusive", cause, summary: `${open}: ${reason}`, details },
+  ];
+  if (state === "no-baseline") return inconclusive("not-comparable", whyNoBaseline(runs, pairs));
+  if (state === "not-measured-again") return inconclusive("not-comparable", "a later pair of runs lacks that metric");
+  return inconclusive("too-few-runs", whyNotRun);
 }
 
 /** What the headline of an entry that passed says about the comparison. Empty if there was none. */
@@ -58,7 +61,7 @@ export function previousBuildOf(
   reportOf: (attempt: Attempt) => string | null,
 ): PreviousBuild {
   const { pairs } = compareWithPrevious(runs);
-  const names = new Set([...worseInAll(pairs), ...(pairs[0] ?? []).map(({ name }) => name)]);
+  const names = new Set([...worseInAll(pairs), ...notCleared(pairs), ...(pairs[0] ?? []).map(({ name }) => name)]);
   const listed = [...names].slice(0, LISTED_MAX);
   return {
     target: against,
@@ -81,7 +84,7 @@ function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs): string {
 
 function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {
   const earlier = pairs.slice(0, -1);
-  const names = worseInAll(earlier);
+  const names = notCleared(earlier);
   if (names.length === 0) return [];
   const summary = `Worse than the previous build in only ${earlier.length} of ${pairs.length} runs: ${worstText(names, earlier, against)}`;
   return [{ subject, kind: "warning", summary, details: valueLines(names, pairs, against) }];
@@ -96,16 +99,19 @@ function failedBaselines({ previous }: BothBuilds, pairs: Pairs, against: string
   return [{ subject, kind: "warning", summary, details: [`previous build: ${failed.command}`] }];
 }
 
-/** Names the intervals of which nothing was compared, such as that of a fault which only the target took. */
-function missingIntervals({ ended }: BothBuilds, [pair]: Pairs, against: string): readonly Evidence[] {
+/** Names the intervals of which nothing was compared, such as that of a fault which only one build took. */
+function missingIntervals({ ended, previous }: BothBuilds, [pair]: Pairs, against: string): readonly Evidence[] {
   if (pair === undefined) return [];
   const intervalsOf = (metrics: readonly { readonly name: string }[]): readonly string[] =>
     metrics.flatMap(({ name }) => splitMetricName(name)?.where ?? []);
   const compared = new Set(intervalsOf(pair));
-  const loaded = (ended[0]?.serviceLevels ?? []).filter(({ samples }) => samples > 0);
-  const missing = [...new Set(intervalsOf(loaded))].filter((interval) => !compared.has(interval));
-  const summary = `Not compared, because the run on ${against} has no such interval: ${missing.join(", ")}`;
-  return missing.length === 0 ? [] : [{ subject, kind: "warning", summary }];
+  const onlyIn = (run: Attempt | undefined, other: string): readonly Evidence[] => {
+    const loaded = (run?.serviceLevels ?? []).filter(({ samples }) => samples > 0);
+    const missing = [...new Set(intervalsOf(loaded))].filter((interval) => !compared.has(interval));
+    const summary = `Not compared, because the run on ${other} has too few requests in: ${missing.join(", ")}`;
+    return missing.length === 0 ? [] : [{ subject, kind: "warning", summary }];
+  };
+  return [...onlyIn(ended[0], against), ...onlyIn(previous.find(isBaseline), "the new build")];
 }
 
 /** The first metric, with both builds' values in the last pair. */

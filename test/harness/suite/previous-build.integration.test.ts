@@ -49,6 +49,17 @@ test("a difference that a later pair does not repeat in the same metric is a war
   assert.equal(await play(t, slow[0], both, slow[1], both), "PASS: ts etcd ts etcd; warning");
 });
 
+test("a pair that lacks the metric's requests does not clear a difference", async (t) => {
+  const both = withOutages({ cut: 2, kill: 2 });
+  const slow = withOutages({ cut: 7, kill: 2 });
+  const without = withOutages({ kill: 2 });
+  const three = "ts etcd ts etcd ts etcd";
+  assert.equal(await play(t, slow, both, without, both, slow, both), `INCONCLUSIVE: ${three}; not-comparable`);
+  assert.equal(await play(t, slow, both, without, both, both, both), `PASS: ${three}; warning`);
+  const byErrors = { serviceLevels: both.serviceLevels.filter(({ name }) => name !== "put@others.cut.outage") };
+  assert.equal(await play(t, slow, both, byErrors, both), "PASS: ts etcd ts etcd; warning");
+});
+
 test("the previous build is skipped only where it cannot change the result", async (t) => {
   assert.equal(await play(t, withOutages({ cut: 2 })), "PASS: ts; ");
   assert.equal(await play(t, CRASHED), "FAIL: ts; ");
@@ -81,9 +92,10 @@ test("a difference on a noisy node is a warning", async (t) => {
   assert.equal(await play(t, noisy, GOOD, noisy, GOOD, noisy, GOOD), "PASS: ts etcd ts etcd ts etcd; warning");
 });
 
-test("a violation of the previous build, or an interval that it lacks, is a warning", async (t) => {
+test("a violation of the previous build, or an interval that either build lacks, is a warning", async (t) => {
   assert.equal(await play(t, GOOD, { ...GOOD, exitCode: 2, broken: ["watch"] }), "PASS: ts etcd; warning");
   assert.equal(await play(t, withOutages({ cut: 2, kill: 7 }), GOOD), "PASS: ts etcd; warning");
+  assert.equal(await play(t, GOOD, withOutages({ cut: 2, kill: 2 })), "PASS: ts etcd; warning");
   assert.equal(await play(t, SLOW, withOutages({ kill: 2 })), "INCONCLUSIVE: ts etcd; not-comparable");
 });
 
