@@ -1,6 +1,6 @@
 /** `conformance --against`: a store is held to the rows that its previous build passes. */
-import { type RowObservation, statusText } from "./result.ts";
-import type { RowResult } from "./verdict.ts";
+import { statusText } from "./result.ts";
+import { isHarmful, type RowResult } from "./verdict.ts";
 
 /** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
 export function needsPreviousBuild({ status, cause }: RowResult): boolean {
@@ -24,9 +24,10 @@ export function exemptUnchanged(
   });
 }
 
-/** A wrong response is the worst result, because a client can at least see a refusal or a timeout. */
-function isNoWorse(now: RowObservation, before: RowObservation): boolean {
+/** A harmful response is the worst result, because a client can at least see a refusal or a timeout. */
+function isNoWorse(now: RowResult, before: RowResult): boolean {
+  if (isHarmful(before)) return true;
   // What was harmless to Kubernetes excuses nothing that harms it.
   if (before.unread) return now.unread === true;
-  return before.status === "wrong" || (now.status === before.status && now.cause === before.cause);
+  return !isHarmful(now) && now.status === before.status && now.cause === before.cause;
 }

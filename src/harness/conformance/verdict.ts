@@ -91,15 +91,19 @@ export function byHarm(results: readonly RowResult[]): readonly RowResult[] {
   return results.toSorted((a, b) => harmRank(a) - harmRank(b));
 }
 
+/** Whether the row is wrong in more than an error's wording, a maintenance call or a field that Kubernetes ignores. */
+export function isHarmful(result: RowResult): boolean {
+  const { status, unread, detail } = result;
+  return status === "wrong" && unread !== true && groupOf(result) !== "maintenance" && !OTHER_ERROR.test(detail);
+}
+
 function harmRank(result: RowResult): number {
-  const { status, unread, profiles, detail } = result;
-  const group = groupOf(result);
-  const isCosmetic = unread === true || group === "maintenance" || OTHER_ERROR.test(detail);
-  const isHarmful = status === "wrong" && !isCosmetic;
+  const { status, unread, profiles } = result;
+  const harms = isHarmful(result);
   const tiers = [
-    ...GUARANTEE_GROUPS.map((name) => isHarmful && group === name),
-    isHarmful && profiles.includes("kubernetes"),
-    isHarmful,
+    ...GUARANTEE_GROUPS.map((name) => harms && groupOf(result) === name),
+    harms && profiles.includes("kubernetes"),
+    harms,
     status === "wrong" && unread !== true,
     status === "wrong",
     true,
@@ -171,8 +175,8 @@ function exceptionsText(exceptions: readonly RowResult[]): string {
 /** The detail of a row, with what excuses it. */
 export function noteOf(result: RowResult): string {
   const { detail, exemption } = result;
-  if (isHarmless(result)) return `${detail} (harmless to Kubernetes)`;
-  return exemption === undefined ? detail : `${detail} (${exemption.text})`;
+  const excuses = [...(isHarmless(result) ? ["harmless to Kubernetes"] : []), ...(exemption ? [exemption.text] : [])];
+  return excuses.length === 0 ? detail : `${detail} (${excuses.join("; ")})`;
 }
 
 /** What a row contributes to the outcome of a store that is held to `profile`. A row outside it can only warn. */

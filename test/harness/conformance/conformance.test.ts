@@ -221,6 +221,17 @@ test("a row that was harmless in the previous build does not excuse a harmful di
   assert.deepEqual(kinds, ["previous-build", undefined]);
 });
 
+test("a row that only worded its error differently excuses neither a success nor a refusal or silence", () => {
+  const rowsOf = (status: RowStatus, text?: string) =>
+    targetWith({ "txn.update": status }, text === undefined ? {} : { text }).target.rows.filter(
+      ({ id }) => id === "txn.update",
+    );
+  const worded = rowsOf("wrong", "UNKNOWN 'oops', expected 'etcdserver: key is not provided'");
+  const later = [worded, rowsOf("wrong"), rowsOf("unsupported"), rowsOf("not-tested")];
+  const kinds = later.map((rows) => exemptUnchanged(rows, worded, "old")[0].exemption?.kind);
+  assert.deepEqual(kinds, ["previous-build", undefined, undefined, undefined]);
+});
+
 test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
   const facts: StoreFacts = { ...PLAIN, knownIssues: ["watch-start-revision", "progress-overtakes-events"] };
   const summaryOf = (id: string, text: string) => targetWith({ [id]: "wrong" }, { facts, text }).summary;
