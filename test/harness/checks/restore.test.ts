@@ -214,6 +214,14 @@ test("the record of a restore that loses a large store's metadata fits into a hi
   assert.ok(JSON.stringify(compared).length < 32 * 1024);
 });
 
+test("one missing lease among many is not left out of the sample", () => {
+  const leases = Array.from({ length: 5000 }, (_, i) => String(i));
+  const auth = new Map();
+  const compared = compareListings({ leases, auth }, { leases: leases.toSpliced(7, 1), auth }, () => true);
+  const missing = compared.leases.filter(({ isRestored }) => !isRestored);
+  assert.deepEqual(missing, [{ lease: "7", isRestored: false }]);
+});
+
 test("after the restore, no discarded write may return and no restored key may vanish", () => {
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("a", kv("3", 4, 2, 2), 4, AFTER)), ["linearizable"]);
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("c", kv("4", 4), 4, AFTER)), ["linearizable"]);

@@ -25,7 +25,7 @@ import {
   userRoleEntry,
 } from "./entries.ts";
 
-const BARRIER_KEY = new TextEncoder().encode("faultline/probe");
+export const BARRIER_KEY: Uint8Array = new TextEncoder().encode("faultline/probe");
 /** Go etcd commits a log entry for each user or role that is read, so this many are read at once. */
 const BATCH = 32;
 

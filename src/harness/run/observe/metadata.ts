@@ -84,11 +84,17 @@ const SECTION_CALLS: Readonly<Record<MetadataSection, { readonly row: ApiRow; re
   "auth status": { row: "auth.status", since: 5 },
 };
 
+/** Why the target cannot list this section; null if it can. */
+export function whyUnlisted(section: MetadataSection, { target }: Plan): string | null {
+  if (traitsOf(target).profile === "kubernetes") return "the profile kubernetes cannot list them";
+  const lacked = firstMissing(target, [SECTION_CALLS[section].row]);
+  return lacked === null ? null : `the store lacks ${lacked}`;
+}
+
 /** Why the members must not be asked for this section; null if they may. */
 export function whyIncomparable(section: MetadataSection, plan: Plan, cluster: LaunchedCluster): string | null {
-  if (traitsOf(plan.target).profile === "kubernetes") return "the profile kubernetes cannot list them";
-  const lacked = firstMissing(plan.target, [SECTION_CALLS[section].row]);
-  if (lacked !== null) return `the store lacks ${lacked}`;
+  const unlisted = whyUnlisted(section, plan);
+  if (unlisted !== null) return unlisted;
   if (!clientsTalkToVoters(cluster)) return "the target's endpoints are not the members of one Raft group";
   return section === "auth status" && lacksAuthStatus(cluster) ? "etcd 3.4 lacks AuthStatus" : null;
 }

@@ -45,7 +45,7 @@ export class RestoreRecorder implements RestoreListener {
     if (ledger === undefined) return;
     const listedNs = this.#nowNs();
     const since = ledger.now;
-    this.#source = { listing: await readListing(client), listedNs, since };
+    this.#source = { listing: await readListing(client, this.#options.context.plan), listedNs, since };
   }
 
   saved(): void {
@@ -94,7 +94,8 @@ export class RestoreRecorder implements RestoreListener {
     if (ledger === undefined) return {};
     assert(this.#source !== null && this.#savedNs >= this.#source.listedNs, "the source is listed, and then saved");
     const { listing, listedNs, since } = this.#source;
-    const compared = compareListings(listing, await readListing(client), settledSince(ledger, since));
+    const restored = await readListing(client, this.#options.context.plan);
+    const compared = compareListings(listing, restored, settledSince(ledger, since));
     return { metadata: { listedNs, savedNs: this.#savedNs, ...compared } };
   }
 

@@ -3,11 +3,13 @@
 import { hex } from "../../../base/ids.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { MetadataLedger } from "../../cluster/metadata/ledger.ts";
-import { readSection } from "../../cluster/metadata/read.ts";
+import { BARRIER_KEY, readSection } from "../../cluster/metadata/read.ts";
 import { RESTORE_CALL } from "../../faults/members/restored-state.ts";
 import { clip } from "../../model/format.ts";
 import { ABSENT } from "../../model/metadata.ts";
+import type { Plan } from "../../model/plan.ts";
 import type { RestoredMetadata } from "../../model/restore.ts";
+import { whyUnlisted } from "./metadata.ts";
 
 const AUTH_SECTIONS = ["users", "roles"] as const;
 /** These limits keep the restore's record within the size of one history entry. */
@@ -22,12 +24,14 @@ export interface Listing {
   readonly auth: ReadonlyMap<string, string>;
 }
 
-/** `client` must be pinned to one voter. Rejects with `GrpcError`. */
-export async function readListing(client: EtcdClient): Promise<Listing> {
+/** `client` must be pinned to one voter. Leaves out what the target cannot list. Rejects with `GrpcError`. */
+export async function readListing(client: EtcdClient, plan: Plan): Promise<Listing> {
   const auth = new Map<string, string>();
-  for (const section of AUTH_SECTIONS)
+  for (const section of AUTH_SECTIONS.filter((one) => whyUnlisted(one, plan) === null))
     for (const [entry, value] of await readSection(client, section, RESTORE_CALL)) auth.set(entry, value);
-  // A member lists leases from its local state, which the linearizable read of `readSection` has brought up to date.
+  if (whyUnlisted("leases", plan) !== null) return { leases: [], auth };
+  // A member lists leases from its local state, which a linearizable read brings up to date.
+  await client.kv.range({ key: BARRIER_KEY }, RESTORE_CALL);
   const { leases } = await client.lease.list(RESTORE_CALL);
   return { leases: leases.map(({ id }) => hex(id)), auth };
 }
@@ -47,9 +51,19 @@ export function compareListings(
   restored: Listing,
   isSettled: (entry: string) => boolean,
 ): Omit<RestoredMetadata, "listedNs" | "savedNs"> {
-  const stride = Math.ceil(source.leases.length / LEASES_MAX);
-  const leases = source.leases.filter((_, i) => i % stride === 0);
   const present = new Set(restored.leases);
+  // Only a missing lease can be a violation, so those come first.
+  const missing = sample(
+    source.leases.filter((lease) => !present.has(lease)),
+    LEASES_MAX,
+  );
+  const leases = [
+    ...missing,
+    ...sample(
+      source.leases.filter((lease) => present.has(lease)),
+      LEASES_MAX - missing.length,
+    ),
+  ];
   const settled = [...source.auth].filter(([entry]) => isSettled(entry));
   const changed = settled.flatMap(([entry, listed]) => {
     const found = restored.auth.get(entry) ?? ABSENT;
@@ -60,4 +74,10 @@ export function compareListings(
     authEntries: settled.length,
     changedAuth: changed.slice(0, CHANGED_MAX),
   };
+}
+
+/** At most `count` of the leases, evenly spaced. */
+function sample(leases: readonly string[], count: number): readonly string[] {
+  const stride = Math.ceil(leases.length / count);
+  return count === 0 ? [] : leases.filter((_, i) => i % stride === 0);
 }
