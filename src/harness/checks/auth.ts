@@ -89,10 +89,12 @@ export const AUTH: CheckKind = {
     );
     const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
     const denied = isProbed ? `${plural(permissions.denied, "forbidden request")} denied; ` : "";
+    const unknown = permissions.refused?.join(", ");
+    const gaps = unknown === undefined ? "" : ` Refused for another reason, so their rights are untested: ${unknown}.`;
     const summary =
       violations > 0
         ? violated
-        : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.`;
+        : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.${gaps}`;
     const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
     const checked = served + permissions.served + permissions.denied;
     if (permissions.unanswered !== undefined && violations === 0) {

@@ -118,10 +118,11 @@ export interface AttemptEntry {
   readonly denial: string | null;
 }
 
-/** The requests of the final sweep to which no member responded, so that their rights are unknown. */
-export interface UnansweredEntry {
-  readonly kind: "unanswered";
+/** The requests of the final sweep whose rights are unknown. */
+export interface UntestedEntry {
+  /** "unanswered": no member responded. "refused": the members refused them for a reason other than rights. */
+  readonly kind: "unanswered" | "refused";
   readonly requests: readonly SentKind[];
 }
 
-export type PermissionsEntry = RightsEntry | AttemptEntry | UnansweredEntry;
+export type PermissionsEntry = RightsEntry | AttemptEntry | UntestedEntry;

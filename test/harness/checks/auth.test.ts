@@ -20,11 +20,11 @@ const OPTIONS = {
  * Checks a history of one successful put and one that failed with `reason`. `serves`: whether each member served an
  * unauthenticated read.
  */
-async function verdictOf(
+async function resultOf(
   reason: string,
   serves: Readonly<Record<string, boolean | null>>,
   custom: object[] = [],
-): Promise<string> {
+): Promise<CheckResult> {
   const unused = async (): Promise<never> => assert.fail();
   const observed = await AUTH.observe?.({
     revisions: unused,
@@ -38,7 +38,11 @@ async function verdictOf(
   assert.ok(put !== undefined);
   const refused = { ...put, id: 1, outcome: { kind: "failed", reason } } as const;
   const tables = { operations: Operations.of([put, refused]), events, custom } as unknown as RunHistory;
-  const { verdict, findings } = AUTH.check(tables, OPTIONS) as CheckResult;
+  return AUTH.check(tables, OPTIONS) as CheckResult;
+}
+
+async function verdictOf(...given: Parameters<typeof resultOf>): Promise<string> {
+  const { verdict, findings } = await resultOf(...given);
   return [verdict, ...findings.map(({ text }) => text)].join(": ");
 }
 
@@ -55,6 +59,14 @@ test("a request of the permission sweep that no member answered makes the check 
   const data = { kind: "unanswered", requests: ["auth-disable"] };
   const entry = { type: "custom", name: PERMISSIONS_ENTRY, startNs: 3, endNs: 3, data };
   assert.equal(await verdictOf(LATE, { n1: false }, [entry]), "unknown");
+});
+
+test("the summary names a request that the store refused for another reason than rights", async () => {
+  const data = { kind: "refused", requests: ["downgrade"] };
+  const entry = { type: "custom", name: PERMISSIONS_ENTRY, startNs: 3, endNs: 3, data };
+  const { verdict, summary } = await resultOf(LATE, { n1: false }, [entry]);
+  assert.equal(verdict, "valid");
+  assert.match(summary, /their rights are untested: downgrade\.$/);
 });
 
 test("a member that does not respond makes the check inconclusive", async () => {

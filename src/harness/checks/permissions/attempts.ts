@@ -24,6 +24,8 @@ export interface PermissionsState {
   readonly denied: number;
   /** The requests of the final sweep that got no response. Absent if there are none. */
   readonly unanswered?: readonly string[];
+  /** The same for those that were refused for a reason other than rights. */
+  readonly refused?: readonly string[];
 }
 
 export const NO_ATTEMPTS: PermissionsState = { rights: [], served: 0, denied: 0 };
@@ -43,15 +45,16 @@ export function checkAttempts(
 ): PermissionsState {
   const rights = [...earlier.rights];
   const indexAt = (ns: number): number => partitionPoint(rights, ({ fromNs }) => fromNs < ns) - 1;
-  let { served, denied, unanswered } = earlier;
+  const untested: { unanswered?: readonly string[]; refused?: readonly string[] } = {};
+  let { served, denied } = earlier;
   for (const record of custom.filter(({ name }) => name === PERMISSIONS_ENTRY)) {
     const entry = record.data as PermissionsEntry;
     if (entry.kind === "rights") {
       rights.push({ ...entry, fromNs: record.endNs });
       continue;
     }
-    if (entry.kind === "unanswered") {
-      unanswered = entry.requests;
+    if (entry.kind !== "attempt") {
+      untested[entry.kind] = entry.requests;
       continue;
     }
     const first = indexAt(record.startNs);
@@ -67,7 +70,7 @@ export function checkAttempts(
     else if (isPermitted) served++;
     else denied++;
   }
-  return { rights: rights.slice(Math.max(0, indexAt(settledNs))), served, denied, ...(unanswered && { unanswered }) };
+  return { ...earlier, ...untested, rights: rights.slice(Math.max(0, indexAt(settledNs))), served, denied };
 }
 
 /** `need` is what the caller lacked, or null if it was denied although it lacked nothing. */

@@ -94,7 +94,7 @@ export class ApiWorkload implements Workload {
   async finish(): Promise<void> {
     if (!this.#context.signal.aborted) {
       await this.#retry(() => this.#leases.revokeAll(this.#observers));
-      await this.#sweepPermissions();
+      await this.#permissions?.sweep();
       await this.#retry(async () => this.#permissions?.revokeAll(this.#observers) ?? true);
       await Promise.all(this.#observers.map((observer) => this.#finalReads(observer)));
     }
@@ -173,11 +173,6 @@ export class ApiWorkload implements Workload {
       this.#space.seeResult(outcome.response);
       return outcome.response;
     };
-  }
-
-  async #sweepPermissions(): Promise<void> {
-    const untested = (await this.#permissions?.sweep()) ?? [];
-    if (untested.length > 0) this.#note(`the rights of these requests are untested: ${untested.join(", ")}`);
   }
 
   async #finalReads(observer: ApiClient): Promise<void> {

@@ -147,7 +147,7 @@ test("etcd-ts serves and denies what the model predicts, while rights change and
   await enableAuth({ members: [{ directClientEndpoint: `http://127.0.0.1:${port}` }] } as never, logins, new Prng(1));
   const users = { login: logins.clients[0], operator: logins.operator };
   const settings = { ratePerSecond: 1, permissions: "changing" };
-  const { recorder, workloads, notes } = await open(t, "rights/", undefined, settings, users);
+  const { recorder, workloads } = await open(t, "rights/", undefined, settings, users);
   const phase = new AbortController();
   const running = workloads.during(0, phase.signal);
   const findings = new Findings();
@@ -158,9 +158,8 @@ test("etcd-ts serves and denies what the model predicts, while rights change and
   phase.abort();
   await running;
   await workloads.finish();
-  checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
-  assert.deepEqual(findings.foremost(), []);
-  assert.doesNotMatch(notes.join(), /untested/);
+  const { unanswered, refused } = checkAttempts(recorder.lists().custom, NO_ATTEMPTS, 0, findings);
+  assert.deepEqual([findings.foremost(), unanswered, refused], [[], undefined, undefined]);
 
   // The member's own counters show that each request of the table is sent with the RPC that it is listed under.
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();

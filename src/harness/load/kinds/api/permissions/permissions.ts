@@ -1,5 +1,5 @@
 /** The part of the `api` workload that `api.permissions` turns on. */
-import { PERMISSIONS_ENTRY, type SentKind, type UnansweredEntry } from "../../../../model/permissions.ts";
+import { PERMISSIONS_ENTRY, type UntestedEntry } from "../../../../model/permissions.ts";
 import type { WorkloadContext } from "../../../kind.ts";
 import type { Pauses } from "../../../pause.ts";
 import type { ApiClient } from "../client.ts";
@@ -43,14 +43,17 @@ export class ApiPermissions {
     await Promise.all([...probing, ...(this.#isChanging ? [this.#user.keepChanging(pauses)] : [])]);
   }
 
-  /** Call it after the last phase. Resolves with the kinds of request whose authorization could not be tested. */
-  async sweep(): Promise<readonly SentKind[]> {
+  /** Call it after the last phase. */
+  async sweep(): Promise<void> {
     // If this fails, the two requests that need the URLs are refused as invalid, and so are among the untested ones.
     await this.#user.readPeerUrls();
     const { untested, unanswered } = await new Sweep(this.#probers, this.#context).run();
-    const entry: UnansweredEntry = { kind: "unanswered", requests: unanswered };
-    if (unanswered.length > 0) this.#context.record(PERMISSIONS_ENTRY, entry, this.#context.nowNs());
-    return untested;
+    const entries: readonly UntestedEntry[] = [
+      { kind: "unanswered", requests: unanswered },
+      { kind: "refused", requests: untested.filter((kind) => !unanswered.includes(kind)) },
+    ];
+    for (const entry of entries)
+      if (entry.requests.length > 0) this.#context.record(PERMISSIONS_ENTRY, entry, this.#context.nowNs());
   }
 
   /** Call it when the cluster has been restored from a backup. */
