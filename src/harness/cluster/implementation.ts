@@ -41,11 +41,22 @@ export function isEtcdSince(metrics: string, minor: number): boolean {
   return series.has("etcd_server_go_version") && Number(/^3\.(\d+)\./.exec(version)?.[1]) >= minor;
 }
 
-/** `isEtcdSince` for a running cluster. A target that declares `no-key-version` at most embeds etcd's packages. */
-export async function mustHaveCallsOf(minor: number, target: Target, cluster: Cluster): Promise<boolean> {
-  if (declares(target, "no-key-version")) return false;
-  const responses = await Promise.all(cluster.members.map(({ name }) => cluster.httpGet(name, "/metrics", TIMEOUT_MS)));
-  return responses.some((response) => isEtcdSince(response?.body.toString("latin1") ?? "", minor));
+/** Why UNIMPLEMENTED for a call of release 3.`minor` is not forgiven, as a clause. Null if the store may lack it. */
+export async function whyMustHaveCallsOf(minor: number, target: Target, cluster: Cluster): Promise<string | null> {
+  // Such a store at most embeds etcd's packages.
+  if (declares(target, "no-key-version")) return null;
+  // A store without HTTP ends the request at once. Only this signal tells that from a member that is slow to respond.
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
+  const objectionOf = async (member: string): Promise<string | null> => {
+    const response = await cluster.httpGet(member, "/metrics", 2 * TIMEOUT_MS, timeout);
+    if (response === null)
+      return timeout.aborted
+        ? `it may be an etcd that has this call: the request for ${member}'s /metrics timed out`
+        : null;
+    return isEtcdSince(response.body.toString("latin1"), minor) ? "it reports to be an etcd that has this call" : null;
+  };
+  const objections = await Promise.all(cluster.members.map(({ name }) => objectionOf(name)));
+  return objections.find((objection) => objection !== null) ?? null;
 }
 
 /** Identifies the store by its target, or else by asking a member for up to 2 s. Undefined if neither tells. */

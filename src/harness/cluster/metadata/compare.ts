@@ -28,7 +28,7 @@ export interface SectionSource {
   expected(): ReadonlyMap<string, Expected>;
   /** Whether the harness has changed the entry since the comparison began. */
   hasChanged(entry: string): boolean;
-  /** Whether the store is an etcd whose version has the section's calls. Default: it may lack them. */
+  /** Whether the store is, or may be, an etcd whose version has the section's calls. Default: it may lack them. */
   mustImplement?(): Promise<boolean>;
   /** Waits before a read is repeated. */
   pause(): Promise<void>;

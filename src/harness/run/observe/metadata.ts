@@ -11,7 +11,7 @@ import {
   lacksAuthStatus,
   whyNoMembershipChange,
 } from "../../cluster/cluster.ts";
-import { mustHaveCallsOf } from "../../cluster/implementation.ts";
+import { whyMustHaveCallsOf } from "../../cluster/implementation.ts";
 import { compareSection } from "../../cluster/metadata/compare.ts";
 import { MEMBER_COUNT } from "../../cluster/metadata/entries.ts";
 import { expectedLeases } from "../../cluster/metadata/leases.ts";
@@ -118,7 +118,8 @@ async function compareSections(
     const reason = whyIncomparable(section, plan, cluster);
     if (reason !== null) return { mismatches: [], skipped: [{ section, reason }], unread: [] };
     return await compareSection({
-      mustImplement: () => mustHaveCallsOf(SECTION_CALLS[section].since, plan.target, cluster),
+      mustImplement: async () =>
+        (await whyMustHaveCallsOf(SECTION_CALLS[section].since, plan.target, cluster)) !== null,
       section,
       members: [...clients.keys()],
       read: (member) => readSection(clients.get(member) as EtcdClient, section, { signal }),

@@ -3,7 +3,7 @@ import { Prng } from "../../../base/prng.ts";
 import { HASHES } from "../../checks/hashes.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster, ClusterMember } from "../../cluster/cluster.ts";
-import { mustHaveCallsOf } from "../../cluster/implementation.ts";
+import { whyMustHaveCallsOf } from "../../cluster/implementation.ts";
 import { isUnimplemented } from "../../cluster/unimplemented.ts";
 import type { Journal } from "../journal.ts";
 import type { LoadedPlan } from "../plan-file.ts";
@@ -18,9 +18,9 @@ export async function recordMissingCalls(loaded: LoadedPlan, cluster: Cluster, j
   if (!plan.checks.includes(HASHES.name)) return;
   const lacking = await Promise.all(cluster.members.map((member) => lacksHashKv(member, cluster)));
   if (lacking.length === 0 || lacking.includes(false)) return;
-  const isEtcd = await mustHaveCallsOf(HASH_KV_SINCE, plan.target, cluster);
-  const reason = `the store does not implement HashKV${isEtcd ? ", although it reports to be an etcd that has this call" : ""}`;
-  const isDefault = hasDefaultChecks && !isEtcd;
+  const objection = await whyMustHaveCallsOf(HASH_KV_SINCE, plan.target, cluster);
+  const reason = `the store does not implement HashKV${objection === null ? "" : `, although ${objection}`}`;
+  const isDefault = hasDefaultChecks && objection === null;
   journal.record({ atNs: 0, kind: "check-denied", check: HASHES.name, reason, isDefault, cause: "missing-call" });
 }
 
