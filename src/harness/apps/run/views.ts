@@ -7,7 +7,7 @@ import { LagMeter } from "../history/lag.ts";
 import { APP_LIMITS } from "../history/recorder.ts";
 import { StoredKeys } from "../history/stored-keys.ts";
 import { type Listing, type PrintedView, shortValue } from "../history/view.ts";
-import { faultTimes } from "../metrics/holds.ts";
+import { faultEffects, faultTimes } from "../metrics/holds.ts";
 import { instanceNames } from "../model/app.ts";
 import { recordsOfKind, type View, type ViewChanges, type Writes } from "../model/checks.ts";
 import type { AppContext } from "./context.ts";
@@ -187,16 +187,18 @@ export class ViewObserver {
       this.#mirror !== null && this.#store.hasLastingChange(fromNs, toNs, hasValues);
     const compactions = recordsOfKind(recorder.records, "watch-compacted");
     const faults = faultTimes(journal.events);
-    const cuts = faults
-      .filter(({ members }) => members.includes(instance))
-      .map(({ name, startNs, endNs }) => {
-        // A watch that resumes at the compaction still gets the changes after it.
-        const missedUntilNs = compactions.find(({ fault }) => fault === name)?.atNs ?? endNs;
-        return { fault: name, during: hasChanged(startNs, missedUntilNs), after: hasChanged(endNs) };
-      });
+    // While TCP may be silent, a watch may or may not get a change, so that counts as neither during nor after a fault.
+    const effectEndsNs = faultEffects(journal.events).map(({ endNs }) => endNs);
+    const cuts = faults.flatMap(({ name, members, startNs, endNs }, index) => {
+      if (!members.includes(instance)) return [];
+      // A watch that resumes at the compaction still gets the changes after it.
+      const missedUntilNs = compactions.find(({ fault }) => fault === name)?.atNs ?? endNs;
+      const after = hasChanged(effectEndsNs[index] as number);
+      return { fault: name, during: hasChanged(startNs, missedUntilNs), after };
+    });
     return {
       cuts,
-      afterAll: reportedNs !== null && hasChanged(Math.max(reportedNs, ...faults.map(({ endNs }) => endNs))),
+      afterAll: reportedNs !== null && hasChanged(Math.max(reportedNs, ...effectEndsNs)),
     };
   }
 

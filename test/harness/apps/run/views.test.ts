@@ -115,6 +115,26 @@ test("a change during the cut counts only if it is not overwritten, and another 
   equal(await changing("outside"), "nothing-to-check");
 });
 
+test("a change while TCP may be silent after a blackhole does not test the watch's recovery", async () => {
+  const changingAfter = async (waitMs: number): Promise<string> => {
+    const result = await run({}, async ({ rig, etcd }) => {
+      await rig.fault("blackhole", [FIRST], async () => {
+        await etcd.put("k/a", "1");
+        await rig.time.sleep(1000);
+      });
+      Object.assign(rig.events.at(-1) as object, { silenceNs: 1e9 });
+      await rig.time.sleep(waitMs);
+      await etcd.put("k/b", "2");
+      await rig.time.sleep(1000);
+    });
+    return result.warnings?.join("\n") ?? gist(result);
+  };
+  equal(await changingAfter(1100), "valid");
+  const early = await changingAfter(900);
+  match(early, /watch from blackhole was not tested/);
+  match(early, /following changes was not tested/i);
+});
+
 test("another fault without changes is a warning, and so is a view that a later kill has reset", async () => {
   equal(gist(await run({}, ({ rig }) => rig.fault("cut", [FIRST], () => rig.time.sleep(100)))), "warning");
   const killed = await run(WRITES, async (cache) => {
