@@ -1,11 +1,14 @@
-/** The sync probe counts this machine's flushes, so it must not report a member whose volume is elsewhere. */
+/** The sync probe sends only what the store offers, and must not report a member whose volume is elsewhere. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { syncsOf } from "../../../../src/harness/bench/compare/syncs.ts";
+import { compare } from "../../../../src/client/txn.ts";
+import { syncsOf, writerOf } from "../../../../src/harness/bench/compare/syncs.ts";
 import type { Cluster } from "../../../../src/harness/cluster/cluster.ts";
+import type { StoreTraits } from "../../../../src/harness/model/store-traits.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { isVolumeOnDeviceOf } from "../../../../src/harness/runtimes/docker/storage.ts";
+import type { TxnRequest } from "../../../../src/proto/gen/etcdserverpb.ts";
 
 test("containers on another machine are not probed", async () => {
   const { plan } = await loadPlanFile("steady", { runtime: "docker" });
@@ -20,4 +23,26 @@ test("only the device of the data volume counts", { skip: process.platform !== "
   assert.equal(isVolumeOnDeviceOf("/proc", asVolume), true);
   assert.equal(isVolumeOnDeviceOf(".", asVolume), false);
   assert.equal(isVolumeOnDeviceOf("/proc", proc), false);
+});
+
+test("a store without Put is probed with updates, and one that writes nothing is no sample", async () => {
+  const { plan } = await loadPlanFile("steady", {});
+  const sentTo = async (traits: StoreTraits, succeeded = true): Promise<readonly unknown[]> => {
+    const sent: unknown[] = [];
+    const kv = {
+      put: async () => sent.push("put"),
+      txn: async (request: TxnRequest) => ({ succeeded, header: { revision: 6 + sent.push(...request.compare) } }),
+    };
+    const target = { ...plan.target, traits };
+    const write = writerOf(kv as never, { keys: { ...plan.keys, prefix: "/registry/a/" }, target });
+    await write();
+    await write();
+    return sent;
+  };
+  const key = new TextEncoder().encode("/!sync-probe");
+  const updates = [compare(key, { modRevision: 0 }), compare(key, { modRevision: 7 })];
+  assert.deepEqual(await sentTo({ profile: "etcd", deviations: [], lacks: ["txn.nested"] }), ["put", "put"]);
+  assert.deepEqual(await sentTo({ profile: "etcd", deviations: [], lacks: ["put.overwrite"] }), updates);
+  assert.deepEqual(await sentTo({ profile: "kubernetes", deviations: [] }), updates);
+  await assert.rejects(sentTo({ profile: "kubernetes", deviations: [] }, false), /comparison failed/);
 });
