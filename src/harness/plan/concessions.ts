@@ -54,17 +54,30 @@ function lostTolerance(old: Target, changed: Target): readonly string[] {
   const before = promisesOf(old);
   const after = promisesOf(changed);
   return before.flatMap((role) => {
-    // The roles that serve the clients correspond whatever their names.
-    const other = role === before.at(-1) ? after.at(-1) : after.slice(0, -1).find(({ name }) => name === role.name);
-    if (other === undefined) return [];
-    const isLess = USUAL_SIZES.some(
-      (size) => lossOf(other.loss, other.count ?? size) < lossOf(role.loss, role.count ?? size),
+    const successors = successorsOf(role, before, after);
+    const isLess = successors.some((other) =>
+      USUAL_SIZES.some((size) => lossOf(other.loss, other.count ?? size) < lossOf(role.loss, role.count ?? size)),
     );
+    const isSpared = role.isManaged !== true && successors.some(({ isManaged }) => isManaged === true);
     return [
       ...(isStated && isLess ? [`promise that ${role.name} may lose ${role.loss}`] : []),
-      ...(other.isManaged === true && role.isManaged !== true ? [`faults on ${role.name}`] : []),
+      ...(isSpared ? [`faults on ${role.name}`] : []),
     ];
   });
+}
+
+/** The roles of the new file that must keep the promise of `role`. None if the store now does without it. */
+function successorsOf(role: Promised, before: readonly Promised[], after: readonly Promised[]): readonly Promised[] {
+  // The roles that serve the clients correspond whatever their names.
+  if (role === before.at(-1)) return after.slice(-1);
+  const oldHelpers = before.slice(0, -1);
+  const newHelpers = after.slice(0, -1);
+  const namesakes = newHelpers.filter(({ name }) => name === role.name);
+  if (namesakes.length > 0) return namesakes;
+  const gone = oldHelpers.filter(({ name }) => !newHelpers.some((other) => other.name === name));
+  const added = newHelpers.filter(({ name }) => !oldHelpers.some((other) => other.name === name));
+  // Renamed roles correspond in their order. If their number has changed, any new one may have taken this one's place.
+  return gone.length === added.length ? added.filter((_, index) => gone[index] === role) : added;
 }
 
 function lostRecoveryTime(old: Target, changed: Target): readonly string[] {

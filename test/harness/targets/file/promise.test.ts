@@ -139,6 +139,20 @@ test("whatever excuses more in the new file is a concession, and the reverse is 
   deepEqual(concessionsOf({ kind: "ts" }, promising("server: 0", FRONT)), ["promise that members may lose minority"]);
 });
 
+test("a helper role keeps its promise under a new name, and loses it only with the role", () => {
+  const renamed = (target: FileTarget): FileTarget => ({
+    ...target,
+    roles: target.roles.map((role) => (role.name === "helper" ? { ...role, name: "db" } : role)),
+  });
+  const old = promising("helper: 1");
+  deepEqual(concessionsOf(old, renamed(old)), []);
+  deepEqual(concessionsOf(old, renamed(promising("helper: 0"))), ["promise that helper may lose 1"]);
+  deepEqual(concessionsOf(targetOf(""), renamed(targetOf("", RAFT, "managed: true"))), ["faults on helper"]);
+  deepEqual(concessionsOf(old, { ...old, roles: old.roles.slice(1) }), []);
+  const split = { ...old, roles: [...renamed(old).roles.slice(0, 1), ...renamed(promising("helper: 0")).roles] };
+  deepEqual(concessionsOf(old, split), ["promise that helper may lose 1"]);
+});
+
 test("the newest claim to lead counts, also after a paused leader has resumed", async () => {
   const polls: readonly (readonly [n1: boolean | null, n2: boolean, expected: string])[] = [
     [true, false, "n1 1"],
