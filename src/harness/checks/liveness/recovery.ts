@@ -6,6 +6,7 @@ import type { RecoveryFailure } from "../../model/account.ts";
 import { isLeaseNotFound, isRefusal, isRefusalMessage } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
+import { faultSpans } from "../../model/fault-spans.ts";
 import { finalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
@@ -38,7 +39,10 @@ export function checkRecovery(
       const stuck = unserved.stuck.map((what) => ({ what, sinceNs: wait.startNs }));
       const wasRefused = event.wasRefused ?? isRefusalMessage(event.frequentReason ?? "");
       const isStalled = !wasRefused && stalls.explainsWait(wait);
-      return [failure(stuck, [unserved.text], excuse(isStalled, progressing), wait)];
+      const excused = excuse(isStalled, progressing);
+      const cause = whyNotRestored(run);
+      if (cause === null) return [failure(stuck, [unserved.text], excused, wait)];
+      return [failure(stuck, [oneLine(cause), unserved.text], excused, wait, "The cluster was not restored")];
     }
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
@@ -53,6 +57,16 @@ export function checkRecovery(
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
     return symptoms.length === 0 ? [] : [failure(outages, symptoms, excuse(isStalled), { startNs, endNs })];
   });
+}
+
+/** The error of a restore that has left every member down, such as that of `snapshot restore`. Null if none has. */
+function whyNotRestored({ header, events }: LivenessHistory): string | null {
+  const has = (wanted: RunEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
+  if (!has("cluster-lost") || has("cluster-restored")) return null;
+  // Faults on applications may fail at the same time. Only the restore affects the members.
+  const restore = faultSpans(events).find((fault) => fault.members.some((name) => header.members.includes(name)));
+  const failures = events.flatMap((event) => (event.kind === "fault-unproven" ? event : []));
+  return failures.find(({ fault }) => fault === restore?.name)?.reason ?? null;
 }
 
 function errorText(failures: readonly RecoveryFailure[]): string {

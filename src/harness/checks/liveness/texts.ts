@@ -37,9 +37,10 @@ export function failure(
   [main, ...details]: readonly string[],
   excuse: Excuse | null,
   span?: Span,
+  heading = "Liveness failure",
 ): Evidence {
   assert(main !== undefined, "a liveness failure has a symptom");
-  const cause = excuse === null ? "Liveness failure" : `${excuse.fact}, so liveness is inconclusive`;
+  const cause = excuse === null ? heading : `${excuse.fact}, so liveness is inconclusive`;
   const found = {
     ...unidentified(`${cause}: ${main}`),
     details: details.slice(0, DETAILS_MAX),
