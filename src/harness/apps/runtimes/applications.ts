@@ -131,6 +131,8 @@ export class AppDeployment implements Applications {
    */
   async #route(socket: Socket, member: string): Promise<void> {
     const end = await otherEndOf(socket);
+    // A caller that has given up has no owner any more. Relaying what it sent would bypass its proxies.
+    if (end === CLOSED_END) socket.destroy();
     if (socket.destroyed) return;
     const caller = end === null ? undefined : this.#ownerOf(end);
     if (caller !== undefined) {
@@ -138,8 +140,8 @@ export class AppDeployment implements Applications {
       running.trafficOf(name).serve(socket, member, linkPorts.get(member) as number);
       return;
     }
-    // A caller that has given up meanwhile has no owner any more. Relaying what it sent would bypass its proxies.
-    if ((await otherEndOf(socket)) === CLOSED_END) socket.destroy();
+    // The caller may also have given up between the read of the table and the search for its socket.
+    if (end !== null && (await otherEndOf(socket)) === CLOSED_END) socket.destroy();
     if (socket.destroyed) return;
     this.#strays.opened++;
     socket.once("close", () => this.#strays.closed++);
