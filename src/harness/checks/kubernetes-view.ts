@@ -21,10 +21,22 @@ interface Write {
   readonly replaced: number;
 }
 
+/** A change of a key that a response or a watch event has shown. */
+interface Change {
+  readonly revision: number;
+  readonly isDelete: boolean;
+  /** It took effect between these times. */
+  readonly fromNs: number;
+  readonly toNs: number;
+}
+
 export function asKubernetesReads(history: RunHistory): RunHistory {
   const writes = writesByKey(history.operations);
-  const atItsRead = (record: OperationRecord): OperationRecord =>
-    atRevisionOfRead(record, writes.get(record.request.key) ?? []);
+  const changes = changesByKey(history);
+  const atItsRead = (record: OperationRecord): OperationRecord => {
+    const { key } = record.request;
+    return withRacingChange(atRevisionOfRead(record, writes.get(key) ?? []), changes.get(key) ?? []);
+  };
   const view = withEvents(withPairs(history, readPair, atItsRead), readEvent);
   return { ...view, lists: (view.lists ?? []).map(readList), calls: (view.calls ?? []).map(readCall) };
 }
@@ -82,6 +94,30 @@ function atRevisionOfRead(record: OperationRecord, writes: readonly Write[]): Op
   return { ...record, request: response.kv === null && condition.equals === 0 ? read : request, outcome: moved };
 }
 
+/**
+ * After a failed create, kube-apiserver tries again with the object that it gets, or without one, and ignores the
+ * header. So if a change of the key raced with the request, the comparison and the read may lie on either side of it.
+ * Such an operation becomes a read at a revision that has the state which it returned. The checks then still require
+ * that the key had this state during the request.
+ */
+function withRacingChange(record: OperationRecord, changes: readonly Change[]): OperationRecord {
+  const { request, outcome, startNs, endNs } = record;
+  if (request.condition?.equals !== 0 || outcome.kind !== "ok" || outcome.response.kind !== "get") return record;
+  const { response } = outcome;
+  const countUpTo = (revision: number): number => partitionPoint(changes, (change) => change.revision <= revision);
+  const count = countUpTo(response.revision);
+  const isFoundAbsent = response.kv === null && changes[count - 1]?.isDelete === true;
+  // The deletion that preceded the read, or else the change that ended the state which it returned.
+  let index = response.kv === null ? count - 1 : countUpTo(response.kv.modRevision);
+  if (response.kv === null && !isFoundAbsent) while (changes[index - 1]?.isDelete === false) index--;
+  const racing = changes[index];
+  if (racing === undefined || index >= count || racing.toNs < startNs || racing.fromNs > endNs) return record;
+  const revision = isFoundAbsent ? response.revision : racing.revision - 1;
+  // The key existed on one side of that change, so the comparison was right to fail.
+  const { condition: _, ...read } = request;
+  return { ...record, request: read, outcome: { ...outcome, response: { ...response, revision } } };
+}
+
 /** If a later write proves that the key existed at `revision`: its next deletion, if that began before `endNs`. */
 function deletionAfter(revision: number, writes: readonly Write[], endNs: number): number | undefined {
   const next = partitionPoint(writes, (write) => write.revision <= revision);
@@ -113,4 +149,30 @@ function writesByKey(operations: Operations): ReadonlyMap<string, readonly Write
   }
   for (const writes of byKey.values()) writes.sort((a, b) => a.revision - b.revision);
   return byKey;
+}
+
+/** Each key's changes, in order. Only watch events show expired leases, and writes of unknown outcome. */
+function changesByKey({ operations, watchEvents }: RunHistory): ReadonlyMap<string, readonly Change[]> {
+  const byKey = new Map<string, Map<number, Change>>();
+  const add = (key: string, change: Change): void => {
+    const byRevision = byKey.get(key) ?? new Map<number, Change>();
+    const known = byRevision.get(change.revision) ?? change;
+    byKey.set(key, byRevision.set(change.revision, { ...known, toNs: Math.min(known.toNs, change.toNs) }));
+  };
+  for (let row = 0; row < operations.length; row++) {
+    if (!operations.isOk(row) || !operations.changesStore(row)) continue;
+    add(operations.texts.keys.text(operations.key.get(row)), {
+      revision: operations.revision.get(row),
+      isDelete: operations.isDelete(row),
+      fromNs: operations.startNs.get(row),
+      toNs: operations.endNs.get(row),
+    });
+  }
+  for (let row = 0; row < watchEvents.length; row++) {
+    const { key, kind, revision, atNs } = watchEvents.record(row);
+    add(key, { revision, isDelete: kind === "delete", fromNs: 0, toNs: atNs });
+  }
+  const inOrder = (changes: Iterable<Change>): readonly Change[] =>
+    [...changes].sort((a, b) => a.revision - b.revision);
+  return new Map([...byKey].map(([key, byRevision]) => [key, inOrder(byRevision.values())]));
 }

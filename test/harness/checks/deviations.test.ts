@@ -215,6 +215,45 @@ test("under the profile kubernetes, a failed comparison may return a later state
   deepEqual(byProfile(failed(created().delete("a", 1, 3, at(30)), 0, null)), ["invalid", "invalid"]);
 });
 
+test("under the profile kubernetes, a failed create may return either side of a change only if it raced with it", () => {
+  /** A create fails between 8 and 20 ms, with `revision` in its header. */
+  const failed = (
+    history: HistoryBuilder,
+    revision = 3,
+    shown: ReturnType<typeof kv> | null = null,
+  ): PartialHistory => {
+    const records = recordsOf(history.get("a", shown, revision, { at: [8, 20] }));
+    const condition = { target: "mod-revision", equals: 0, wanted: "put" } as const;
+    const operations = records.operations.map((one) =>
+      one === records.operations.at(-1) ? { ...one, request: { ...one.request, condition } } : one,
+    );
+    return { ...records, operations };
+  };
+  const created = () => new HistoryBuilder().put("a", "1", 2, { at: [0, 1] });
+  const deleted = (startMs: number) => created().delete("a", 1, 3, at(startMs));
+  deepEqual(byProfile(failed(deleted(10))), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(deleted(5))), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(deleted(2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(deleted(30))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(deleted(5).opened(0, 3, 0).event(0, "a", null, 3, 0, 7))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(deleted(2).put("a", "2", 4, at(12)), 4)), ["invalid", "valid"]);
+
+  const createdAt = (startMs: number) => new HistoryBuilder().put("a", "1", 2, at(startMs));
+  deepEqual(byProfile(failed(createdAt(10), 2)), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(createdAt(10).put("a", "2", 3, at(16)))), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(createdAt(2), 2)), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(createdAt(30), 2)), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(created().put("a", "2", 3, at(10)))), ["invalid", "invalid"]);
+
+  const updated = (startMs: number) => created().put("a", "2", 3, at(startMs));
+  deepEqual(byProfile(failed(updated(10), 3, kv("1", 2))), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(updated(10), 3, kv("7", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(updated(2), 3, kv("1", 2))), ["invalid", "invalid"]);
+  const overtaken = updated(5).get("a", kv("2", 3, 2, 2), 3, { at: [6, 7] });
+  deepEqual(byProfile(failed(overtaken, 3, kv("1", 2))), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(new HistoryBuilder().put("b", "1", 2, at(0)), 2)), ["invalid", "invalid"]);
+});
+
 test("an earlier wrong version of the same key neither hides a harmful anomaly nor comes before it", () => {
   const versionless = () =>
     written()
