@@ -55,8 +55,13 @@ test("a Go etcd that dials its peers' real addresses is partitioned, by a piped 
   const injected = events.find((event) => event.kind === "fault-injected");
   const healed = events.find((event) => event.kind === "fault-healed");
   assert.ok(injected !== undefined && healed !== undefined);
-  const leaders = events.flatMap((event) => (event.kind === "leader" && event.atNs < healed.atNs ? event.member : []));
-  assert.notEqual(leaders.at(-1), injected.members[0], "another member was elected during the partition");
+  const leaders = events.flatMap((event) => (event.kind === "leader" ? event : []));
+  const before = leaders.findLast(({ atNs }) => atNs < injected.atNs);
+  const during = leaders.findLast(({ atNs }) => atNs > injected.atNs && atNs < healed.atNs);
+  assert.ok(before !== undefined && during !== undefined, "a leader was seen before the partition, and one in it");
+  assert.deepEqual(injected.members, [before.member]);
+  assert.notEqual(during.member, before.member, "another member was elected during the partition");
+  assert.ok(during.term > before.term);
 });
 
 for (const signal of ["SIGTERM", "SIGKILL"] as const)

@@ -144,13 +144,16 @@ testInPrivateNetwork(
     assert.deepEqual(socketsAt(cutPort), [{ state: ESTABLISHED, timeouts: 0 }]);
 
     const drop = await inject(2);
-    const received = async (): Promise<number> => {
+    const received = async (direction: string): Promise<number> => {
       const traffic = await (await fetch(`${session.cluster.proxyUrl}/x/traffic`)).json();
-      return (traffic as Record<string, { upstream: { receivedBytes: number } }>)["peer-chat-n1-chat-n2"]?.upstream
-        .receivedBytes as number;
+      const link = (traffic as Record<string, Record<string, { receivedBytes: number }>>)["peer-chat-n1-chat-n2"];
+      return link?.[direction]?.receivedBytes as number;
     };
-    const before = await received();
-    await eventually(async () => (await received()) > before + 20);
+    for (const direction of ["upstream", "downstream"]) {
+      const before = await received(direction);
+      await eventually(async () => (await received(direction)) > before + 20);
+    }
+    assert.deepEqual([unacknowledgedAt(cutPort), unacknowledgedAt(n2.peerPort)], [0, 0]);
     assert.equal((await drop.heal()).unverified, null);
   },
 );
