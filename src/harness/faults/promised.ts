@@ -1,7 +1,7 @@
 /** Restates what a fault explains for a store that is not a single Raft group, by the promise in its target file. */
 import { clientsTalkToVoters, type LaunchedCluster } from "../cluster/cluster.ts";
 import { type Consequence, explainsNothing, OUTAGE } from "../model/consequence.ts";
-import { isRaftGroup, lossOf } from "../model/roles.ts";
+import { isRaftGroup, lossOf, toleratedLosses } from "../model/roles.ts";
 
 /**
  * `stated` is what the fault explains in etcd. `cluster` has the processes of the fault's role, of which the fault
@@ -22,7 +22,7 @@ export function consequenceOn(
   }
 
   const isServing = (cluster.namePrefix ?? "") === "";
-  const mayLose = Math.min(lossOf(role.mayLose, names.length), isServing ? names.length - 1 : names.length);
+  const mayLose = toleratedLosses(role.mayLose, names.length, isServing);
   const isLikeEtcd = isServing && isRaftGroup(role) && mayLose === lossOf("minority", names.length);
   if (isLikeEtcd && role.links.length === 0) return stated;
 

@@ -48,6 +48,11 @@ export function lossOf(loss: Loss, count: number): number {
   return { minority: Math.ceil(count / 2) - 1, "all-but-one": count - 1, all: count }[loss];
 }
 
+/** Like `lossOf`, but the role that serves the clients always needs one process. */
+export function toleratedLosses(loss: Loss, count: number, isServing: boolean): number {
+  return Math.min(lossOf(loss, count), isServing ? count - 1 : count);
+}
+
 /** Whether Status names a leader among the role's processes, as it does among etcd's members. */
 export function hasStatusLeader({ hasLeader, hasLeaderProbe }: Pick<Role, "hasLeader" | "hasLeaderProbe">): boolean {
   return hasLeader && hasLeaderProbe !== true;

@@ -103,6 +103,29 @@ test("faults that overlap move to different members", async () => {
   );
 });
 
+/** One front that may not be lost, on three processes of which one may. */
+function behindFront(name: string, backend: string): string {
+  const roles = `[{ name: db, count: 3, ready: tcp, ${backend} }, { name: front, count: 1, command: [f, "{client}", "{link.db}"] }]`;
+  return written(`${name}.yaml`, `{ name: store, availability: { mayLose: { db: minority } }, roles: ${roles} }`);
+}
+
+test("a fault moves to a role that may lose a process, or else is left out", async () => {
+  const namesOf = async (plan: string, target: string) =>
+    (await fitted(plan, target)).loaded.faults.map(({ name }) => name);
+  const peers = 'command: [db, "{client}", "{peer}", "{peers}"]';
+  const leaderless = behindFront("leaderless", peers);
+  assert.deepEqual(await namesOf("failover", leaderless), ["kill-n1-db", "partition-n1-db"]);
+  assert.deepEqual(await namesOf("soak", leaderless), ["partition-n1-db", "kill-n3-db", "pause-n2-db"]);
+  const electing = behindFront("electing", `${peers}, leader: [leads]`);
+  assert.deepEqual(await namesOf("failover", electing), ["kill-leader-db", "partition-leader-db"]);
+  assert.deepEqual(await namesOf("failover", "grpc-proxy"), ["kill-n1", "partition-n1"]);
+
+  const unlinked = behindFront("unlinked", 'command: [db, "{client}"]');
+  assert.deepEqual(await namesOf("failover", unlinked), ["kill-n1-db"]);
+  const { whyPointless } = await fitted("quickstart", unlinked);
+  assert.match(whyPointless ?? "ran", /none of its faults is possible .*db connects to no other process/);
+});
+
 test("a plan is pointless without all its faults, or without the workload that it tests", async () => {
   const cases = [
     ["quickstart", "kine", /none of its faults is possible .*kine connects to no other process/],

@@ -20,7 +20,7 @@ import {
   roleOf,
   type Target,
 } from "../../model/plan.ts";
-import { hasStatusLeader } from "../../model/roles.ts";
+import { hasStatusLeader, promisedLoss, toleratedLosses } from "../../model/roles.ts";
 import { firstMissing, type HasTraits, offers, traitsOf } from "../../model/store-traits.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { checkErrors, defaultChecks, idleChecks } from "../../plan/checks.ts";
@@ -50,6 +50,11 @@ const CLIENTS_WITHOUT: Readonly<Record<string, object>> = {
   "clients.rewatchEvery": { watchAgainEveryMs: undefined },
   "clients.watchFrom": { watchFrom: undefined },
 };
+/** The faults by which a process is lost, in the sense of a target file's promise. */
+const LOSSES: readonly string[] = ["kill", "stop", "pause", "partition", "power-loss"];
+
+/** A fault's `role`. Undefined stands for the role that serves the clients. */
+type RoleName = PlannedFault["role"];
 
 export interface Fit {
   /** Values of `--set`, which must be applied in this order. */
@@ -93,6 +98,21 @@ function memberKeyOf(fault: Fault): string | null {
 function overlap(a: PlannedFault, b: PlannedFault): boolean {
   if (a.phase !== b.phase || a.after !== undefined || b.after !== undefined) return false;
   return a.atMs < b.atMs + b.durationMs && b.atMs < a.atMs + a.durationMs;
+}
+
+/** The roles that faults may disrupt, and of which the store promises to survive the loss of a process. */
+function redundantRoles({ target, members }: Plan): readonly RoleName[] {
+  if (!isFileTarget(target)) return [undefined];
+  return target.roles.toReversed().flatMap((role, index) => {
+    const isServing = index === 0;
+    const tolerated = toleratedLosses(promisedLoss(role, target.roles) ?? 0, role.count ?? members, isServing);
+    if (tolerated === 0 || role.isManaged === true) return [];
+    return [isServing ? undefined : role.name];
+  });
+}
+
+function onRole(planned: PlannedFault, role: RoleName): PlannedFault {
+  return role === undefined ? planned : { ...planned, role };
 }
 
 class Fitter {
@@ -273,25 +293,41 @@ class Fitter {
     else if (fitted !== before) this.#report({ kind: "fault", name, becomes: `${name} on ${role ?? fault[key]}` });
   }
 
-  /** The fault as it is, on the etcd members behind the serving role, and on the first member that `kept` spare. */
+  /**
+   * The fault as it is, on other roles, and on a member that is selected by name. If some roles may lose a process, a
+   * loss prefers them, and selects a name in no other: there it would excuse every error, and so pass a store that
+   * never fails over.
+   */
   #variantsOf(planned: PlannedFault, kept: readonly PlannedFault[]): readonly PlannedFault[] {
-    const { fault } = planned;
-    const roles = this.#targets.flatMap((target) => (isFileTarget(target) ? target.roles : []));
-    const onRoles = roles
+    const [first = [], ...others] = LOSSES.includes(planned.fault.kind) ? this.#plans.map(redundantRoles) : [];
+    const redundant = first.filter((role) => others.every((roles) => roles.includes(role)));
+    const onElecting = this.#targets
+      .flatMap((target) => (isFileTarget(target) ? target.roles : []))
       .filter(({ hasLeader, isManaged }) => hasLeader && !isManaged)
-      .map(({ name }) => ({ ...planned, role: name }));
-    const variants = [planned, ...onRoles];
+      .map(({ name }) => onRole(planned, name));
+    const byName = (variant: PlannedFault) => this.#onFreeMember(variant, kept) ?? [];
+    if (redundant.length === 0) return [planned, ...onElecting, ...[planned].flatMap(byName)];
+    const onRedundant = redundant.map((role) => onRole(planned, role));
+    return [planned, ...onRedundant, ...onRedundant.flatMap(byName), ...onElecting];
+  }
+
+  /** The fault on the first member of its role that `kept` spare. Null if it cannot move there. */
+  #onFreeMember(planned: PlannedFault, kept: readonly PlannedFault[]): PlannedFault | null {
+    const { fault, role } = planned;
     const { thresholds } = readThresholds(this.#original.plan);
-    // A growth is fitted between restarts, and the first member may be the only one.
+    // A growth is fitted between restarts of the serving role, whose first member may be the only one.
     const hidesGrowth =
+      role === undefined &&
       kindOf(fault.kind, this.#registry)?.pauses !== true &&
       thresholds.some(({ figure }) => measureOf(figure)?.isGrowth);
     const key = memberKeyOf(fault);
-    if (key === null || hidesGrowth) return variants;
-    const taken = kept.filter((other) => overlap(planned, other)).flatMap((other) => Object.values(other.fault));
-    const members = memberNames(Math.min(...this.#plans.map((plan) => plan.members)));
-    const member = members.find((name) => !taken.includes(name));
-    return member === undefined ? variants : [...variants, { ...planned, fault: { ...fault, [key]: member } }];
+    if (key === null || hidesGrowth) return null;
+    const taken = kept
+      .filter((other) => other.role === role && overlap(planned, other))
+      .flatMap((other) => Object.values(other.fault));
+    const counts = this.#plans.map(({ target, members }) => roleOf(target, role)?.count ?? members);
+    const member = memberNames(Math.min(...counts)).find((name) => !taken.includes(name));
+    return member === undefined ? null : { ...planned, fault: { ...fault, [key]: member } };
   }
 
   #whyNotInjected(faults: readonly PlannedFault[]): string | null {
