@@ -1,4 +1,4 @@
-/** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by measuring round trips. */
+/** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by round trips or traffic. */
 
 import { z } from "zod";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
@@ -149,7 +149,8 @@ export const LATENCY: BuiltInFault<Latency> = {
     for (const each of toxics) await addToxics(context, each);
     // A quorum can avoid one link or site, and the sites' own round trips could pass for the delay.
     const isAvoidable = isOneLink(latency.between) || isSiteChoice(latency.of);
-    const needsCounters = isAvoidable || context.topology !== undefined;
+    const isProvenByTraffic = isAvoidable || (await mayReadLocally(latency, context));
+    const needsCounters = isProvenByTraffic || context.topology !== undefined;
     const whyNoTraffic = needsCounters ? await watchTraffic(links, context.toxiproxy) : null;
     const whyUnused = await watchLinkUse(links, context);
     const lift = (): Promise<void> => removeToxics(context.toxiproxy, toxics.flat());
@@ -168,7 +169,7 @@ export const LATENCY: BuiltInFault<Latency> = {
       async verify(ended) {
         const trips = await measure(ended).finally(seen);
         recordRoundTrips("during", trips);
-        return isAvoidable ? null : whyUnproven(trips, minRoundTripNs(latency));
+        return isProvenByTraffic ? null : whyUnproven(trips, minRoundTripNs(latency));
       },
       verifyAtEnd: async () => (await whyUnused()) ?? (await whyNoTraffic?.()),
       // Flapping starts only after the delay has been measured.
@@ -179,6 +180,15 @@ export const LATENCY: BuiltInFault<Latency> = {
     };
   },
 };
+
+/**
+ * Whether the store may serve the probe without crossing the delayed links, as any that a target file describes may.
+ * False if the proxy has no counters, because the probe is then the only evidence.
+ */
+async function mayReadLocally({ between }: Latency, { cluster, toxiproxy }: FaultContext): Promise<boolean> {
+  if (between === "clients" || isAppCluster(cluster) || cluster.builds.initial.role === undefined) return false;
+  return (await toxiproxy.traffic()) !== null;
+}
 
 /** A bandwidth limit delays data for as long as its queue is, which depends on the load. */
 function linkFaultOf(

@@ -145,3 +145,23 @@ test("a latency is unproven if a response arrives too early, or none arrives", {
   assert.equal(await verifySilent(), "no delayed member served the probe, so no round trip could be measured");
   await silent.heal();
 });
+
+test("a target file's latency is verified by its links' traffic, as its reads may cross none", {
+  timeout,
+}, async (t) => {
+  const role = { name: "store", count: 3, hasApi: true, hasLeader: false, hasPeers: true, links: [] };
+  const verified = async (hasTraffic: boolean) => {
+    const { cluster } = await fakeCluster(t, { hasTraffic });
+    const described = { ...cluster, builds: { ...cluster.builds, initial: { ...ETCD_TS, role } } };
+    // One member without peers answers every probe at once.
+    const members = cluster.members.map((member) => ({ ...member, directClientEndpoint }));
+    const { effect, heal } = begin(latency({ delayMs: 10_000 }), { ...described, members });
+    const { prove, verifyAtEnd } = await effect;
+    const reason = (await prove()) ?? (await verifyAtEnd?.());
+    await heal();
+    return reason;
+  };
+  const directClientEndpoint = (await launch(t, 1)).members[0]?.directClientEndpoint ?? "";
+  assert.equal(await verified(true), null);
+  assert.match((await verified(false)) ?? "", /the members have sent nothing through its proxies/);
+});
