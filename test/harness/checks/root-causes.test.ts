@@ -59,7 +59,7 @@ for (const isWatched of [true, false])
 test("a check that only sees the consequences fails, and names the cause", () => {
   const watch = checkSome(CHECKS, doubledPuts(true)).checks.find(({ check }) => check === "watch")!;
   deepEqual([watch.verdict, watch.findings], ["invalid", []]);
-  match(watch.summary, /see the duplicate write/);
+  match(watch.summary, /\(see the duplicate write under linearizable\)/);
   equal(checkOne("watch", doubledPuts(true)).findings[0]?.class, "duplicate write");
 });
 

@@ -29,7 +29,7 @@ export interface CheckAnomalies {
   readonly rules: Set<string>;
   /** Those rules with the classes of their root causes, except where they merely follow from another check's. */
   readonly kinds: FindingKind[];
-  /** The classes of the findings of other checks that explain anomalies of this one. */
+  /** The findings of other checks that explain anomalies of this one, as in "lost write under linearizable". */
   readonly explainedBy: Set<string>;
   /** The anomalies that are not proven: the number of required ones, and that of optional ones by rule. */
   undecided: number;
@@ -116,7 +116,8 @@ export class Anomalies {
         const result = resultOf(group);
         result.total += group.total;
         result.rules.add(group.first.rule);
-        if (group.first.check !== root.first.check) result.explainedBy.add(root.explanation.class);
+        if (group.first.check !== root.first.check)
+          result.explainedBy.add(`${root.explanation.class} under ${root.first.check}`);
       }
     }
     return results;
