@@ -23,8 +23,9 @@ const ONLY_LOOPBACK =
 export class LaunchError extends EnvironmentError {
   override readonly name = "LaunchError";
 
-  constructor(message: string) {
-    super(isInPrivateNetwork() ? `${message}\n${ONLY_LOOPBACK}` : message);
+  /** `areAllUp` says that every process is ready, so that none can be missing a service outside the run. */
+  constructor(message: string, { areAllUp = false }: { readonly areAllUp?: boolean } = {}) {
+    super(isInPrivateNetwork() && !areAllUp ? `${message}\n${ONLY_LOOPBACK}` : message);
   }
 }
 

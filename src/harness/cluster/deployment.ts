@@ -45,8 +45,10 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
       this.proxyVersion = await this.#unlessFailed(host.open());
       for (const cluster of this.#clusters) {
         await this.#unlessFailed(cluster.startMembers());
-        await cluster.waitUntilServing();
+        await cluster.waitForElection();
       }
+      // A role's `leader` may ask about something that a later role creates.
+      for (const cluster of this.#clusters) await cluster.waitUntilServing();
     } catch (error) {
       if (host.discard !== undefined) {
         this.#abandon();

@@ -7,27 +7,26 @@ import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { hasStatusLeader } from "../model/roles.ts";
-import {
-  type ClusterBuilds,
-  type ClusterMember,
-  LaunchError,
-  type LaunchedCluster,
-  type MemberExit,
-  type Reconfiguration,
-  type SpareMember,
+import type {
+  ClusterBuilds,
+  ClusterMember,
+  LaunchedCluster,
+  MemberExit,
+  Reconfiguration,
+  SpareMember,
 } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
 import { MemberRecovery } from "./disaster-recovery.ts";
 import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
-import { type Claims, claimantsIn, LeaderPoll } from "./leader-poll.ts";
+import { type Claims, LeaderPoll } from "./leader-poll.ts";
 import { Member } from "./member.ts";
 import { MemberHttp } from "./member-http.ts";
 import { MetadataLedger } from "./metadata/ledger.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
-import { pollStartup, waitUntilReady } from "./ready.ts";
+import { waitUntilReady } from "./ready.ts";
 import { proxiesFor } from "./roles/layout.ts";
 import { groupOf } from "./roles/redirects.ts";
 import type { Instance, LaunchRole } from "./roles/role.ts";
@@ -117,29 +116,19 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     }
   }
 
-  /** Waits for the first election, if the role has a leader, and enables authentication. */
-  async waitUntilServing(): Promise<void> {
+  /** Waits for the first election, if Status names the role's leader. */
+  async waitForElection(): Promise<void> {
     const { host } = this;
-    const { signal, logins } = this.#options;
+    const { signal } = this.#options;
     const watch = { logTail: (name: string) => host.logTail(name), throwIfExited: () => throwIfExited(host) };
     if (hasStatusLeader(this.#role)) await waitUntilReady({ cluster: this, prng: this.#prng, signal, ...watch });
-    if (this.#role.hasLeaderProbe === true) await this.#waitForOneLeader();
-    if (logins !== undefined) await enableAuth(this, logins, this.#prng);
   }
 
-  /** A probe that always succeeds would aim every fault at the same process, so the launch needs exactly one claim. */
-  async #waitForOneLeader(): Promise<void> {
-    let claimants: readonly string[] = [];
-    const hasOne = async (): Promise<boolean> => {
-      await throwIfExited(this.host);
-      claimants = claimantsIn(await this.#claims());
-      return claimants.length === 1;
-    };
-    if (await pollStartup(hasOne, this.#options.signal)) return;
-    const found = claimants.length === 0 ? "no process" : claimants.join(", ");
-    throw new LaunchError(
-      `role ${this.roleName}: its \`leader\` must hold for exactly one process, but holds for ${found}`,
-    );
+  /** Call it once all roles are up. Waits for the role's probe to find a leader, and enables authentication. */
+  async waitUntilServing(): Promise<void> {
+    const { logins } = this.#options;
+    await this.#role.waitForOneLeader?.(this.#all);
+    if (logins !== undefined) await enableAuth(this, logins, this.#prng);
   }
 
   async #claims(): Promise<Claims> {

@@ -8,7 +8,7 @@ const POLL_INTERVAL_MS = 250;
 /** Whether each running process says that it leads. Null for one that did not answer. */
 export type Claims = ReadonlyMap<string, boolean | null>;
 
-export function claimantsIn(claims: Claims): readonly string[] {
+function claimantsIn(claims: Claims): readonly string[] {
   return [...claims.keys()].filter((member) => claims.get(member) === true);
 }
 

@@ -41,7 +41,8 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
     prepare: (member) => prepare(found, member),
     waitUntilUp: (member) => waitUntilUp(found, member),
     responds: (member, timeoutMs) => responds(member.upgradedRole ?? found, member, timeoutMs),
-    leads: (member) => leads(member.upgradedRole ?? found, member),
+    leads: async (member) => (await askLeader(member.upgradedRole ?? found, member, false)).leads,
+    waitForOneLeader: (members) => waitForOneLeader(found, members),
     metricsAt: (instance) => metricsAt(found, instance),
   }));
 }
@@ -50,20 +51,55 @@ function metricsAt(found: FoundRole, { metricsPort, clientPort }: Instance): { p
   return { port: uses(found, "metrics") ? metricsPort : clientPort, path: found.metrics };
 }
 
-async function leads(found: FoundRole, member: RoleMember): Promise<boolean | null> {
+/** Whether a process says that it leads, or null if it is silent, and what it answered. */
+interface LeaderAnswer {
+  readonly leads: boolean | null;
+  readonly text: string;
+}
+
+async function askLeader(found: FoundRole, member: RoleMember, isLogged: boolean): Promise<LeaderAnswer> {
   const { leader } = found;
-  if (leader === undefined) return false;
+  if (leader === undefined) return { leads: false, text: "the role has no `leader`" };
+  const silent = { leads: null, text: `there was no answer within ${LEADER_TIMEOUT_MS / 1000} s` };
   if (!("metric" in leader)) {
     const late = AbortSignal.timeout(LEADER_TIMEOUT_MS);
-    const exit = await member.run(commandOf(found, member, leader), late, false).catch(() => null);
-    return exit === null || late.aborted ? null : exit.code === 0;
+    const exit = await member.run(commandOf(found, member, leader), late, isLogged).catch(() => null);
+    return exit === null || late.aborted ? silent : { leads: exit.code === 0, text: `${leader[0]} ${exitText(exit)}` };
   }
   const { port, path } = metricsAt(found, member.instance);
   const http = new MemberHttp(`http://${authority(member.instance.host, port)}`, {});
   const response = await http.get(path, LEADER_TIMEOUT_MS).finally(() => http.close());
-  if (response?.status !== 200) return null;
+  if (response?.status !== 200) return { leads: null, text: `${path} could not be read` };
   const metrics = new Exposition(response.body.toString("latin1"), [leader.metric]);
-  return metrics.series(leader.metric, leader.labels).some(({ value }) => value === 1);
+  const values = metrics.series(leader.metric, leader.labels).map(({ value }) => value);
+  const text = values.length === 0 ? `${path} has no such series` : `${leader.metric} is ${values.join(", ")}`;
+  return { leads: values.includes(1), text };
+}
+
+/** A probe that always succeeds would aim every fault at the same process, so the launch needs exactly one claim. */
+async function waitForOneLeader(found: FoundRole, members: readonly RoleMember[]): Promise<void> {
+  const [first] = members;
+  if (found.leader === undefined || first === undefined) return;
+  const askAll = async (isLogged: boolean) => {
+    await first.throwIfExited();
+    return await Promise.all(
+      members.map(async (member) => ({ member, ...(await askLeader(found, member, isLogged)) })),
+    );
+  };
+  const hasOne = async (): Promise<boolean> => (await askAll(false)).filter(({ leads }) => leads).length === 1;
+  if (await pollStartup(hasOne, first.options.signal, found.startTimeout)) return;
+  // Only this last attempt is logged, as in `waitUntilUp`.
+  const answers = await askAll(true);
+  const claims = answers.filter(({ leads }) => leads);
+  if (claims.length === 1) return;
+  const claimants = claims.map(({ member }) => member.instance.name).join(", ") || "no process";
+  const { member, text } = claims[0] ?? (answers[0] as (typeof answers)[number]);
+  const rule = `its \`leader\` must hold for exactly one process ${withinLimit(found, "startTimeout")}`;
+  const output = "metric" in found.leader ? "" : `; ${await member.logTail()}`;
+  throw new LaunchError(
+    `role ${found.name}: ${rule}, but holds for ${claimants}. On ${member.instance.name}, ${text}${output}`,
+    { areAllUp: true },
+  );
 }
 
 function startCommandOf(found: FoundRole, member: RoleMember): Command {

@@ -49,6 +49,8 @@ export interface LaunchRole extends Role {
   responds?(member: RoleMember, timeoutMs: number): Promise<boolean>;
   /** For a role with `hasLeaderProbe`: whether the process says that it leads, or null if it is silent. */
   leads?(member: RoleMember): Promise<boolean | null>;
+  /** Called once all roles are up. Waits until `leads` holds for exactly one process, and rejects like `prepare`. */
+  waitForOneLeader?(members: readonly RoleMember[]): Promise<void>;
   /** Where a process serves its metrics. Default: /metrics on its client port. */
   metricsAt?(instance: Instance): { readonly port: number; readonly path: string };
 }

@@ -164,3 +164,30 @@ test("a flag of a fault or of the plan overrides the same setting in `env`, for 
     assert.match(String(metrics?.body), /^etcd_server_quota_backend_bytes 4\.?\d+/m);
   }
 });
+
+/** Two roles. The first has `leader`, and the second creates `marker` before it starts. */
+function withLeader(marker: string, more: object): readonly object[] {
+  const urls = ["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"];
+  const command = [process.execPath, SERVER, "--data-dir={data}", "--listen-peer-urls=http://{peer}", ...urls];
+  const listen = "require('node:net').createServer((one) => one.destroy()).listen({client.port}, '{host}')";
+  return [
+    { name: "db", count: 2, ready: "tcp", command: [process.execPath, "-e", listen], ...more },
+    { name: "front", count: 1, prepare: ["touch", marker], command },
+  ];
+}
+
+test("a role's leader is asked for once the later roles are up", async (t) => {
+  const marker = join(folder, "created-by-front");
+  const leader = ["test", "-e", marker, "-a", "{index}", "=", "2"];
+  const { managed, stop } = await launch(withLeader(marker, { leader }));
+  t.after(stop);
+  assert.equal((await managed.cluster.roles?.get("db")?.leader())?.member, "db-n2");
+});
+
+test("a launch without a leader quotes the command's last output", async () => {
+  const leader = ["sh", "-c", "echo no such stream; exit 4"];
+  await assert.rejects(launch(withLeader(join(folder, "unused"), { leader, startTimeout: "3s" })), {
+    message:
+      /within 3 s \(startTimeout\), but holds for no process\. On db-n1, sh exited with code 4; .*no such stream$/s,
+  });
+});
