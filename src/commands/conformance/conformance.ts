@@ -1,5 +1,6 @@
 /** `faultline conformance`: its options, and where its result goes. */
 
+import { join } from "node:path";
 import type { BenchTarget } from "../../harness/bench/target.ts";
 import { completeRows, selectRows, tagsOf } from "../../harness/conformance/catalogue.ts";
 import { testConformance } from "../../harness/conformance/conformance.ts";
@@ -8,7 +9,7 @@ import type { Row } from "../../harness/conformance/row.ts";
 import { subjectPlanText } from "../../harness/conformance/subject.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { checkReportsDir } from "../../harness/run/folder.ts";
+import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { whyTargetMissing } from "../../harness/targets/missing.ts";
@@ -71,6 +72,11 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   const [against] =
     options.against === undefined ? [] : await targetsOf({ ...options, targets: [options.against] }, load);
   if (against !== undefined) await requirePresent(against);
+  let folder: string | undefined;
+  const reportFolder = (): string => {
+    folder ??= join(options.out, makeRunFolder(options.out, "conformance", new Date()));
+    return folder;
+  };
   const settings = {
     targets,
     against,
@@ -81,12 +87,13 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     loadMs: options.duration,
     timeoutMs: options.timeout,
     reportsDir: options.out,
+    reportFolder,
   };
   const command = line.repeat();
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
     const names = targets.concat(against ?? []).map(({ name }) => name);
     const result = await testConformance(settings, namingTargets(context, names));
-    return await saveConformance(result, command, options.out);
+    return await saveConformance(result, command, reportFolder);
   });
 }
 

@@ -1,5 +1,6 @@
 /** Tests each target's conformance with etcd, one target after the other, and decides the outcome. */
 
+import { join } from "node:path";
 import type { BenchTarget } from "../bench/target.ts";
 import type { ApiRow } from "../model/api-rows.ts";
 import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
@@ -7,6 +8,7 @@ import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
 import { whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
+import { RUN_FILES } from "../stored/run-files.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
 import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import type { Row } from "./row.ts";
@@ -25,6 +27,8 @@ interface ConformanceOptions extends SubjectOptions {
   readonly profile?: Profile | undefined;
   /** How long each guarantee is tested under load. */
   readonly loadMs: number;
+  /** Returns the report's folder, which the first call creates. */
+  readonly reportFolder: () => string;
 }
 
 export interface TargetConformance {
@@ -64,6 +68,7 @@ export async function testConformance(options: ConformanceOptions, context: Seri
       withSubject(target, options, context, async (subject) => {
         const tested = await testSubject(subject, target, options, context);
         evidence.push(...evidenceOfQuota(target.name, subject));
+        if (tested.rows.some(({ status }) => status !== "supported")) subject.keepLogsIn?.(logsFolder(options, index));
         return tested;
       }),
     );
@@ -82,6 +87,12 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   const expected = options.targets.map(({ name }) => name);
   const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
   return { outcome, targets };
+}
+
+/** Several targets each have a folder, which is named after their position. */
+function logsFolder({ reportFolder, targets }: ConformanceOptions, index: number): string {
+  const logs = join(reportFolder(), RUN_FILES.logs);
+  return targets.length === 1 ? logs : join(logs, `target-${index + 1}`);
 }
 
 /** The result, with an exemption for each row that the previous build does not pass either. */

@@ -1,13 +1,11 @@
 /** The result of a conformance run, as a document. */
 
-import { join } from "node:path";
 import { groupBy } from "../../base/group-by.ts";
 import { issueUrl } from "../model/known-bug.ts";
 import { type Html, html } from "../report/document/html.ts";
 import type { ResultDocument } from "../report/document/result.ts";
 import { dataTable } from "../report/document/table.ts";
 import { TargetNames } from "../report/text/target-names.ts";
-import { makeRunFolder } from "../run/folder.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { conformanceHead } from "./head.ts";
@@ -39,15 +37,14 @@ const STYLE = `
 .exchange.failed > div:last-child pre { border-color: var(--invalid); }
 `;
 
-/** Writes report.html into a new folder in `reportsDir`, unless no target could be tested. */
+/** Writes report.html into the folder that `folder` makes ready, unless no target could be tested. */
 export async function saveConformance(
   result: ConformanceResult,
   command: string,
-  reportsDir: string,
+  folder: () => string,
 ): Promise<ResultDocument> {
   const document = conformanceDocument(result, command);
   if (result.targets.length === 0) return document;
-  const folder = (): string => join(reportsDir, makeRunFolder(reportsDir, "conformance", new Date()));
   const saved = await saveResult(document, { folder, page: "report.html" });
   return { ...saved, json: { ...saved.json, report: saved.report ?? null } };
 }

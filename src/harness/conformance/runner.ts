@@ -13,7 +13,10 @@ const UNANSWERED_ROWS_MAX = 5;
 const REMOVE_PAGE_KEYS = 500;
 const REMOVE_PAGES_MAX = 20;
 
-/** Observes each row. Calls `onRow` before each one that runs. Rejects only for a bug in faultline. */
+/** A row that restarts a slow store can take minutes, during which the command must not look stuck. */
+const PROGRESS_EVERY_MS = 1000;
+
+/** Observes each row. Calls `onRow` before and while one runs. Rejects only for a bug in faultline. */
 export async function runRows(
   rows: readonly Row[],
   context: ProbeContext,
@@ -29,7 +32,8 @@ export async function runRows(
       observations.set(row, notTested("stopped", `the store did not respond in ${unanswered} earlier rows`));
     else {
       onRow(row);
-      const observation = await observe(row, context);
+      const ticker = setInterval(() => onRow(row), PROGRESS_EVERY_MS);
+      const observation = await observe(row, context).finally(() => clearInterval(ticker));
       observations.set(row, observation);
       if (observation.cause === "no-response") unanswered++;
     }

@@ -44,6 +44,8 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outag
   readonly nearQuota?: AbortSignal;
   /** The members that have crashed so far. */
   crashed(): readonly string[];
+  /** Keeps the members' logs in this new folder. Absent for a cluster that was not launched. */
+  keepLogsIn?(folder: string): void;
 }
 
 /**
@@ -141,6 +143,9 @@ export async function withSubject<Result>(
         outage: (kind, recovered) => outage(managed, target, kind, recovered),
         withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
         crashed: () => managed.crashed,
+        keepLogsIn: (folder) => {
+          managed.logsDestination = folder;
+        },
       });
     } finally {
       store.close();

@@ -1,8 +1,9 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
 
-import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, renameSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { makeDirectories } from "../../env/node/directories.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
 import { initialMemberNames, type LaunchedCluster, type MemberExit } from "../cluster/cluster.ts";
 import { FaultController } from "../faults/controller.ts";
@@ -47,7 +48,7 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
 
 /**
  * `withCluster` in a folder of its own, with faults on demand. Afterwards all faults are healed and the folder is
- * removed, except the logs after a crash or a failed launch.
+ * removed, except the logs after a crash or a failed launch, or if `body` has set `logsDestination`.
  */
 export async function withManagedCluster<Result>(
   given: ManagedClusterOptions,
@@ -67,8 +68,12 @@ export async function withManagedCluster<Result>(
   const folder = join(reportsDir, makeRunFolder(reportsDir, `up-${seed}`, new Date()));
   options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
   let managed: ManagedCluster | null = null;
-  const cleanUp = (): void =>
-    clear(folder, managed === null ? interruption.by === null : managed.crashed.length > 0, options);
+  const cleanUp = (): void => {
+    const keepsLogs = managed === null ? interruption.by === null : managed.crashed.length > 0;
+    // The message about a crash has named the log's present path.
+    if (!keepsLogs && managed?.logsDestination !== undefined) moveLogs(folder, managed.logsDestination, options);
+    clear(folder, keepsLogs, options);
+  };
   return await withCluster({ plan, via: runtime, folder, cleanUp }, interruption, async (subject) => {
     managed = new ManagedCluster(options, subject, folder, runtime.label);
     try {
@@ -86,6 +91,8 @@ export class ManagedCluster implements Session {
   readonly folder: string;
   /** The target's display name, such as "etcd-ts". */
   readonly label: string;
+  /** A new folder, which gets the members' logs once they have stopped. */
+  logsDestination: string | undefined;
   readonly #options: ManagedClusterOptions;
   readonly #originMs = performance.now();
   readonly #stopping = new AbortController();
@@ -160,6 +167,14 @@ export class ManagedCluster implements Session {
     await this.#watching;
     this.#filler.close();
   }
+}
+
+function moveLogs(folder: string, destination: string, { log }: ManagedClusterOptions): void {
+  const logs = join(folder, RUN_FILES.logs);
+  if (!existsSync(logs)) return;
+  makeDirectories(dirname(destination));
+  renameSync(logs, destination);
+  log(`the logs are kept in ${destination}`);
 }
 
 function clear(folder: string, keepsLogs: boolean, { keep, log }: ManagedClusterOptions): void {

@@ -1,8 +1,8 @@
 /** Runs the commands on stores whose target files declare what they lack and promise. */
-import { doesNotMatch, equal, match } from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { faultline } from "../../../support/faultline.ts";
@@ -49,6 +49,9 @@ test("a store without HashKV passes without the default check, and conformance s
     faultline("conformance", "--target", target, "--only", "range.key,maintenance.hash-kv", ...OUT);
   const before = await conformance(plain);
   equal(before.code, 1, before.stdout + before.stderr);
+  const [, logs = ""] = /the logs are kept in (\S+-conformance\S*)/.exec(before.stderr) ?? [];
+  deepEqual(readdirSync(dirname(logs)).sort(), ["logs", "report.html"]);
+  match(readdirSync(logs).join(" "), /backend-n1\.log/);
   const [pasted] = /^lacks: \[maintenance\.hash-kv\]\ndeviations: \[\]$/m.exec(before.stdout) ?? [];
   const declared = write("declared", `name: declared\nroles: ${JSON.stringify(BEHIND_FRONT)}\n${pasted}`);
   const afterwards = await conformance(declared);
