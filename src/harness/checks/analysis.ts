@@ -6,12 +6,14 @@
 import type { RunHistory } from "../history/run-history.ts";
 import type { Doubt } from "../model/doubts.ts";
 import { plural } from "../model/format.ts";
+import { traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
 import type { Budget } from "./budget.ts";
 import { type CheckLabels, Findings } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { Continuation } from "./index/past.ts";
+import { withCurrentHeaders } from "./kubernetes-view.ts";
 import type { CheckProgress } from "./progress.ts";
 import type { Anomalies, CheckAnomalies } from "./replay/anomalies.ts";
 import { MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
@@ -77,7 +79,8 @@ export function compareWithModel(
   continuation: Continuation | null = null,
 ): Comparison {
   progress?.startStage("indexing");
-  const history = new IndexedHistory(recorded, continuation);
+  const indexed = new IndexedHistory(recorded, continuation);
+  const history = traitsOf(recorded.header).profile === "kubernetes" ? withCurrentHeaders(indexed) : indexed;
   progress?.startStage("ordering");
   const gaps = new Gaps(history);
   const prover = new Prover(gaps);

@@ -2,11 +2,14 @@
  * Reduces a history to what kube-apiserver reads of it: see pkg/storage/etcd3 in k8s.io/apiserver, and etcd's
  * client/v3/kubernetes. The fields that a history has no place for are left out by load/unexpected.ts.
  */
+import { assert } from "../../base/assert.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
-import type { Operations } from "../history/operations.ts";
+import { Operations } from "../history/operations.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import { UNRECORDED_LEASE } from "../model/calls.ts";
 import type { CallRecord, ListRecord, ObservedKeyValue, OperationRecord, WatchEventRecord } from "../model/history.ts";
+import { IndexedHistory } from "./index/history.ts";
+import { RevisionClock } from "./index/revision-clock.ts";
 import { UNKNOWN } from "./model/store.ts";
 import { withEvents, withPairs } from "./rewrite.ts";
 
@@ -17,6 +20,7 @@ interface Write {
   readonly revision: number;
   readonly isDelete: boolean;
   readonly startNs: number;
+  readonly endNs: number;
   /** The mod revision that its comparison found; 0 if the key was absent, or if it compared none. */
   readonly replaced: number;
 }
@@ -39,6 +43,39 @@ export function asKubernetesReads(history: RunHistory): RunHistory {
   };
   const view = withEvents(withPairs(history, readPair, atItsRead), readEvent);
   return { ...view, lists: (view.lists ?? []).map(readList), calls: (view.calls ?? []).map(readCall) };
+}
+
+/**
+ * Up to 1.34, kube-apiserver ignores the header of a failed comparison. 1.38 can read the key from its cache at that
+ * revision or a later one, so the header may be old as long as the key has not changed since. Such an operation is
+ * moved to the revision that was known when it started, at which the checks still require the state that it returned.
+ *
+ * Unlike `asKubernetesReads`, this needs an epoch's whole window, because an earlier segment may show that revision.
+ */
+export function withCurrentHeaders(history: IndexedHistory): IndexedHistory {
+  const { operations, recorded, continuation } = history;
+  const clock = new RevisionClock(history);
+  const writes = writesByKey(operations);
+  const moved = new Map<number, OperationRecord>();
+  for (let row = 0; row < operations.length; row++) {
+    if (!operations.isOk(row) || !operations.isGet(row) || !operations.isConditional(row)) continue;
+    const known = clock.revisionBefore(history.startNs(row));
+    if (history.revision(row) >= known) continue;
+    const record = operations.record(row);
+    const { request, outcome } = record;
+    assert(outcome.kind === "ok", "only a response has a header", { row });
+    const next = writeAfter(history.revision(row), writes.get(request.key) ?? []);
+    if (next !== undefined && next.revision <= known) continue;
+    moved.set(row, { ...record, outcome: { ...outcome, response: { ...outcome.response, revision: known } } });
+  }
+  if (moved.size === 0) return history;
+  const changed = new Operations(operations.texts);
+  for (let row = 0; row < operations.length; row++) changed.add(moved.get(row) ?? operations.record(row));
+  return new IndexedHistory({ ...recorded, operations: changed }, continuation);
+}
+
+function writeAfter(revision: number, writes: readonly Write[]): Write | undefined {
+  return writes[partitionPoint(writes, (write) => write.revision <= revision)];
 }
 
 /** An object is a key, a value and a mod revision. */
@@ -83,9 +120,13 @@ function withReadCount<Page extends { kvs: readonly unknown[]; count: number; mo
  * then still require that the key had this state, and that it had it before the response.
  */
 function atRevisionOfRead(record: OperationRecord, writes: readonly Write[]): OperationRecord {
-  const { request, outcome, endNs } = record;
+  const { request, outcome, startNs, endNs } = record;
   if (request.condition === undefined || outcome.kind !== "ok" || outcome.response.kind !== "get") return record;
   const { response } = outcome;
+  // With a header from before the conflicting write, 1.38 may find the old object in its cache, and fail the request.
+  const conflicting = request.condition.equals === 0 ? undefined : writeAfter(request.condition.equals, writes);
+  if (conflicting !== undefined && conflicting.endNs < startNs && conflicting.revision > response.revision)
+    return record;
   const revision = response.kv?.modRevision ?? deletionAfter(response.revision, writes, endNs);
   if (revision === undefined || revision <= response.revision) return record;
   // A comparison with "absent" was right to fail before the deletion, although it holds at the new revision.
@@ -145,6 +186,7 @@ function writesByKey(operations: Operations): ReadonlyMap<string, readonly Write
       revision: operations.revision.get(row),
       isDelete: operations.isDelete(row),
       startNs: operations.startNs.get(row),
+      endNs: operations.endNs.get(row),
     });
   }
   for (const writes of byKey.values()) writes.sort((a, b) => a.revision - b.revision);

@@ -215,6 +215,35 @@ test("under the profile kubernetes, a failed comparison may return a later state
   deepEqual(byProfile(failed(created().delete("a", 1, 3, at(30)), 0, null)), ["invalid", "invalid"]);
 });
 
+test("under the profile kubernetes, a failed comparison's header may be as old as its key's last change", () => {
+  const conditional = (record: OperationRecord, equals: number): OperationRecord => {
+    const condition = { target: "mod-revision", equals, wanted: "put" } as const;
+    return { ...record, request: { ...record.request, condition } };
+  };
+  /** After `a` is updated at revision 3 and `b` is created at 4, a comparison of `a` with `equals` fails. */
+  const failed = (shown: ReturnType<typeof kv>, revision: number, equals = 2): PartialHistory => {
+    const history = written().put("b", "3", 4, at(20)).get("a", shown, revision, at(30));
+    const [create, update, other, read] = history.operations as OperationRecord[];
+    return { operations: [create!, conditional(update!, 2), other!, conditional(read!, equals)] };
+  };
+  deepEqual(byProfile(failed(kv("2", 3, 2, 2), 4)), ["valid", "valid"]);
+  deepEqual(byProfile(failed(kv("2", 3, 2, 2), 3)), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(kv("2", 3, 2, 2), 3, 0)), ["invalid", "valid"]);
+  deepEqual(byProfile(failed(kv("2", 3, 2, 2), 2)), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(kv("7", 3, 2, 2), 3)), ["invalid", "invalid"]);
+  deepEqual(byProfile(failed(kv("2", 3, 2, 2), 3, 3)), ["invalid", "invalid"]);
+  const stale = verdictOf(failed(kv("1", 2), 2, 0), [], "kubernetes");
+  equal(stale.checks[0]?.findings[0]?.class, "stale read");
+});
+
+test("under the profile kubernetes, a get must match its header, from which a list of one object is watched", () => {
+  const other = written().put("b", "3", 4, at(20));
+  deepEqual(byProfile(recordsOf(other.get("a", kv("2", 3, 2, 2), 3, at(30)))), ["invalid", "invalid"]);
+  const overlapping = (revision: number) => recordsOf(written().get("a", kv("1", 2), revision, { at: [8, 20] }));
+  deepEqual(byProfile(overlapping(2)), ["valid", "valid"]);
+  deepEqual(byProfile(overlapping(3)), ["invalid", "invalid"]);
+});
+
 test("under the profile kubernetes, a failed create may return either side of a change only if it raced with it", () => {
   /** A create fails between 8 and 20 ms, with `revision` in its header. */
   const failed = (
