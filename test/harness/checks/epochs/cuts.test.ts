@@ -10,6 +10,7 @@ import type {
   OperationOutcome,
   OperationRequest,
 } from "../../../../src/harness/model/history.ts";
+import type { StoreTraits } from "../../../../src/harness/model/store-traits.ts";
 import { TINY_MARGINS } from "./cases.ts";
 import { type Compared, compare, describe, historyOfRecords } from "./equivalence.ts";
 
@@ -21,6 +22,7 @@ class Script {
   member = "n1";
   client = 0;
   isExclusive = true;
+  traits: StoreTraits | undefined;
   margins = TINY_MARGINS;
   readonly #events: RunEvent[] = [];
   readonly #delayed = new Map<HistoryRecord, number>();
@@ -44,6 +46,13 @@ class Script {
 
   get(key: string, kv: ObservedKeyValue | null, revision = this.revision, serializable = false): void {
     this.#operation({ kind: "get", key, serializable }, { kind: "ok", response: { kind: "get", revision, kv } });
+  }
+
+  /** A create of x fails, with the mod revision of `kv` in its header. */
+  failToCreate(kv: ObservedKeyValue): void {
+    const condition = { target: "mod-revision", equals: 0, wanted: "put" } as const;
+    const response = { kind: "get", revision: kv.modRevision, kv } as const;
+    this.#operation({ kind: "get", key: "x", serializable: false, condition }, { kind: "ok", response });
   }
 
   /** A put that keeps the value of x times out. */
@@ -114,6 +123,7 @@ class Script {
       watchers: 0,
       watchEventsLost: 0,
       exclusive: this.isExclusive,
+      ...(this.traits && { traits: this.traits }),
     } as const;
     const history = historyOfRecords({ header, events: this.#events }, this.#records);
     const compared = compare({ history, epochs: this.#records.length, margins: this.margins, delayed: this.#delayed });
@@ -430,4 +440,17 @@ test("the last serializable read is compared with an earlier response that its e
   script.get("x", stateOfX("1", 2, 1), script.revision - 1, true);
   script.pass({ compacts: false });
   script.expect("invalid");
+});
+
+test("under the profile kubernetes, a failed comparison's header may be released, unless its key has changed", () => {
+  for (const isChanged of [false, true]) {
+    const script = new Script();
+    script.traits = { profile: "kubernetes", deviations: [] };
+    script.put("x", "1");
+    if (isChanged) script.put("x", "2");
+    script.pass();
+    script.failToCreate({ value: "1", createRevision: 2, modRevision: 2, version: 1 });
+    script.pass();
+    script.expect(isChanged ? "invalid" : "valid");
+  }
 });
