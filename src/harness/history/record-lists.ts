@@ -52,6 +52,13 @@ const ROW_BYTES = 100;
 const RECORD_BYTES = 400;
 export const LISTED_KEY_BYTES = 300;
 const PART_BYTES = 150;
+/** What a listed key takes if the list shares its pair with an earlier one. */
+export const SHARED_KEY_BYTES = 10;
+
+/** By how much `bytesOf` overestimates lists that share this many pairs with earlier ones. */
+export function bytesSavedBy(sharedKeys: number): number {
+  return sharedKeys * (LISTED_KEY_BYTES - SHARED_KEY_BYTES);
+}
 
 /** The estimated heap use of a record, in bytes. */
 export function bytesOf(record: HistoryRecord): number {

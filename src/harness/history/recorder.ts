@@ -19,7 +19,7 @@ import { Account } from "./account.ts";
 import { type EpochEnd, HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
 import { type LimitOptions, OPERATION_IDS_MAX, Usage } from "./limits.ts";
 import { newTexts, Operations } from "./operations.ts";
-import { bytesOf, type RecordLists, recordLists } from "./record-lists.ts";
+import { bytesOf, bytesSavedBy, type RecordLists, recordLists } from "./record-lists.ts";
 import { TextTable, ValueTexts } from "./texts.ts";
 import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 
@@ -384,6 +384,12 @@ export class Recorder {
   other(record: ListRecord | CompactionRecord | LockRecord): boolean {
     this.otherRecords.push(record);
     return record.type === "lock" ? this.usage.add("lockRecords") : this.usage.add("listBytes", bytesOf(record));
+  }
+
+  /** Like `other`, for a list that has just ended and shares `sharedKeys` of its pairs with earlier lists. */
+  list(record: ListRecord, sharedKeys: number): boolean {
+    this.otherRecords.push(record);
+    return this.usage.add("listBytes", bytesOf(record) - bytesSavedBy(sharedKeys));
   }
 
   /** Records a plugin's call that has just ended. For a write, use `reserve`. */

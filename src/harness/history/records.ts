@@ -68,7 +68,8 @@ export function readHeader(input: unknown): HistoryHeader {
   if (fields["type"] !== "history")
     throw new RecordError(`the first line must be a history header, such as ${SHORTEST_HEADER}`);
   const { version = 1, members = [], exclusive = true } = fields;
-  if (version !== 1 && version !== 2) throw new RecordError(`unsupported history format version ${show(version)}`);
+  if (version !== 1 && version !== 2 && version !== 3)
+    throw new RecordError(`unsupported history format version ${show(version)}`);
   if (!Array.isArray(members) || !members.every((member) => typeof member === "string"))
     throw new RecordError("members: expected a list of names");
   if (fields["initialRevision"] === undefined)
@@ -83,6 +84,7 @@ export function readHeader(input: unknown): HistoryHeader {
   const header = { type: "history", version, run, members, initialRevision, watchers, watchEventsLost } as const;
   return {
     ...header,
+    ...(version === 3 && boolean(fields, "isEpoch", false) ? { isEpoch: true } : {}),
     ...(exclusive ? {} : { exclusive }),
     ...optional(fields, "implementation", () => oneOf(fields, "implementation", IMPLEMENTATIONS)),
     ...traitsField(readTraits(fields["traits"] ?? {})),

@@ -8,8 +8,13 @@ import type { HasTraits, Implementation } from "./store-traits.ts";
 
 export interface HistoryHeader extends HasTraits {
   readonly type: "history";
-  /** Version 2 has the same records, but only those of one epoch, so it cannot be checked without its carry. */
-  readonly version: 1 | 2;
+  /**
+   * Version 2 has the same records as 1, but only those of one epoch, so it cannot be checked without its carry.
+   * Version 3 may have compact records too, and is written only for a plan that needs them.
+   */
+  readonly version: 1 | 2 | 3;
+  /** Set in version 3 if the file has only one epoch. */
+  readonly isEpoch?: true;
   readonly run: string;
   readonly members: readonly string[];
   /** The store's revision before any of the run's keys was written: 1 for an empty store. */

@@ -128,8 +128,8 @@ test("a file that is not a history is rejected at its first line", async () => {
   assert.equal(await errorOf(), "FILE: empty file, expected a history");
   assert.match(await errorOf('{"hello":1}'), /^FILE:1: the first line must be a history header/);
   assert.match(
-    await errorOf(HEADER.replace('version":1', 'version":3')),
-    /^FILE:1: unsupported history format version 3/,
+    await errorOf(HEADER.replace('version":1', 'version":4')),
+    /^FILE:1: unsupported history format version 4/,
   );
 });
 

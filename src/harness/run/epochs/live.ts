@@ -8,6 +8,7 @@ import type { EpochFacts, EpochSpan } from "../../model/epochs.ts";
 import type { EarlyEnd, StopCause } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
+import type { HistoryHeader } from "../../model/history.ts";
 import { statusOf } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -61,7 +62,8 @@ export class LiveEpochs {
   /** Throws system errors. */
   constructor(options: LiveEpochsOptions) {
     const { folder, everyMs, clock } = options;
-    const header = { ...options.header, version: 2 } as const;
+    const header: HistoryHeader =
+      options.header.version === 3 ? { ...options.header, isEpoch: true } : { ...options.header, version: 2 };
     this.#options = options;
     appendToEpochResults(folder, header);
     this.#log = new EpochLog({

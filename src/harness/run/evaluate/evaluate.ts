@@ -76,7 +76,7 @@ export function checkTables(
  */
 export async function checkHistory(file: string, registry: Registry, options: ReadOptions = {}): Promise<Verdict> {
   const records = await readTables(file, [], options);
-  if (records.header.version === 2)
+  if (records.header.version === 2 || records.header.isEpoch)
     throw new HistoryError(
       `${displayName(file)} has only one epoch of a run: check the folder of the epoch or the run`,
     );

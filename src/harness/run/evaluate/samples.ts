@@ -54,9 +54,12 @@ export function headerOf(
   const hasUnrecordedWrites = registry.workloads.some(
     (kind) => !kind.recordsAllWrites && settingsOf(plan, kind) !== null,
   );
+  const needsCompactRecords = registry.workloads.some(
+    (kind) => settingsOf(plan, kind) !== null && kind.needsCompactRecords?.(plan),
+  );
   return {
     type: "history",
-    version: 1,
+    version: needsCompactRecords ? 3 : 1,
     run,
     members: initialMemberNames(cluster),
     initialRevision: driver.initialRevision,

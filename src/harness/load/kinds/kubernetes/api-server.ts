@@ -22,6 +22,7 @@ import { outcomeOf, reasonOf } from "../../outcomes.ts";
 import { leaseName } from "../../values.ts";
 import type { Watcher } from "../../watch.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
+import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
 
 /** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
 const LEASE_MARGIN_SECONDS = 24 * 3600;
@@ -61,6 +62,7 @@ interface ApiServerOptions {
   readonly plannedMs: number;
   readonly keys: Keys;
   readonly kv: KvWorkload;
+  readonly listedKeys: ListedKeys;
   readonly recorder: Recorder;
   /** A watcher of all keys on the same member, or null if there is none. */
   readonly watcher: Watcher | null;
@@ -201,7 +203,8 @@ export class ApiServer {
       countOnly: query.countOnly,
     });
     const result = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
-    const outcome = this.#outcome(result);
+    const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
+    const outcome = this.#outcome(result, listed);
     if (!(result instanceof GrpcError) && result.header !== null)
       recorder.identity(member, result.header, startNs, nowNs());
     if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
@@ -211,13 +214,14 @@ export class ApiServer {
       this.#lacksRangeStream = true;
       return await this.#range(connection, { ...query, stream: false });
     }
-    recorder.other({ type: "list", member, request, startNs, endNs: nowNs(), outcome });
+    recorder.list({ type: "list", member, request, startNs, endNs: nowNs(), outcome }, listed.sharedKeys);
     return outcome;
   }
 
-  #outcome(result: RangeResponse | GrpcError): ListRecord["outcome"] {
+  #outcome(result: RangeResponse | GrpcError, listed: ListedResponse): ListRecord["outcome"] {
     if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
-    const kvs = result.kvs.map((kv) => ({ key: decoder.decode(kv.key), ...this.#options.kv.observed(kv) }));
+    for (const kv of result.kvs) this.#options.listedKeys.add(listed, kv);
+    const { kvs } = listed;
     return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
   }
 

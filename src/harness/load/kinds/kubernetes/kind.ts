@@ -6,9 +6,12 @@ import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
 import type { LoadMember, WorkloadKind } from "../../kind.ts";
 import { ApiServer, type KubernetesPlan } from "./api-server.ts";
+import { ListedKeys } from "./listed-keys.ts";
 
-/** Maximum number of keys, because every list response is recorded in full. */
-const LISTED_KEYS_MAX = 5000;
+/** Up to this many keys, every list is recorded in full. Above it, a list is recorded as its difference. */
+const FULL_LIST_KEYS_MAX = 5000;
+/** Each epoch's file has every key once, and its check compares every key of every list. */
+const LISTED_KEYS_MAX = 500_000;
 const LIST_MIN_MS = 50;
 
 const settings: z.ZodType<KubernetesPlan> = z
@@ -35,6 +38,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   recordsPerSecond: ({ apiServers, listEveryMs }, { keys }) => ({
     listBytes: apiServers * (1000 / listEveryMs) * 2 * keys.count * LISTED_KEY_BYTES,
   }),
+  needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {
     settings: (draw) => ({
       apiServers: draw.integer(1, 3),
@@ -79,6 +83,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   },
   async open(plan, context) {
     const { members, prng, watchers, nowNs, onEvent } = context;
+    const listedKeys = new ListedKeys(context.keys, context.kv, context.keys.count > FULL_LIST_KEYS_MAX);
     // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
       const memberIndex = index % members.length;
@@ -88,6 +93,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         ...context,
         plan,
         index,
+        listedKeys,
         get member() {
           return member.name;
         },
