@@ -1,4 +1,5 @@
 /** Polling on an injected clock. */
+import { ProgressDeadline } from "../base/progress-deadline.ts";
 import type { Clock } from "./clock.ts";
 
 export interface PollOptions {
@@ -29,6 +30,33 @@ export async function pollUntil<T>(
     if (signal?.aborted === true || clock.monotonicMs() >= deadlineMs) return null;
     await pause(clock, intervalMs, signal);
   }
+}
+
+/**
+ * Polls until `remaining` is 0, and resolves with whether it is. It gives up on abort, or once that count has not
+ * reached a new minimum for `timeoutMs`, so many slow steps take as long as they need.
+ */
+export async function pollUntilNone(
+  remaining: () => number,
+  { timeoutMs, ...polling }: PollOptions & { readonly timeoutMs: number },
+): Promise<boolean> {
+  const { clock } = polling;
+  const first = remaining();
+  const maxMs = timeoutMs * (1 + first);
+  // Starting thousands of steps can keep this thread from seeing that any of them has ended.
+  const deadline = new ProgressDeadline({
+    startMs: clock.monotonicMs(),
+    idleMs: timeoutMs,
+    maxMs,
+    gapMaxMs: timeoutMs,
+  });
+  const isOver = (): boolean => {
+    const left = remaining();
+    deadline.observe(first - left, clock.monotonicMs());
+    return left === 0 || deadline.isExpired(clock.monotonicMs());
+  };
+  await pollUntil(isOver, polling);
+  return remaining() === 0;
 }
 
 /** Resolves after `ms` milliseconds, or when `signal` aborts during them. */

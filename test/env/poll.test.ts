@@ -1,9 +1,9 @@
-/** `pollUntil` on a manual clock. */
+/** Polling on a manual clock. */
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { pollUntil } from "../../src/env/poll.ts";
+import { pollUntil, pollUntilNone } from "../../src/env/poll.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 /** Runs timers until none is left. */
@@ -47,4 +47,17 @@ test("an abort ends the pause at once and leaves no timer or listener", async ()
 test("a failed attempt rejects", async () => {
   const polled = pollUntil(() => Promise.reject(new Error("broken")), { clock: new ManualClock(), intervalMs: 10 });
   await assert.rejects(polled, /broken/);
+});
+
+test("a count is awaited while it falls, and given up one timeout after its last new minimum", async () => {
+  const outcomeOf = async (remainingAt: (ms: number) => number) => {
+    const clock = new ManualClock();
+    const polled = pollUntilNone(() => remainingAt(clock.nowMs), { clock, intervalMs: 10, timeoutMs: 100 });
+    await runTimers(clock);
+    return [await polled, clock.nowMs];
+  };
+  const falling = (ms: number) => 10 - Math.floor(ms / 90);
+  assert.deepEqual(await outcomeOf(falling), [true, 900]);
+  assert.deepEqual(await outcomeOf((ms) => Math.max(8, falling(ms))), [false, 290]);
+  assert.deepEqual(await outcomeOf((ms) => (ms % 20 === 0 ? 2 : 1)), [false, 120]);
 });

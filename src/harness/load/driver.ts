@@ -45,13 +45,13 @@ export class LoadDriver {
 
   /**
    * Connects to every member, verifies that the key prefix is empty, creates the watches and opens the workloads.
-   * Rejects with `LoadError` on failure, or if the first three steps exceed `openMs`; nothing stays open then.
+   * Rejects with `LoadError` on failure, or if a step makes no progress for `openMs`; nothing stays open then.
    * With `keys.preload`, the watches and workloads are left to `preload`.
    */
   static async open(options: LoadOptions): Promise<LoadDriver> {
     const driver = new LoadDriver(options);
     try {
-      await driver.#connect(openMsOf(options));
+      await driver.#connect();
       if (options.plan.keys.preload !== true) await driver.#openWorkloads();
     } catch (error) {
       driver.close();
@@ -116,7 +116,6 @@ export class LoadDriver {
    */
   async preload(isShared: boolean): Promise<void> {
     const { plan, members, profile, signal, onEvent } = this.#options;
-    const openMs = openMsOf(this.#options);
     const startNs = this.#senders.nowNs();
     let failure = await preloadKeys({
       ...this.#options,
@@ -132,8 +131,10 @@ export class LoadDriver {
       ...preloadPace(plan, profile, isShared, this.#options.lacks),
     });
     this.#senders.pool?.shareKeyStates();
-    if (failure === null && !signal.aborted && !(await this.#startWatchers(openMs)) && !signal.aborted)
-      failure = `not all watches were created within ${openMs} ms`;
+    if (failure === null && !signal.aborted) {
+      const unwatched = await this.#startWatchers();
+      if (!signal.aborted) failure = unwatched;
+    }
     const keys = Math.min(this.#senders.calls.tally.ok, this.#senders.ordinaryKeys);
     this.#progress.reset();
     onEvent({
@@ -193,7 +194,7 @@ export class LoadDriver {
 
   /** Waits until this thread's clients of the operation mix are connected, at most as long as `open` does. */
   async reconnected(): Promise<void> {
-    await this.#senders.until(openMsOf(this.#options), () => this.#senders.mix.unconnected.length === 0);
+    await this.#senders.untilNone(() => this.#senders.mix.connecting);
   }
 
   /** Reports the cancelled requests and lets the workloads finish, after the last phase. */
@@ -303,24 +304,28 @@ export class LoadDriver {
     this.#senders.close();
   }
 
-  async #connect(timeoutMs: number): Promise<void> {
+  async #connect(): Promise<void> {
     const { plan, clock } = this.#options;
+    const timeoutMs = openMsOf(this.#options);
     // Workers time their own connections, from the moment at which they have loaded.
     const unreached = (await this.#senders.pool?.opened()) ?? [];
-    const until = clock.monotonicMs() + timeoutMs;
-    const left = (): number => until - clock.monotonicMs();
-    if (unreached.length === 0) await this.#senders.until(left(), () => this.#senders.mix.unconnected.length === 0);
+    if (unreached.length === 0) await this.reconnected();
     const missing = new Set([...unreached, ...this.#senders.mix.unconnected]);
     if (missing.size > 0) throw new LoadError(`no connection to ${[...missing].join(", ")} within ${timeoutMs} ms`);
     const { link } = this.#senders.mix.lasting[0] as Mix["lasting"][0];
-    this.#initialRevision = await readInitialRevision(link, this.#senders.keys, left, this.#options);
-    if (plan.keys.preload !== true && !(await this.#startWatchers(left())))
-      throw new LoadError(`not all watches were created within ${timeoutMs} ms`);
+    const untilMs = clock.monotonicMs() + timeoutMs;
+    const leftMs = (): number => untilMs - clock.monotonicMs();
+    this.#initialRevision = await readInitialRevision(link, this.#senders.keys, leftMs, this.#options);
+    const failure = plan.keys.preload === true ? null : await this.#startWatchers();
+    if (failure !== null) throw new LoadError(failure);
   }
 
-  /** Starts the watchers after the latest change, and resolves with whether all were created in time. */
-  #startWatchers(timeoutMs: number): Promise<boolean> {
-    return this.#watchers.start(Math.max(this.#initialRevision, this.newestChange) + 1, timeoutMs);
+  /** Starts the watchers after the latest change. Resolves with null once all are created, or says how many are not. */
+  async #startWatchers(): Promise<string | null> {
+    if (await this.#watchers.start(Math.max(this.#initialRevision, this.newestChange) + 1)) return null;
+    const { all } = this.#watchers;
+    const created = all.filter((watcher) => watcher.open).length;
+    return `${created} of ${all.length} watches were created, and then none for ${openMsOf(this.#options)} ms`;
   }
 
   async #openWorkloads(): Promise<void> {

@@ -151,6 +151,11 @@ export class Mix {
     return [...new Set(this.lasting.flatMap(({ member, link }) => (link.connection === null ? [member] : [])))];
   }
 
+  /** The number of lasting clients without a connection. */
+  get connecting(): number {
+    return this.lasting.filter(({ link }) => link.connection === null).length;
+  }
+
   /** Runs this thread's share of a phase. Resolves with the number of dropped requests when none is in flight. */
   run(order: PhaseOrder): Promise<number> {
     return this.whileCancelling(() => this.#run(order, this.#options.plan.phases[order.phase], this.calls));

@@ -13,7 +13,6 @@ import type { LoadMember, WorkloadKind } from "./kind.ts";
 import type { WriteBudget } from "./write-budget.ts";
 
 const OPEN_MS = 10_000;
-const OPEN_MS_PER_WATCHER = 5;
 
 export interface LoadOptions extends LimitOptions {
   readonly members: readonly LoadMember[];
@@ -46,11 +45,10 @@ export interface LoadOptions extends LimitOptions {
   readonly onEvent: (event: RunEvent) => void;
   /** Returns the current leader, or null if none is known. Default: always null. */
   readonly leader?: () => Promise<string | null>;
-  /** Timeout for connecting to all members and creating all watches. Default: see `openMsOf`. */
+  /** How long connecting to the members, or creating the watches, may make no progress. Default: 10 s. */
   readonly openMs?: number;
 }
 
-/** The time to connect and to create the watches, which grows with thousands of watchers. */
-export function openMsOf({ openMs, plan, members }: LoadOptions): number {
-  return openMs ?? Math.max(OPEN_MS, OPEN_MS_PER_WATCHER * plan.clients.watchersPerMember * members.length);
+export function openMsOf({ openMs }: LoadOptions): number {
+  return openMs ?? OPEN_MS;
 }

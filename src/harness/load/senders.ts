@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import type { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
-import { pollUntil } from "../../env/poll.ts";
+import { pollUntil, pollUntilNone } from "../../env/poll.ts";
 import { Recorder, type RecorderNames } from "../history/recorder.ts";
 import { FINAL_PHASE, PRELOAD_PHASE } from "../model/history.ts";
 import { settingsOf } from "../plan/workloads.ts";
@@ -134,6 +134,12 @@ export class Senders {
   async until(timeoutMs: number, condition: () => boolean): Promise<boolean> {
     const { clock, signal } = this.options;
     return (await pollUntil(condition, { clock, intervalMs: POLL_MS, timeoutMs, signal })) !== null;
+  }
+
+  /** Waits for a step of the set-up while `remaining` falls, and resolves with whether it has reached 0. */
+  untilNone(remaining: () => number): Promise<boolean> {
+    const { clock, signal } = this.options;
+    return pollUntilNone(remaining, { clock, intervalMs: POLL_MS, timeoutMs: openMsOf(this.options), signal });
   }
 
   /** Whether a key may hold a value of `putLarge`. */

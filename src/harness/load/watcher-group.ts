@@ -26,7 +26,7 @@ export class WatcherGroup {
   }
 
   /** Resolves with whether all watches were created in time. */
-  start(fromRevision: number, timeoutMs: number): Promise<boolean> {
+  start(fromRevision: number): Promise<boolean> {
     const senders = this.#senders;
     const { plan } = senders.options;
     this.#watchers = startWatchers({
@@ -45,7 +45,7 @@ export class WatcherGroup {
       prng: senders.otherPrng,
       loginOf: (watcher) => senders.loginOf(watcher),
     });
-    return senders.until(timeoutMs, () => this.#watchers.every((watcher) => watcher.open));
+    return senders.untilNone(() => this.#watchers.filter((watcher) => !watcher.open).length);
   }
 
   /** Ends all watches in the history, and closes all but the first `kept` watchers. It may be called again. */

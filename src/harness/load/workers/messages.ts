@@ -17,7 +17,7 @@ export interface WorkerSetup {
   /** The monotonic clock at the start of the run, and just before the worker was created. */
   readonly originMs: number;
   readonly createdMs: number;
-  /** Timeout for connecting to all members. */
+  /** How long connecting to the members may make no progress. */
   readonly connectMs: number;
   /** Seeds the random choices that are not part of the schedule. */
   readonly seed: number;

@@ -6,7 +6,7 @@ import { Login } from "../../../client/login.ts";
 import { nodeClock as clock } from "../../../env/node/clock.ts";
 import { nodeStreams } from "../../../env/node/streams.ts";
 import { tlsStreams } from "../../../env/node/streams-tls.ts";
-import { pollUntil } from "../../../env/poll.ts";
+import { pollUntilNone } from "../../../env/poll.ts";
 import { Account } from "../../history/account.ts";
 import { RelayedLog } from "../../history/relay/relayed-log.ts";
 import { StarvationMeter } from "../../host/starvation-meter.ts";
@@ -87,7 +87,7 @@ async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
  */
 async function open(): Promise<void> {
   const polling = { clock, intervalMs: POLL_MS, timeoutMs: setup.connectMs, signal: aborted.signal };
-  await pollUntil(() => mix.unconnected.length === 0, polling);
+  await pollUntilNone(() => mix.connecting, polling);
   const { unconnected } = mix;
   const pending = new Set<Login>();
   const loggingIn = mix.lasting.flatMap(({ login, link: { connection } }) => {

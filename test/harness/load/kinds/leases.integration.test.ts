@@ -36,6 +36,8 @@ class LeaseServer {
   /** While set, keepalives get no response. */
   silent = false;
   unanswered = 0;
+  /** Called for each grant and revocation. */
+  onWrite = () => {};
   streamsOpened = 0;
   connections = 0;
   #next: bigint;
@@ -47,11 +49,15 @@ class LeaseServer {
     this.gone = gone;
     this.#next = first;
     if (!grants) return;
-    this.#grpc.unary(Lease.LeaseGrant, ({ ttl }) => LeaseGrantResponse.create({ id: this.#next++, ttl }));
+    this.#grpc.unary(Lease.LeaseGrant, ({ ttl }) => {
+      this.onWrite();
+      return LeaseGrantResponse.create({ id: this.#next++, ttl });
+    });
     this.#grpc.unary(Lease.LeaseTimeToLive, ({ id }) =>
       LeaseTimeToLiveResponse.create(this.gone.has(id) ? { id, ttl: -1 } : { id, ttl: 4, grantedTtl: 5 }),
     );
     this.#grpc.unary(Lease.LeaseRevoke, ({ id }) => {
+      this.onWrite();
       this.revoked.push(id);
       this.gone.add(id);
       return LeaseRevokeResponse.create({});
@@ -102,17 +108,20 @@ interface Changes {
   readonly plan?: Partial<LeasePlan>;
   readonly leader?: string | null;
   readonly deadlineMs?: number;
-  readonly openMs?: number;
   readonly grants?: boolean;
   /** Replaces the real clock. It stands still from the moment that the leases are granted. */
   readonly manualClock?: ManualClock;
+  /** How far each grant and revocation advances that clock. */
+  readonly writeMs?: number;
 }
 
 async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<void>): Promise<void> {
-  const { plan, leader = "n1", deadlineMs = 60_000, openMs, grants = true, manualClock } = changes;
+  const { plan, leader = "n1", deadlineMs = 60_000, grants = true, manualClock } = changes;
   const clock = manualClock ?? nodeClock;
   const gone = new Set<bigint>();
   const servers = Array.from({ length: 3 }, (_, i) => new LeaseServer(grants, FIRST_LEASE - BigInt(1000 * i), gone));
+  const { writeMs } = changes;
+  if (writeMs !== undefined) for (const server of servers) server.onWrite = () => manualClock.advance(writeMs);
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
   const records = (): readonly LeaseRecord[] => recorder.lists().leases;
   try {
@@ -128,7 +137,6 @@ async function withLeases(changes: Changes, use: (scene: Fixture) => Promise<voi
       prng: new Prng(1),
       recorder,
       signal: new AbortController().signal,
-      ...(openMs === undefined ? {} : { openMs }),
     };
     // The first grants are retried on the clock until their connections are up.
     const ticking = manualClock && setInterval(() => manualClock.advance(10), 10);
@@ -240,6 +248,14 @@ test("leases are replaced one at a time, evenly spaced, so that the newest are l
     const revoked = servers.flatMap((server) => server.revoked.map(leaseName));
     assert.equal(granted().length, 8);
     assert.deepEqual(revoked.toSorted(), granted().slice(0, 5).toSorted());
+  });
+});
+
+test("granting and revoking go on for as long as they make progress", async () => {
+  const plan = { count: 600, ttlSeconds: 600, keepAliveEveryMs: 200_000 };
+  await withLeases({ plan, manualClock: new ManualClock(), writeMs: 40 }, async ({ leases, records }) => {
+    assert.equal(records().filter(({ action }) => action === "grant").length, 600);
+    assert.equal(await leases.revoke(), 0);
   });
 });
 

@@ -38,8 +38,8 @@ const ABANDONED_TTL_SECONDS = 1;
 const ABANDONED_POLL_MS = 500;
 /** How long `end` waits for a first expiry: longer than liveness allows by default, even right after a fault. */
 const FIRST_EXPIRY_TIMEOUT_MS = 25_000;
-/** Timeout for revoking all leases. */
-const REVOKE_TIMEOUT_MS = 10_000;
+/** Granting or revoking all leases gives up after this long without a success. */
+const IDLE_TIMEOUT_MS = 10_000;
 
 /** The settings of the `leases` workload. */
 export interface LeasePlan {
@@ -75,8 +75,6 @@ export interface LeasesOptions {
   readonly canceller?: Canceller | undefined;
   /** Stops the grants and the final TimeToLive requests. */
   readonly signal: AbortSignal;
-  /** Timeout for `open`. Default: 10 s plus 1 ms per lease. */
-  readonly openMs?: number;
 }
 
 /** The keepalive schedule of one lease on one stream. */
@@ -125,13 +123,13 @@ export class Leases {
   #closed = false;
 
   /**
-   * Grants the plan's leases and starts their keepalives. Rejects with `LoadError` if they are not granted in time;
+   * Grants the plan's leases and starts their keepalives. Rejects with `LoadError` if the grants make no progress;
    * nothing stays open then.
    */
   static async open(options: LeasesOptions): Promise<Leases> {
     const leases = new Leases(options);
     try {
-      await leases.#grantAll(options.openMs ?? 10_000 + options.plan.count);
+      await leases.#grantAll();
       leases.#replaceNs = leases.#nowNs();
       leases.#abandoning = leases.#abandonLeases(Number(options.plan.abandon ?? true));
     } catch (error) {
@@ -196,13 +194,13 @@ export class Leases {
   }
 
   /**
-   * Revokes all leases, to clean up an external cluster; also works after an abort. Resolves within seconds with the
-   * number of leases that could not be revoked.
+   * Revokes all leases, to clean up an external cluster; also works after an abort. Resolves with the number of
+   * leases that could not be revoked, seconds after the last that could.
    */
   async revoke(): Promise<number> {
     this.#stopKeeping();
     const { clock } = this.#options;
-    const untilMs = clock.monotonicMs() + REVOKE_TIMEOUT_MS;
+    let untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
     await Promise.all([...this.#replacing, this.#abandoning]);
     const left = [...this.#unrevoked, ...this.#abandoned];
     let kept = 0;
@@ -210,7 +208,8 @@ export class Leases {
       while (clock.monotonicMs() < untilMs) {
         const lease = left.pop();
         if (lease === undefined) return;
-        if (!(await this.#revokeOne(lease, untilMs))) kept++;
+        if (await this.#revokeOne(lease, untilMs)) untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
+        else kept++;
       }
     };
     await Promise.all(Array.from({ length: LANES }, lane));
@@ -316,17 +315,20 @@ export class Leases {
     await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
   }
 
-  async #grantAll(timeoutMs: number): Promise<void> {
+  async #grantAll(): Promise<void> {
     const { plan, clock, signal } = this.#options;
-    const untilMs = clock.monotonicMs() + timeoutMs;
+    let untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
     let next = 0;
     let reason = "no connection";
     await this.#lanes(async () => {
       if (next >= plan.count) return false;
       const index = next++;
       for (;;) {
-        const failure = await this.#grant(index % this.#members.length, untilMs - clock.monotonicMs());
-        if (failure === null) return true;
+        const failure = await this.#grant(index % this.#members.length, IDLE_TIMEOUT_MS);
+        if (failure === null) {
+          untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
+          return true;
+        }
         if (failure !== "not connected" && failure.code === StatusCode.UNIMPLEMENTED)
           throw new LoadError(
             `the target does not grant leases (${reasonOf(failure)}): remove \`leases\` from the plan, or use another target`,
@@ -338,7 +340,7 @@ export class Leases {
     });
     if (this.#grantCount < plan.count && !signal.aborted)
       throw new LoadError(
-        `${this.#grantCount} of ${plan.count} leases were granted within ${timeoutMs} ms; last error: ${reason}`,
+        `${this.#grantCount} of ${plan.count} leases were granted, and then none for ${IDLE_TIMEOUT_MS} ms; last error: ${reason}`,
       );
   }
 
