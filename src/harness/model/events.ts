@@ -39,6 +39,10 @@ export type MembershipChange =
   | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }
   | { readonly kind: "member-promoted" | "member-removed"; readonly member: string };
 
+/** What an audit does: it reads the keys and the metadata back, and compares the members' hashes. */
+export const AUDIT_PARTS = ["reads", "hashes"] as const;
+export type AuditPart = (typeof AUDIT_PARTS)[number];
+
 export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }
   | { readonly kind: "phase-ended"; readonly phase: string }
@@ -160,6 +164,8 @@ export type RunEvent = { readonly atNs: number } & (
       /** A description of the observation, for display. */
       readonly text: string;
     }
+  /** A part of an audit, which began at `startNs`, has ended. Absent up to 0.4.0. */
+  | { readonly kind: "audited"; readonly part: AuditPart; readonly startNs: number }
   /** The members' metadata was compared, in an audit or, if `isFinal`, after the load. Absent up to 0.3.0. */
   | ({
       readonly kind: "metadata-compared";
@@ -240,7 +246,10 @@ export function isSliceEvent({ kind }: RunEvent): boolean {
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
 export function isBookkeeping(event: RunEvent): boolean {
   if (event.kind === "metadata-compared") return event.mismatches.length === 0;
-  return isSliceEvent(event) || ["calls-started", "calls-ended", "caught-up", "fault-stepped"].includes(event.kind);
+  return (
+    isSliceEvent(event) ||
+    ["audited", "calls-started", "calls-ended", "caught-up", "fault-stepped"].includes(event.kind)
+  );
 }
 
 /** How the description of an injected fault says that its members lost their unsynced data. */

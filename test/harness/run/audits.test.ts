@@ -10,6 +10,7 @@ import { ReadBack } from "../../../src/harness/load/read-back.ts";
 import { HASH_AUDIT_ENTRY, type MemberHashes } from "../../../src/harness/model/hashes.ts";
 import type { CallRecord } from "../../../src/harness/model/history.ts";
 import { Availability } from "../../../src/harness/policy/availability.ts";
+import { timelinePlot } from "../../../src/harness/report/run/timeline.ts";
 import { runAudits } from "../../../src/harness/run/observe/audits.ts";
 import { HistoryBuilder } from "../checks/builder.ts";
 import { agreed } from "../checks/carried-state.ts";
@@ -40,7 +41,7 @@ async function audit(
       readBack: { round: async (mustServe) => void (mustServe("n1") && note(mustServe("n2") ? "read" : "read n1")) },
       compareMetadata,
       availability,
-      record: ({ kind }) => note(kind),
+      record: ({ kind }) => void (kind !== "audited" && note(kind)),
       recordCustom: (_, data) => note(data.isComplete ? "equal" : "incomplete"),
       clock,
       nowNs: () => nowMs * 1e6,
@@ -91,6 +92,42 @@ test("a comparison that a compaction overtakes is repeated, five times at most",
   ];
   equal(await audit((attempt) => overtaken[attempt] ?? EQUAL, 17_000), "17 read, 17.5 equal");
   equal(await audit((attempt) => overtaken[attempt % 2], 17_000), "17 read, 18 incomplete");
+});
+
+test("slow hashes keep to their share of an hour, postpone no read, and are on the timeline", async () => {
+  const { clock } = new Bench(5);
+  const ended = new AbortController();
+  const events = [];
+  const taking = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+  const audits = runAudits(
+    {
+      everyMs: 60_000,
+      cluster: { revisions: async () => ({ n1: 9, n2: 9 }), hashes: () => taking(9000).then(() => EQUAL) },
+      readBack: { round: () => taking(250) },
+      compareMetadata: async () => false,
+      availability: new Availability(["n1", "n2"]),
+      record: (event) => void events.push(event),
+      recordCustom: () => {},
+      clock,
+      nowNs: () => clock.monotonicMs() * 1e6,
+    },
+    ended.signal,
+  );
+  for (let ms = 0; ms < 3_500_000; ms += 250) {
+    clock.advance(250);
+    await setImmediate();
+  }
+  ended.abort();
+  await audits;
+  const seconds = (name: string) =>
+    events.filter(({ part }) => part === name).map(({ atNs, startNs }) => (atNs - startNs) / 1e9);
+  deepEqual(seconds("hashes"), [9, 9, 9]);
+  equal(seconds("reads").length, 57);
+  const { lanes } = timelinePlot({ plan: { phases: [] }, events, samples: { durationNs: 3500e9 }, server: null });
+  deepEqual(
+    lanes.map(({ label }) => label),
+    ["audits"],
+  );
 });
 
 test("a divergence is recorded once", async () => {

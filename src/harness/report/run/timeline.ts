@@ -1,4 +1,4 @@
-/** The report's first chart: lanes for the phases, the faults, the leaders and each member's role. */
+/** The report's first chart: lanes for the phases, the faults, the audits, the leaders and each member's role. */
 
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { timedGroups } from "../../metrics/intervals.ts";
@@ -33,7 +33,7 @@ const ROLES: readonly (LegendKey & { readonly role: MemberState })[] = [
 
 export function timelinePlot(run: TimelineRun): LanePlot {
   const apps = applicationLanes(run.appRecords ?? [], run.entryLanes ?? [], run.samples.durationNs);
-  const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), apps, memberLanes(run)];
+  const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), auditLanes(run), apps, memberLanes(run)];
   const lanes = sets.flatMap((set, i) => {
     const offset = sets.slice(0, i).flatMap(({ keys }) => keys).length;
     const shifted = (row: readonly PlotSpan[]): PlotSpan[] => row.map((span) => ({ ...span, key: span.key + offset }));
@@ -75,6 +75,18 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
   return {
     keys: [{ label: "fault", colour: "var(--band-edge)" }],
     lanes: [{ label: "faults", longLabels: "overflow", rows: [bundled(spans, "faults")] }],
+  };
+}
+
+/** Audits are load too, and may explain a rise in latency. */
+function auditLanes({ events }: TimelineRun): LaneSet {
+  const spans = events
+    .filter((event) => event.kind === "audited")
+    .map(({ startNs, atNs, part }) => ({ from: startNs, to: atNs, label: part, key: 0 }));
+  if (spans.length === 0) return { keys: [], lanes: [] };
+  return {
+    keys: [{ label: "audit", colour: "var(--series-2)" }],
+    lanes: [{ label: "audits", rows: [bundled(spans, "audits")] }],
   };
 }
 

@@ -62,19 +62,14 @@ export function eventText(event: RunEvent): string {
       return convergedText(event);
     case "watchers-waited":
       return event.caughtUp ? "every watcher has caught up" : "a watcher has not caught up";
-    case "recovery-probed": {
-      const [failure] = event.failures;
-      if (failure !== undefined)
-        return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
-      if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
-      const state = event.finalRevision === undefined ? "" : `; revision ${event.finalRevision} has the final state`;
-      if (event.noSpaceErrors !== undefined) return `recovery probe: writes were rejected for lack of space${state}`;
-      return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
-    }
+    case "recovery-probed":
+      return recoveryProbeText(event);
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "metadata-compared":
       return event.mismatches.map(mismatchText)[0] ?? "no mismatch in the members' metadata";
+    case "audited":
+      return `the audit's ${event.part} took ${formatDuration(event.atNs - event.startNs)}`;
     case "observed":
       return event.text;
     case "check-denied":
@@ -133,6 +128,15 @@ export function restoreCostText({ lostWrites, lostRevisions, downtimeNs }: Resto
 function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {
   const done = `preloaded ${plural(keys, "key")} in ${formatDuration(atNs - startNs)}`;
   return failure === undefined ? done : `${done}, and gave up (${failure})`;
+}
+
+function recoveryProbeText(event: Extract<RunEvent, { kind: "recovery-probed" }>): string {
+  const [failure] = event.failures;
+  if (failure !== undefined) return `recovery probe: ${failure.shape} failed on ${failure.member}: ${failure.reason}`;
+  if (event.members.length === 0) return "recovery probe: skipped, because the cluster does not serve";
+  const state = event.finalRevision === undefined ? "" : `; revision ${event.finalRevision} has the final state`;
+  if (event.noSpaceErrors !== undefined) return `recovery probe: writes were rejected for lack of space${state}`;
+  return `recovery probe: every request shape (${event.shapes.length}) succeeded on ${event.members.join(", ")}${state}`;
 }
 
 function convergedText(event: Extract<RunEvent, { kind: "converged" }>): string {

@@ -6,7 +6,7 @@
 import type { Clock } from "../../../env/clock.ts";
 import { Pauses } from "../../load/pause.ts";
 import type { ReadBack } from "../../load/read-back.ts";
-import type { RunEvent } from "../../model/events.ts";
+import type { AuditPart, RunEvent } from "../../model/events.ts";
 import {
   compactionOf,
   HASH_AUDIT_ENTRY,
@@ -21,6 +21,10 @@ import type { Availability } from "../../policy/availability.ts";
 const POLL_MS = 250;
 /** A compaction that overtakes a comparison leaves hashes missing or incomparable, so it is tried this often. */
 const HASH_ATTEMPTS = 5;
+/** The reads and the hashes may each take this share of the load's time, so that slow hashes postpone no read. */
+const TIME_SHARE = 0.01;
+/** Each may take this long in all, however short the load, which is too little to show in a long run's metrics. */
+const TIME_ALLOWANCE_NS = 2e9;
 
 interface AuditOptions {
   readonly everyMs: number;
@@ -37,6 +41,33 @@ interface AuditOptions {
   readonly nowNs: () => number;
 }
 
+/** One part of the audits, which is left out while it would exceed its share of the time. */
+class PacedPart {
+  readonly #part: AuditPart;
+  readonly #options: Pick<AuditOptions, "record" | "nowNs">;
+  readonly #sinceNs: number;
+  #spentNs = 0;
+  #lastNs = 0;
+
+  constructor(part: AuditPart, options: Pick<AuditOptions, "record" | "nowNs">) {
+    this.#part = part;
+    this.#options = options;
+    this.#sinceNs = options.nowNs();
+  }
+
+  /** Runs `audit` if there is time for it to take as long as it last did, and puts it on the timeline. */
+  async run(audit: () => Promise<void>): Promise<void> {
+    const { record, nowNs } = this.#options;
+    const startNs = nowNs();
+    if (this.#spentNs + this.#lastNs > Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (startNs - this.#sinceNs))) return;
+    await audit();
+    const atNs = nowNs();
+    this.#lastNs = atNs - startNs;
+    this.#spentNs += this.#lastNs;
+    record({ atNs, kind: "audited", part: this.#part, startNs });
+  }
+}
+
 /**
  * Audits the cluster until `ended` aborts, and resolves after the last request. A fault that excuses anything postpones
  * an audit. If it lasts, the keys and the metadata are still read through the members that must serve.
@@ -48,9 +79,14 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   const mustServe = (member: string): boolean => !pauses.over && availability.mustServe(member);
   let hasDiverged = false;
   let hasMetadataDiverged = false;
+  const reads = new PacedPart("reads", options);
+  const hashes = new PacedPart("hashes", options);
   const readServing = async (): Promise<void> => {
-    await readBack?.round(mustServe);
-    if (!hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
+    if (pauses.over) return;
+    await reads.run(async () => {
+      await readBack?.round(mustServe);
+      if (!hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
+    });
   };
   while (!pauses.over) {
     await pauses.wait(everyMs);
@@ -61,7 +97,10 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
     // The reads come first: a member serves them only once it has caught up after a fault.
     await readServing();
     // Members that have diverged mostly stay so, and one event proves it.
-    if (cluster !== null && !hasDiverged) hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
+    if (cluster === null || hasDiverged || !mayAudit()) continue;
+    await hashes.run(async () => {
+      hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
+    });
   }
 }
 

@@ -6,7 +6,7 @@ import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { ADMIN_RULES } from "../../model/admin.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS, LINK_EFFECTS, STANDINGS } from "../../model/consequence.ts";
 import type { FaultMetric } from "../../model/events.ts";
-import { STOP_CAUSES } from "../../model/events.ts";
+import { AUDIT_PARTS, STOP_CAUSES } from "../../model/events.ts";
 import { METADATA_SECTIONS } from "../../model/metadata.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
@@ -138,6 +138,7 @@ export const EVENT: Format<StoredEvent> = format(
       skipped: z.array(ofSection.extend({ reason: text })),
       unread: z.array(ofSection.extend({ member: text, reason: text })),
     }),
+    event.extend({ kind: z.literal("audited"), part: z.enum(AUDIT_PARTS), startNs: number }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),
     event.extend({
