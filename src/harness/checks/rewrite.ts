@@ -2,7 +2,7 @@
 import { Operations } from "../history/operations.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
-import type { CallResult } from "../model/calls.ts";
+import type { CallResult, RecordedKeyValue } from "../model/calls.ts";
 import type { ObservedKeyValue, OperationRecord, WatchEventRecord } from "../model/history.ts";
 
 type PairChange = <Kv extends ObservedKeyValue>(kv: Kv) => Kv;
@@ -22,8 +22,17 @@ export function withPairs(
   const operations = new Operations(history.operations.texts);
   for (let row = 0; row < history.operations.length; row++)
     operations.add(operationWithPair(prepare(history.operations.record(row)), change));
+  // Large lists share most of their pairs, and so must their copies.
+  const changed = new Map<RecordedKeyValue, RecordedKeyValue>();
+  const changeOnce = (kv: RecordedKeyValue): RecordedKeyValue => {
+    const copy = changed.get(kv) ?? change(kv);
+    changed.set(kv, copy);
+    return copy;
+  };
   const lists = (history.lists ?? []).map((list) =>
-    list.outcome.kind === "ok" ? { ...list, outcome: { ...list.outcome, kvs: list.outcome.kvs.map(change) } } : list,
+    list.outcome.kind === "ok"
+      ? { ...list, outcome: { ...list.outcome, kvs: list.outcome.kvs.map(changeOnce) } }
+      : list,
   );
   const calls = (history.calls ?? []).map((call) =>
     call.outcome.kind === "ok"

@@ -3,7 +3,9 @@
  * run's history, go from their columns straight to bytes: building an object and a string for each costs more than
  * sending the request.
  */
+import { assert } from "../../base/assert.ts";
 import type { HistoryRecord } from "../model/history.ts";
+import type { ListEncoder, ListLine } from "./list-differences.ts";
 import type { Operations } from "./operations.ts";
 
 /** Constant ASCII text, as words of 8 bytes: copying those is several times faster than `TypedArray.set`. */
@@ -48,11 +50,22 @@ const FIXED_MAX_BYTES = 1024;
 /** A UTF-16 code unit takes at most this many bytes in JSON, as `\u0000` does. */
 const CHARACTER_MAX_BYTES = 6;
 
-/** Every line equals `JSON.stringify` of its record. The buffer grows as needed; the caller bounds it with `take`. */
+/**
+ * Every line equals `JSON.stringify` of its record, unless a list is stored as a difference. The buffer grows as needed;
+ * the caller bounds it with `take`.
+ */
 export class Lines {
   #bytes: Buffer = Buffer.allocUnsafeSlow(FIXED_MAX_BYTES);
   #view = new DataView(this.#bytes.buffer);
   #length = 0;
+  readonly #lists: ListEncoder | null;
+  /** The remaining lines of the last record, if that is a list. */
+  #listLines: Iterator<ListLine> | null = null;
+
+  /** With `lists`, the caller must follow each record with calls of `continueList`, until that returns false. */
+  constructor(lists: ListEncoder | null = null) {
+    this.#lists = lists;
+  }
 
   /** The number of bytes since the last `take`. */
   get length(): number {
@@ -67,7 +80,20 @@ export class Lines {
   }
 
   record(record: HistoryRecord): void {
-    this.#raw(`${JSON.stringify(record)}\n`);
+    assert(this.#listLines === null, "a list is complete before the next record");
+    if (record.type === "list" && this.#lists !== null) this.#listLines = this.#lists.lines(record);
+    else this.#raw(`${JSON.stringify(record)}\n`);
+  }
+
+  /** Appends the next line of the last list. Returns false if it has no more. */
+  continueList(): boolean {
+    const next = this.#listLines?.next();
+    if (next === undefined || next.done === true) {
+      this.#listLines = null;
+      return false;
+    }
+    this.#raw(`${JSON.stringify(next.value)}\n`);
+    return true;
   }
 
   /** Appends the operation in `row`, which must have ended. */

@@ -325,7 +325,7 @@ function readKeys(fields: Fields, name: string): readonly string[] {
   throw invalidField(fields, name, "a list of keys");
 }
 
-function readList(fields: Fields): ListRecord {
+export function readList(fields: Fields): ListRecord {
   const request = object(fields["request"], "request");
   return {
     type: "list",

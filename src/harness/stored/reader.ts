@@ -3,6 +3,7 @@
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
 import { RecordError } from "../history/fields.ts";
+import { isListLine, ListDecoder } from "../history/list-differences.ts";
 import { readHeader, readRecord } from "../history/records.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RunFileError } from "./run-file-error.ts";
@@ -28,6 +29,8 @@ interface HistoryFile {
    * everything before it. Leaving the loop early closes the file.
    */
   readonly records: AsyncIterable<HistoryRecord>;
+  /** The number of pairs that the lists so far share with earlier ones. */
+  readonly sharedKeys: () => number;
 }
 
 /**
@@ -53,7 +56,9 @@ export async function openHistory(
       if (at < 0) number += lines.length;
       else {
         const header = parseLine(name, number + at, lines[at] as string, readHeader);
-        return { header, records: recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, isWanted) };
+        const lists = header.version === 3 ? new ListDecoder() : null;
+        const records = recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, isWanted, lists);
+        return { header, records, sharedKeys: () => lists?.sharedKeys ?? 0 };
       }
     }
     throw new HistoryError(`${name}: empty file, expected a history`);
@@ -69,12 +74,18 @@ async function* recordsOf(
   first: readonly string[],
   pieces: AsyncGenerator<readonly string[]>,
   isWanted: (line: string) => boolean,
+  lists: ListDecoder | null,
 ): AsyncGenerator<HistoryRecord> {
+  const read = (input: unknown, line: number): HistoryRecord | null =>
+    lists !== null && isListLine(input) ? lists.read(input) : readRecord(input, line);
+  // A later list may repeat the keys of one that is not wanted.
+  const isNeeded = (line: string): boolean => isWanted(line) || line.startsWith('{"type":"list-keys"');
   // The `finally` also closes the file when the consumer stops early.
   try {
     for (let lines = first; ; ) {
       for (const line of lines) {
-        if (!isBlank(line) && isWanted(line)) yield parseLine(name, number, line, readRecord);
+        const record = !isBlank(line) && isNeeded(line) ? parseLine(name, number, line, read) : null;
+        if (record !== null) yield record;
         number++;
       }
       const next = await pieces.next();

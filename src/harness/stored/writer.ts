@@ -4,10 +4,13 @@ import { pipeline } from "node:stream/promises";
 import { constants, createGzip, type Gzip, gzipSync } from "node:zlib";
 import type { HistoryCursor } from "../history/cursor.ts";
 import { Lines } from "../history/lines.ts";
+import { ListEncoder } from "../history/list-differences.ts";
 import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
 
 /** Batch size for the compressor: about 400 operations, which take under half a millisecond to serialize. */
 const BATCH_BYTES = 128 * 1024;
+/** The unchanged keys of a list take time but hardly any bytes, so a batch also ends after this many. */
+const BATCH_LISTED_KEYS = 2000;
 /**
  * The gzip level. Compression dominates the cost of writing: level 6 would take 50% longer for a file that is 20%
  * smaller.
@@ -20,11 +23,13 @@ const COMPRESSION_LEVEL = 1;
  */
 export class HistoryWriter {
   readonly #gzip: Gzip = createGzip({ level: COMPRESSION_LEVEL, chunkSize: BATCH_BYTES });
-  readonly #lines = new Lines();
+  readonly #lists = new ListEncoder();
+  readonly #lines: Lines;
   /** Resolves with null when the file is complete, or with the first write error. Never rejects. */
   readonly written: Promise<Error | null>;
 
   constructor(file: string, header: HistoryHeader) {
+    this.#lines = new Lines(header.version === 3 ? this.#lists : null);
     const output = createWriteStream(file);
     // A gzip member of its own (RFC 1952, section 2.2), which is readable however early the process is killed.
     output.write(gzipSync(`${JSON.stringify(header)}\n`));
@@ -39,17 +44,17 @@ export class HistoryWriter {
    * overlap.
    */
   async write(records: Iterable<HistoryRecord>): Promise<void> {
-    for (const record of records) {
-      this.#lines.record(record);
-      if (this.#lines.length >= BATCH_BYTES) await this.#compress();
-    }
-    await this.#compress();
+    const iterator = records[Symbol.iterator]();
+    await this.#writeAll(() => {
+      const next = iterator.next();
+      if (next.done !== true) this.#lines.record(next.value);
+      return next.done !== true;
+    });
   }
 
   /** Like `write(cursor.take())`, but faster. */
   async writeFrom(cursor: HistoryCursor): Promise<void> {
-    while (this.#fillBatch(cursor)) await this.#compress();
-    await this.#compress();
+    await this.#writeAll(() => cursor.appendTo(this.#lines));
   }
 
   /** Flushes the compressor, so that the records written so far are readable even if this process is killed. */
@@ -64,9 +69,17 @@ export class HistoryWriter {
     if (error !== null) throw error;
   }
 
+  /** `appendNext` appends a record to the lines, or returns false if there is none. */
+  async #writeAll(appendNext: () => boolean): Promise<void> {
+    while (this.#fillBatch(appendNext)) await this.#compress();
+    await this.#compress();
+  }
+
   /** Returns whether the batch is full. */
-  #fillBatch(cursor: HistoryCursor): boolean {
-    while (this.#lines.length < BATCH_BYTES) if (!cursor.appendTo(this.#lines)) return false;
+  #fillBatch(appendNext: () => boolean): boolean {
+    const keysMax = this.#lists.keys + BATCH_LISTED_KEYS;
+    while (this.#lines.length < BATCH_BYTES && this.#lists.keys < keysMax)
+      if (!this.#lines.continueList() && !appendNext()) return false;
     return true;
   }
 

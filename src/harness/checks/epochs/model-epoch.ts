@@ -17,7 +17,7 @@ import {
 } from "./archive.ts";
 import { type Attempt, compareWindow } from "./attempts.ts";
 import { Cut } from "./cut.ts";
-import { noRecords } from "./packed.ts";
+import { noRecords, packLists, unpackLists } from "./packed.ts";
 import { release } from "./release.ts";
 import { ALL_SERVABLE, advanceServable, type Servable } from "./servable.ts";
 import { type ArchivedKeys, Settlement } from "./settlement.ts";
@@ -86,7 +86,8 @@ export class ModelEpoch {
     const { margins = MARGINS } = options;
     const carried: Archive = { read: (wanted) => carry.archive.filter(({ partition }) => partition === wanted) };
     const archive = archiveBefore(epochs, archiveSizes, options.archive ?? carried);
-    const window = new Window(carry, { ...recorded, ...withinTraits(recorded) }, margins);
+    const unpacked = { ...carry, kept: unpackLists(carry.kept), deferred: unpackLists(carry.deferred) };
+    const window = new Window(unpacked, { ...recorded, ...withinTraits(recorded) }, margins);
     const attempt = compareWindow({ window, past, recent, archive, isLast, options });
     const { cut, next, archived } = isLast
       ? { cut: null, next: carry, archived: [] }
@@ -136,8 +137,8 @@ function cutWindow(
     epochs: epoch + 1,
     completeNs: window.completeNs,
     horizon: window.horizon,
-    kept,
-    deferred: window.deferred,
+    kept: packLists(kept),
+    deferred: packLists(window.deferred),
     unknownWrites: carry.unknownWrites + window.newWrites.length,
     past: canCut || carry.past !== null ? past : null,
     servable,

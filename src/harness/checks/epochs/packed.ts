@@ -1,4 +1,5 @@
 /** The form in which a carry has records. Plain operations, which most are, take a fifth of their usual JSON. */
+import { ListDecoder, ListEncoder, type ListLine } from "../../history/list-differences.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { ObjectRecord } from "../../history/record-lists.ts";
 import type { OperationRecord, WatchEventRecord } from "../../model/history.ts";
@@ -7,6 +8,8 @@ export interface PackedRecords {
   readonly operations: PackedOperation[];
   readonly events: WatchEventRecord[];
   readonly others: ObjectRecord[];
+  /** The lists as differences, between `packLists` and `unpackLists`. Otherwise they are among `others`. */
+  readonly lists?: readonly ListLine[];
 }
 
 type PackedOperation = OperationRecord | PlainOperation;
@@ -30,6 +33,18 @@ type PlainOperation = [
 
 export function noRecords(): PackedRecords {
   return { operations: [], events: [], others: [] };
+}
+
+/** JSON would repeat each pair that lists share. */
+export function packLists(records: PackedRecords): PackedRecords {
+  const encoder = new ListEncoder();
+  const lists = records.others.flatMap((record) => (record.type === "list" ? [...encoder.lines(record)] : []));
+  return { ...records, others: records.others.filter(({ type }) => type !== "list"), lists };
+}
+
+export function unpackLists({ lists = [], ...records }: PackedRecords): PackedRecords {
+  const decoder = new ListDecoder();
+  return { ...records, others: records.others.concat(lists.flatMap((line) => decoder.read(line) ?? [])) };
 }
 
 export function packOperation(operations: Operations, row: number): PackedOperation {

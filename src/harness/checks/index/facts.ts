@@ -30,9 +30,9 @@ export function forEachFact(
   revisions?: (revision: number) => boolean,
 ): void {
   const { operations, events } = history;
-  const reader = new FactReader(history, visit);
   const mentions = (mod: number, create: number = mod): boolean =>
     revisions === undefined || revisions(mod) || revisions(create);
+  const reader = new FactReader(history, visit, mentions);
   for (let row = 0; row < operations.length; row++)
     if (
       operations.hasValue(row)
@@ -49,9 +49,16 @@ export function forEachFact(
 class FactReader {
   readonly #history: IndexedHistory;
   readonly #visit: (fact: Fact) => void;
+  /** Whether the facts with these revisions are wanted. */
+  readonly #mentions: (mod: number, create?: number) => boolean;
   #source = 0;
 
-  constructor(history: IndexedHistory, visit: (fact: Fact) => void) {
+  constructor(
+    history: IndexedHistory,
+    visit: (fact: Fact) => void,
+    mentions: (mod: number, create?: number) => boolean,
+  ) {
+    this.#mentions = mentions;
     this.#history = history;
     this.#visit = visit;
   }
@@ -143,15 +150,15 @@ class FactReader {
     skipped: Map<Key, unknown>,
   ): void {
     const { store } = this.#history;
-    const returned = new Set<Key>();
     for (const kv of kvs) {
+      if (!this.#mentions(kv.modRevision, kv.createRevision)) continue;
       const key = store.key(kv.key);
-      returned.add(key);
       if (!skipped.has(key)) this.#state(key, at, call.keysOnly ? shownState(kv, true) : stateOf(kv));
     }
     const isFiltered = call.minModRevision || call.maxModRevision || call.minCreateRevision || call.maxCreateRevision;
-    if (more || isFiltered || call.countOnly) return;
-    for (const key of store.keysIn(call)) if (!returned.has(key) && !skipped.has(key)) this.#state(key, at, null);
+    if (more || isFiltered || call.countOnly || !this.#mentions(at)) return;
+    const returned = new Set(kvs.map(({ key }) => key));
+    for (const key of store.keysIn(call)) if (!returned.has(key.name) && !skipped.has(key)) this.#state(key, at, null);
   }
 
   #unchangedSince(key: Key, modRevision: number, until: number): void {

@@ -112,7 +112,12 @@ export class ResponseComparison {
     const { limit = 0 } = call;
     const length = limit > 0 ? Math.min(limit, kvs.length) : kvs.length;
     const maximum = call.countOnly ? 0 : limit || got.kvs.length;
-    if (got.kvs.length > maximum) return wrongField("number of keys", got.kvs.length, `at most ${maximum}`);
+    if (got.kvs.length > maximum) {
+      const wanted = new Set(kvs.slice(0, length).map(({ key }) => key.name));
+      // A key that the response has twice is no longer wanted the second time.
+      const extra = got.kvs.find(({ key }) => !wanted.delete(key)) as RecordedKeyValue;
+      return wrongField("number of keys", `${got.kvs.length}, with ${extra.key},`, `at most ${maximum}`);
+    }
     const difference = this.#kvs(call, at, kvs, length, got.kvs);
     if (difference !== null) return difference;
     if (got.count !== count) return wrongField("count", got.count, count, got.count < got.kvs.length);
@@ -129,7 +134,15 @@ export class ResponseComparison {
   ): Difference | null {
     const returned: KeyChange[] = [];
     let byName: Map<string, KeyChange> | null = null;
-    for (const [i, kv] of got.entries()) {
+    for (let i = 0; i < got.length; i++) {
+      const kv = got[i] as RecordedKeyValue;
+      const next = expected[i];
+      // Nearly every key of a long list is the expected one, which needs no lookup.
+      if (next?.key.name === kv.key && !call.keysOnly && isSameState(next, stateOf(kv))) {
+        this.#matched(next);
+        returned.push(next);
+        continue;
+      }
       if (!inRange(kv.key, call)) return wrongField("key", kv.key, "a key in the requested range");
       if (call.keysOnly && kv.value !== "") return wrongField("value", kv.value, "none with keys_only");
       if (expected[i]?.key.name !== kv.key) byName ??= new Map(expected.map((change) => [change.key.name, change]));
@@ -142,8 +155,11 @@ export class ResponseComparison {
       returned.push(change);
     }
     if (byName === null && got.length === length) return null;
-    const distinct = new Set(returned);
-    if (distinct.size < returned.length) return wrongField("keys", "one key twice", "each key once");
+    const distinct = new Set<KeyChange>();
+    for (const change of returned) {
+      if (distinct.has(change)) return wrongField("keys", `${change.key.name} twice`, "each key once");
+      distinct.add(change);
+    }
     for (const [i, change] of expected.slice(0, length).entries()) {
       const other = returned[i];
       if (other !== undefined && sortField(other, call) === sortField(change, call)) continue;

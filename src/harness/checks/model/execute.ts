@@ -1,5 +1,6 @@
 /** The reference model's behaviour: what etcd changes and returns for a request to its KV service. */
 import type { Call, CallResult, PutCall, RangeCall, TxnCall, TxnCompare } from "../../model/calls.ts";
+import type { Snapshots } from "./snapshots.ts";
 import { type Key, type KeyChange, type KeyState, live, type ModelStore, precedes, toValue, UNKNOWN } from "./store.ts";
 
 /** The response that etcd would send. `revision` is that of its header. */
@@ -32,10 +33,22 @@ export class Execution {
   readonly #store: ModelStore;
   readonly #revision: number;
   readonly #writer: number;
+  readonly #snapshots: Snapshots | undefined;
   #written: Map<Key, KeyChange> | null = null;
 
-  /** With a `recorded` response, transactions take the branches that it reports, whatever their comparisons say. */
-  constructor(store: ModelStore, revision: number, writer: number, call: Call, recorded?: CallResult) {
+  /**
+   * With a `recorded` response, transactions take the branches that it reports, whatever their comparisons say.
+   * `snapshots` of the store only save time.
+   */
+  constructor(
+    store: ModelStore,
+    revision: number,
+    writer: number,
+    call: Call,
+    recorded?: CallResult,
+    snapshots?: Snapshots,
+  ) {
+    this.#snapshots = snapshots;
     this.#store = store;
     this.#revision = revision;
     this.#writer = writer;
@@ -80,24 +93,34 @@ export class Execution {
   #range(call: RangeCall): Expected {
     const { revision = 0, limit = 0, sortOrder, sortTarget = "key" } = call;
     if (revision > this.#revision) this.errors.push("future revision");
-    const all: KeyChange[] = [];
-    for (const key of this.#store.keysIn(call)) {
-      const kv = revision > 0 ? key.at(revision) : this.#current(key);
-      if (kv !== null) all.push(kv);
-    }
     const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = call;
-    let kvs = call.countOnly ? [] : all;
-    if (minModRevision || maxModRevision || minCreateRevision || maxCreateRevision)
+    const isFiltered = Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
+    // Without a sort order, etcd fetches one key more than the limit in key order, and only then sorts by the target.
+    const length = !isFiltered && sortOrder === undefined && limit > 0 ? limit + 1 : Infinity;
+    const { kvs: fetched, count } = this.#fetch(call, length);
+    let kvs = call.countOnly ? [] : fetched;
+    if (isFiltered)
       kvs = kvs.filter(
         (kv) =>
           isWithin(kv.modRevision, minModRevision, maxModRevision) &&
           isWithin(kv.createRevision, minCreateRevision, maxCreateRevision),
       );
-    // Without a sort order, etcd fetches one key more than the limit in key order, and only then sorts by the target.
-    else if (sortOrder === undefined && limit > 0) kvs = kvs.slice(0, limit + 1);
     const sign = sortOrder === "descend" ? -1 : 1;
     if (sign < 0 || sortTarget !== "key") kvs.sort((a, b) => sign * order(sortField(a, call), sortField(b, call)));
-    return { kind: "range", revision: this.#header, at: revision || this.#header, kvs, count: all.length };
+    return { kind: "range", revision: this.#header, at: revision || this.#header, kvs, count };
+  }
+
+  /** The first `length` keys that exist in the range, and the number of all that do. */
+  #fetch(call: RangeCall, length: number): { readonly kvs: KeyChange[]; readonly count: number } {
+    const { revision = 0 } = call;
+    if (this.#snapshots !== undefined && length < Infinity && this.#written === null)
+      return this.#snapshots.page(call, revision > 0 ? revision : this.#revision, length);
+    const all: KeyChange[] = [];
+    for (const key of this.#store.keysIn(call)) {
+      const kv = revision > 0 ? key.at(revision) : this.#current(key);
+      if (kv !== null) all.push(kv);
+    }
+    return { kvs: all.slice(0, length), count: all.length };
   }
 
   #current(key: Key): KeyChange | null {

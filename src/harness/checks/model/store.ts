@@ -150,13 +150,18 @@ export class ModelStore {
     return keys.slice(before(key), rangeEnd === "\0" ? keys.length : before(rangeEnd));
   }
 
+  /** Called when the state from `revision` on changes. */
+  onChange: (revision: number) => void = () => {};
+
   append(change: KeyChange): void {
+    this.onChange(change.modRevision);
     change.index = this.log.push(change) - 1;
     change.key.changes.push(change);
   }
 
   /** Removes the changes from `revision` on. */
   truncate(revision: number): void {
+    this.onChange(revision);
     while ((this.log.at(-1)?.modRevision ?? -1) >= revision) this.log.pop()?.key.changes.pop();
   }
 

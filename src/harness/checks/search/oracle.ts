@@ -7,6 +7,8 @@ import { executedCalls, rangesOf } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
 import { Execution } from "../model/execute.ts";
+import { KeySet } from "../model/key-set.ts";
+import { Snapshots } from "../model/snapshots.ts";
 import type { Key, KeyChange } from "../model/store.ts";
 import type { Constraint } from "./log-search.ts";
 import type { Prover } from "./prover.ts";
@@ -17,12 +19,16 @@ export class Oracle {
   readonly prover: Prover;
   /** The keys that other clients changed, which the model cannot follow, and whether the history puts them too. */
   readonly sharedKeys: ReadonlyMap<Key, boolean>;
+  readonly #shared: KeySet;
+  readonly #snapshots: Snapshots;
 
   constructor(gaps: Gaps, prover: Prover) {
     this.history = gaps.history;
     this.gaps = gaps;
     this.prover = prover;
     this.sharedKeys = keysOfOthers(gaps.history, gaps.observed);
+    this.#shared = new KeySet(this.sharedKeys.keys());
+    this.#snapshots = new Snapshots(gaps.history.store);
   }
 
   /** The revision at which request `i` was executed: the one before its own if it wrote. */
@@ -52,7 +58,7 @@ export class Oracle {
     const {
       expected,
       errors: [error],
-    } = new Execution(store, revision, i, call, result);
+    } = new Execution(store, revision, i, call, result, this.#snapshots);
     if (error !== undefined) return wrongField("outcome", "success", `the error "${error}"`, error !== "key not found");
     return new ResponseComparison(store, revision, matched).difference(call, expected, result);
   }
@@ -67,10 +73,9 @@ export class Oracle {
     return rangesOf(call).some((range) => {
       if ((("revision" in range && (range.revision as number)) || revision) < initialRevision)
         return initialRevision > 1;
-      const keys = store.keysIn(range);
-      if (keys.some((key) => this.sharedKeys.has(key))) return true;
+      if (this.#shared.someIn(range)) return true;
       if (!this.gaps.mayHaveOldKeys || difference.kind === "state") return false;
-      return Boolean(range.rangeEnd) || keys.some((key) => key.lastChange(revision) === null);
+      return Boolean(range.rangeEnd) || store.key(range.key).lastChange(revision) === null;
     });
   }
 
@@ -91,8 +96,9 @@ export class Oracle {
       }
     for (const [at, { call, result, revision }] of timelines.size === 0 ? [] : history.entries.entries()) {
       if (call === null || result === null) continue;
-      const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
-      if (!keys.some((key) => timelines.has(key)) || keys.some((key) => this.sharedKeys.has(key))) continue;
+      const ranges = rangesOf(call);
+      if (!ranges.some((range) => prover.timelineKeys.someIn(range))) continue;
+      if (ranges.some((range) => this.#shared.someIn(range))) continue;
       const i = history.operations.length + at;
       if (history.isReleased(this.oldestRead(i))) continue;
       const isMet = (): boolean => {

@@ -8,14 +8,18 @@ import type { CandidateWrite } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import { comparisons, rangesOf } from "../index/calls.ts";
 import type { Difference } from "../model/difference.ts";
-import type { Key } from "../model/store.ts";
+import { KeySet } from "../model/key-set.ts";
+import { inRange, type Key } from "../model/store.ts";
 import type { Unexplained } from "./unexplained.ts";
 
 export class Prover {
+  /** The keys that have a timeline. */
+  readonly timelineKeys: KeySet;
   readonly #gaps: Gaps;
 
   constructor(gaps: Gaps) {
     this.#gaps = gaps;
+    this.timelineKeys = new KeySet(gaps.timelines.keys());
   }
 
   /** Whether every log that explains the other responses gives the key the same state at `revision`. */
@@ -76,7 +80,9 @@ export class Prover {
     const ranges = difference.kind === "branch" ? difference.txn.compare : rangesOf(call);
     return ranges.every((range) => {
       const at = ("revision" in range && (range.revision as number)) || revision;
-      return this.#gaps.history.store.keysIn(range).every((key) => this.isCertain(key, at));
+      // A key is certain unless it has a timeline or a guess.
+      if (this.timelineKeys.someIn(range, (key) => !this.isCertain(key, at))) return false;
+      return [...this.#gaps.guessedFrom.keys()].every((key) => !inRange(key.name, range) || this.isCertain(key, at));
     });
   }
 

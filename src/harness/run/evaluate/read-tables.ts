@@ -4,7 +4,7 @@ import { getHeapStatistics } from "node:v8";
 import type { OnProgress } from "../../checks/progress.ts";
 import { implementationOf } from "../../cluster/implementation.ts";
 import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
-import { bytesOf, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
+import { bytesOf, bytesSavedBy, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -43,7 +43,7 @@ export async function readTables(
   events: readonly RunEvent[],
   { bytesMax = getHeapStatistics().heap_size_limit, content, onProgress }: ReadOptions = {},
 ): Promise<ReadTables> {
-  const { header, records } = await openHistory(file, content);
+  const { header, records, sharedKeys } = await openHistory(file, content);
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   let others: ObjectRecord[] = [];
@@ -61,7 +61,7 @@ export async function readTables(
     for await (const record of records) {
       if (++count % RECORDS_PER_STATUS === 0) onProgress?.(`reading the history: ${plural(count, "record")}`);
       bytes += bytesOf(record);
-      if (bytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
+      if (bytes - bytesSavedBy(sharedKeys()) > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
       if (record.type !== "event" || record.atNs !== response[0]?.atNs) endResponse();
       if (record.type === "operation") operations.add(record);
       else if (record.type === "event") response.push(record);

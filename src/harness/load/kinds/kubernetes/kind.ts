@@ -1,7 +1,10 @@
 /** The workload `kubernetes`: settings, validation and setup of the simulated API servers. */
 import { z } from "zod";
-import { LISTED_KEY_BYTES } from "../../../history/record-lists.ts";
-import { MEMBERS_MAX } from "../../../model/plan.ts";
+import { MESSAGE_MAX_BYTES } from "../../../../grpc/messages.ts";
+import type { Amounts } from "../../../history/limits.ts";
+import { LISTED_KEY_BYTES, SHARED_KEY_BYTES } from "../../../history/record-lists.ts";
+import { meanValueBytes } from "../../../model/data-set.ts";
+import { MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
 import type { LoadMember, WorkloadKind } from "../../kind.ts";
@@ -13,6 +16,8 @@ const FULL_LIST_KEYS_MAX = 5000;
 /** Each epoch's file has every key once, and its check compares every key of every list. */
 const LISTED_KEYS_MAX = 500_000;
 const LIST_MIN_MS = 50;
+/** The most that a key takes in a response besides its prefix and its value: its digits, revisions, lease and tags. */
+const KEY_OVERHEAD_BYTES = 50;
 
 const settings: z.ZodType<KubernetesPlan> = z
   .strictObject({
@@ -34,10 +39,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
   settings,
-  // Each round lists the keys twice: in pages, and whole.
-  recordsPerSecond: ({ apiServers, listEveryMs }, { keys }) => ({
-    listBytes: apiServers * (1000 / listEveryMs) * 2 * keys.count * LISTED_KEY_BYTES,
-  }),
+  recordsPerSecond,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {
     settings: (draw) => ({
@@ -68,9 +70,13 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
     // The API servers begin operations of their own, and choose the lease that the mix's updates attach.
     const alone = "must be 1 with `kubernetes`, whose API servers write together with the operation mix";
+    const tooLarge = `is too large for ${count} keys with \`kubernetes\`, whose list of all keys must fit a gRPC message of 2 GiB`;
     return [
       ...((plan.clients.workers ?? 1) > 1 ? [{ path: ["clients", "workers"], message: alone }] : []),
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
+      ...(count > FULL_LIST_KEYS_MAX && count <= LISTED_KEYS_MAX && wholeListBytes(plan) > MESSAGE_MAX_BYTES
+        ? [{ path: ["keys", "valueBytes"], message: tooLarge }]
+        : []),
       ...(hasOperation(plan, "rewrite")
         ? [
             {
@@ -114,3 +120,16 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     };
   },
 };
+
+function recordsPerSecond({ apiServers, listEveryMs }: KubernetesPlan, { keys, phases }: Plan): Partial<Amounts> {
+  // Each round lists the keys twice: in pages, and whole.
+  const listed = apiServers * (1000 / listEveryMs) * 2 * keys.count;
+  if (keys.count <= FULL_LIST_KEYS_MAX) return { listBytes: listed * LISTED_KEY_BYTES };
+  // Each request may change a key, which then needs a pair of its own. The rate of a closed loop is not known.
+  const rates = phases.map(({ loop }) => (loop.kind === "closed" ? 0 : Math.max(loop.ratePerSecond, loop.to ?? 0)));
+  return { listBytes: listed * SHARED_KEY_BYTES + Math.min(listed, Math.max(...rates)) * LISTED_KEY_BYTES };
+}
+
+function wholeListBytes({ keys }: Plan): number {
+  return keys.count * (Buffer.byteLength(keys.prefix) + meanValueBytes(keys) + KEY_OVERHEAD_BYTES);
+}
