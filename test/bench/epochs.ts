@@ -13,7 +13,7 @@ import { setImmediate } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { checkEpoch } from "../../src/harness/checks/epochs/step.ts";
 import { ArchiveFiles } from "../../src/harness/run/epochs/archive-files.ts";
-import { MODEL_OPTIONS } from "../harness/checks/epochs/equivalence.ts";
+import { asStored, MODEL_OPTIONS } from "../harness/checks/epochs/equivalence.ts";
 import { streamOf } from "../harness/checks/epochs/stream.ts";
 
 const GROWTH_MAX = 1.5;
@@ -39,24 +39,24 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 const archive = new ArchiveFiles(folder);
 const checks = ["linearizable", "serializable", ...(values.watched ? ["watch"] : [])];
 const peakMegabytes = (): number => Math.round((process.resourceUsage().maxRSS * 1024) / 1e6);
-let carry = "null";
+let stored: ReturnType<typeof asStored> | undefined;
 let checked = 0;
 let archived = 0;
 let printed = 0;
 let baselineMegabytes = 0;
 for (const segment of streamOf({ operations, ratePerSecond: 5000, keys: 1000, isWatched: values.watched })) {
-  const result = checkEpoch(JSON.parse(carry), segment, { ...MODEL_OPTIONS, checks, archive });
+  const result = checkEpoch(stored?.carry ?? null, segment, { ...MODEL_OPTIONS, checks, archive });
   const failed = result.checks.find(({ verdict }) => verdict !== "valid");
   if (failed !== undefined)
     throw new Error(`after ${checked} operations: ${failed.findings[0]?.text ?? failed.summary}`);
   archive.add(result.archived);
-  carry = JSON.stringify(result.carry);
+  stored = asStored(result.carry);
   checked += segment.operations.length;
   archived += result.archived.length;
   if (checked >= baseline) baselineMegabytes ||= peakMegabytes();
   if (segment.isLast || checked - printed >= operations / PROGRESS_LINES) {
     printed = checked;
-    const sizes = `peak ${peakMegabytes()} MB, carry ${(carry.length / 1e6).toFixed(1)} MB, ${archived} writes archived`;
+    const sizes = `peak ${peakMegabytes()} MB, carry ${(stored.bytes / 1e6).toFixed(1)} MB, ${archived} writes archived`;
     console.log(`${checked} operations: ${sizes}, ${(process.cpuUsage().user / 1e6).toFixed(0)} s CPU`);
   }
   // Lets a signal through.

@@ -14,6 +14,7 @@ import { simpleCalls } from "./index/calls.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
 import { checkMetadata } from "./metadata.ts";
+import { NameSet, type PackedNames } from "./name-set.ts";
 
 /**
  * After the faults have healed, every member must reach the same revision (in a shared store: at least that of the last
@@ -42,7 +43,7 @@ export const CONVERGED: ModelCheckKind = {
     const written = writtenSoFar(history, epoch);
     epoch.carry(written);
     const { last, count: checked } = written;
-    const unread = written.unread.length;
+    const unread = epoch.isLast ? new NameSet(written.unread).size : 0;
     const remaining = finalMembers(header.members, events);
     const exempt = exemptMembers(events, remaining);
     const members = remaining.filter((member) => !exempt.includes(member));
@@ -72,7 +73,7 @@ interface Written {
   /** The revision of the load's last one. */
   readonly last: number;
   /** The keys that the preload or the operation mix wrote, but no final read shows. */
-  readonly unread: readonly string[];
+  readonly unread: PackedNames;
 }
 
 function writtenSoFar(history: IndexedHistory, epoch: Epoch): Written {
@@ -81,27 +82,29 @@ function writtenSoFar(history: IndexedHistory, epoch: Epoch): Written {
   const { operations, writes } = history;
   const final = operations.texts.phases.code(FINAL_PHASE);
   const isFinal = (i: number): boolean => i < operations.length && operations.phase.get(i) === final;
-  const unread = new Set(earlier.unread.map((name) => history.store.key(name)));
+  const { keys } = operations.texts;
+  const unread = new NameSet(earlier.unread);
   const isPreloading = !epoch.isLast && !events.some(({ kind }) => kind === "phase-started");
   const preloadedNs = events.find(({ kind }) => kind === "preloaded")?.atNs ?? (isPreloading ? epoch.untilNs : 0);
+  const written = new Set<number>();
   for (const i of writes) {
     const call = history.entry(i)?.call;
-    if (call == null) unread.add(history.keyOf(operations.key.get(i)));
-    else if (history.startNs(i) < preloadedNs)
-      for (const { key } of simpleCalls(call)) unread.add(history.store.key(key));
+    if (call == null) written.add(operations.key.get(i));
+    else if (history.startNs(i) < preloadedNs) for (const { key } of simpleCalls(call)) unread.add(key);
   }
+  for (const code of written) unread.add(keys.text(code));
   for (let row = 0; row < operations.length; row++) {
     if (!isFinal(row) || !operations.isGet(row) || !operations.isOk(row)) continue;
     const range = operations.details(row)?.range;
-    if (range === undefined) unread.delete(history.keyOf(operations.key.get(row)));
-    else for (const key of history.store.keysIn({ key: range.from, rangeEnd: range.to })) unread.delete(key);
+    if (range === undefined) unread.delete({ key: keys.text(operations.key.get(row)) });
+    else unread.delete({ key: range.from, rangeEnd: range.to });
   }
   // The marker write for lagging watchers comes after the members have reported their revisions.
   const last = writes.findLast((i) => !isFinal(i));
   return {
     count: earlier.count + writes.length,
     last: Math.max(earlier.last, last === undefined ? 0 : history.revision(last)),
-    unread: Array.from(unread, ({ name }) => name),
+    unread: unread.pack(),
   };
 }
 

@@ -5,6 +5,7 @@ import { hasAnyOperation } from "../plan/checks.ts";
 import { ownIdentities } from "./deviations.ts";
 import { settlesIn, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { identityAnomalies } from "./identity.ts";
+import type { IndexedHistory } from "./index/history.ts";
 import type { ModelCheckKind } from "./kind.ts";
 
 export const LINEARIZABLE: ModelCheckKind = {
@@ -21,7 +22,7 @@ export const LINEARIZABLE: ModelCheckKind = {
     const { history } = analysis.replay;
     const operations = plural(analysis.uses("linearizable"), "operation");
     // An epoch does not know the keys that were deleted long ago.
-    const keys = `${history.past === null || history.continuation?.isRestored ? "" : "at least "}${plural(history.store.keys.length, "key")}`;
+    const keys = `${history.past === null || history.continuation?.isRestored ? "" : "at least "}${plural(keyCountOf(history), "key")}`;
     const unknown = `${plural(analysis.uses("linearizable", "unknown writes"), "write")} of unknown outcome`;
     const finalReads = analysis.uses("linearizable", "final reads");
     const finals = finalReads === 0 ? "" : ` and ${plural(finalReads, "final read")}`;
@@ -35,3 +36,10 @@ export const LINEARIZABLE: ModelCheckKind = {
     });
   },
 };
+
+/** The number of keys that existed at the cut, or that the history names. */
+function keyCountOf({ past, store }: IndexedHistory): number {
+  let count = past?.keyCount ?? 0;
+  for (const key of store.loaded) if (past === null || key.at(past.cut) === null) count++;
+  return count;
+}

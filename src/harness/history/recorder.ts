@@ -26,8 +26,8 @@ import { type DeliveredEvent, WatchEvents } from "./watch-events.ts";
 /** In characters of JSON. */
 const CUSTOM_ENTRY_MAX_BYTES = 64 * 1024;
 
-/** The operations that stay in memory after their epoch, for the progress line and the recovery probe. */
-const RECENT_OPERATIONS = 100_000;
+/** The operations that outlast their epoch in memory, for the progress line, the preload and the recovery probe. */
+export const RECENT_OPERATIONS = 100_000;
 
 const CLASSES = OPERATION_CLASSES.map((name) => OPERATIONS[name]);
 

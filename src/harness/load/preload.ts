@@ -1,5 +1,6 @@
 /** Creates every key of the operation mix before the first phase, and records those writes in the history. */
 import { ProgressDeadline } from "../../base/progress-deadline.ts";
+import { RECENT_OPERATIONS } from "../history/recorder.ts";
 import type { ApiRow } from "../model/api-rows.ts";
 import { isBatched, valuesIn } from "../model/data-set.ts";
 import { classifyError } from "../model/etcd-errors.ts";
@@ -17,6 +18,8 @@ const BATCH_MAX_KEYS = 128;
 const IN_FLIGHT_BYTES = 2 * 1024 * 1024;
 /** The plan's deadline may be meant to provoke timeouts. */
 const DEADLINE_MIN_NS = 10e9;
+/** A round reads its outcomes back from the recorder, which keeps only so many across the end of an epoch. */
+const ROUND_MAX_REQUESTS = RECENT_OPERATIONS;
 const RETRY_PAUSE_MS = 100;
 /** The preload gives up after this long without a success, or after this long plus `KEY_TIMEOUT_MS` for each key. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -109,7 +112,7 @@ function roundRobin(clients: BatchOptions["clients"]): () => number {
   };
 }
 
-/** Sends requests 0 to `count` - 1 until each has succeeded, in rounds that end at their first error. */
+/** Sends requests 0 to `count` - 1 until each has succeeded, in rounds that end early at an error. */
 async function sendAll(
   options: PreloadOptions,
   count: number,
@@ -136,6 +139,7 @@ async function sendAll(
       next() {
         const hadError = tally.failed > before.failed || tally.unknown > before.unknown;
         if (hadError || isExpired() || (fresh === count && retries.length === 0)) return false;
+        if (sent.length === ROUND_MAX_REQUESTS) return false;
         const index = retries.shift() ?? fresh++;
         sent.push(index);
         Object.assign(this, requestOf(index));
@@ -153,6 +157,6 @@ async function sendAll(
     }
     if (signal.aborted || (fresh === count && retries.length === 0)) return null;
     if (isExpired()) return failure;
-    await new Promise<void>((resolve) => clock.after(RETRY_PAUSE_MS, resolve));
+    if (retries.length > 0) await new Promise<void>((resolve) => clock.after(RETRY_PAUSE_MS, resolve));
   }
 }

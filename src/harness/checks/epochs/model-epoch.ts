@@ -25,7 +25,7 @@ import { partitionOf, withKeysOf } from "./unknown-writes.ts";
 import { floorOfWatches, releasesNotice } from "./watches.ts";
 import { MARGINS, type Margins, type Segment, Window, type WindowCarry } from "./window.ts";
 
-/** What the model leaves to the next epoch. It survives JSON. */
+/** What the model leaves to the next epoch. */
 export interface ModelCarry extends WindowCarry {
   /** The number of epochs so far. */
   readonly epochs: number;

@@ -3,7 +3,7 @@ import type { ObjectRecord } from "../../history/record-lists.ts";
 import type { CompactionRecord } from "../../model/history.ts";
 import { simpleCalls } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
-import { type Past, type PastResponse, packLog } from "../index/past.ts";
+import { advanceKeys, type Past, type PastResponse } from "../index/past.ts";
 import type { Replay } from "../replay/replay.ts";
 import type { OldLease, UnknownWrite } from "./archive.ts";
 import type { Attempt } from "./attempts.ts";
@@ -39,10 +39,12 @@ export function release(cut: Cut, inputs: Inputs): Remainder {
   const { operations, records, fromNs } = stayingRequests(history, cut);
   // The records that stay or are yet to come all started after this time.
   const quietNs = Math.min(fromNs, cut.beforeNs) - margins.inFlightNs;
-  const log = packLog(history.store, cut.floor, cut.revision);
+  const released = history.store.log.filter(
+    ({ modRevision }) => history.initialRevision < modRevision && modRevision <= cut.revision,
+  );
   const watches = cutWatches(history, cut);
   const writes = cutWrites(cut, inputs, Math.min(fromNs, cut.beforeNs) - margins.recentNs);
-  const named = leasesInUse(history, operations, records, log, writes.recent);
+  const named = leasesInUse(history, operations, records, cut, writes.recent);
   const leases = cutLeases(replay, cut, records, archivedKeys);
   const isInUse = (lease: OldLease): boolean =>
     named.has(lease.id) || lease.records.some(({ endNs }) => endNs >= quietNs);
@@ -54,10 +56,10 @@ export function release(cut: Cut, inputs: Inputs): Remainder {
   const past: Past = {
     floor: cut.floor,
     cut: cut.revision,
-    ...log,
-    gaps: log.changes
-      .map(([, , , revision]) => revision)
-      .filter((revision) => revision > cut.floor && history.isUnacknowledged(revision)),
+    ...advanceKeys(history.past, released, cut.floor),
+    gaps: [...(history.past?.gaps ?? []), ...released.map(({ modRevision }) => modRevision)].filter(
+      (revision) => revision > cut.floor && history.isUnacknowledged(revision),
+    ),
     known: gaps.clock.knownBetween(cut.floor, cut.revision),
     compacted,
     healed: attempt.compactions.healed.filter(({ revision }) => Number.isFinite(revision)),
@@ -121,11 +123,16 @@ function leasesInUse(
   history: IndexedHistory,
   operations: readonly number[],
   records: ReadonlySet<ObjectRecord>,
-  { changes }: Pick<Past, "changes">,
+  cut: Cut,
   writes: readonly UnknownWrite[],
 ): Set<string | null> {
   const ids = new Set<string | null>();
-  for (const [, , , , , lease] of changes) ids.add(lease);
+  // Every key with a lease is loaded.
+  for (const key of history.store.loaded) {
+    ids.add(key.at(cut.floor)?.lease ?? null);
+    for (const { modRevision, lease } of key.changes)
+      if (cut.floor < modRevision && modRevision <= cut.revision) ids.add(lease);
+  }
   for (const row of operations) ids.add(history.operations.lease(row));
   const steps = [...records].flatMap((record) => (record.type === "call" ? simpleCalls(record.request) : []));
   for (const step of [...steps, ...writes.flatMap(changingSteps)]) if (step.kind === "put") ids.add(step.lease ?? "");

@@ -15,7 +15,7 @@ const SETTLING_MS = 60_000;
 /** The same for a cluster with slow elections, in election timeouts. */
 const SETTLING_ELECTIONS = 10;
 
-/** What the checks of one epoch leave to the next. It survives JSON. */
+/** What the checks of one epoch leave to the next. It survives JSON, except for the layers of its past. */
 export interface Carry {
   readonly model: ModelCarry;
   /** The state of each check that has its own, by name. */

@@ -33,7 +33,7 @@ export function addOldKeys(history: IndexedHistory): number {
     if (fact.kind === "put") key.firstSeen = fact;
     key.changes.push({ key, ...state, createRevision, writer: BEFORE_HISTORY, index: -1 });
   }
-  return store.keys.filter(({ changes }) => changes.length > 0).length;
+  return [...store.loaded].filter(({ changes }) => changes.length > 0).length;
 }
 
 /**

@@ -19,7 +19,7 @@ import type {
 import { type Key, type KeyState, leaseOf, ModelStore, toValue, UNKNOWN, type Value } from "../model/store.ts";
 import { numbersOf, type Rows, rowsWhere, sortedBy } from "../rows.ts";
 import { callOfRecord, isSerializable, simpleCalls, writes } from "./calls.ts";
-import { type Continuation, type Past, restoreLog } from "./past.ts";
+import { type Continuation, type Past, storeAfter } from "./past.ts";
 import { type Session, sessionsOf } from "./watch-sessions.ts";
 
 /** A request or watch response that is not stored in columns. */
@@ -53,8 +53,8 @@ export class IndexedHistory {
   readonly events: WatchEvents;
   readonly entries: readonly Entry[];
   readonly sessions: readonly Session[];
-  /** The reference model's store. It knows every key that the history names, and starts with the log of `past`. */
-  readonly store: ModelStore = new ModelStore();
+  /** The reference model's store. It knows every key that the history names, and those of `past`. */
+  readonly store: ModelStore;
   /** Null for a whole history. */
   readonly continuation: Continuation | null;
   readonly past: Past | null;
@@ -88,10 +88,10 @@ export class IndexedHistory {
     this.initialRevision = this.past?.cut ?? header.initialRevision;
     this.floor = this.past?.floor ?? header.initialRevision;
     this.#pastGaps = new Set(this.past?.gaps);
-    if (this.past !== null) restoreLog(this.store, this.past);
     this.isExclusive = header.exclusive ?? true;
     this.entries = entriesOf(recorded);
     this.sessions = sessionsOf(watchEvents, recorded.watchers, this.past?.watches);
+    this.store = this.past === null ? new ModelStore() : storeAfter(this.past, this.#oldestWatched() - 1);
     this.length = operations.length + this.entries.length;
     this.#claims = new Uint8Array(this.length);
     this.#revisions = new Float64Array(this.length);
@@ -124,6 +124,14 @@ export class IndexedHistory {
       if (this.writeRevisions[count] === this.initialRevision + at) count++;
       this.#writesThrough[at] = count;
     }
+  }
+
+  /** The oldest revision whose changes a watch is compared with. Nothing else reads the log below the cut. */
+  #oldestWatched(): number {
+    let oldest = this.initialRevision + 1;
+    for (const { first } of this.sessions) oldest = Math.min(oldest, first);
+    for (let row = 0; row < this.events.length; row++) oldest = Math.min(oldest, this.events.revision.get(row));
+    return Math.max(oldest, this.floor + 1);
   }
 
   /** Whether the model had the state at `revision`, and has released it. */

@@ -41,7 +41,7 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
     for (const step of call === null ? [] : simpleCalls(call))
       if (step.kind === "put" && step.lease)
         attach(step.lease, history.store.key(step.key), operations.length + at, step === call);
-  for (const key of history.store.keys) for (const { lease } of key.changes) if (lease) attach(lease, key, -1, false);
+  for (const key of history.store.loaded) for (const { lease } of key.changes) if (lease) attach(lease, key, -1, false);
   for (const { id } of history.past?.leases ?? []) attach(id, null, -1, false);
   const clocks = new MemberClocks(history.recorded);
   for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {

@@ -1,5 +1,8 @@
-/** What a window of a long history knows of the records that earlier epochs released. `Past` survives JSON. */
-import { BEFORE_HISTORY, type KeyChange, type ModelStore, type Value } from "../model/store.ts";
+/** What a window of a long history knows of the records that earlier epochs released. */
+import { assert } from "../../../base/assert.ts";
+import { type KeyChange, ModelStore } from "../model/store.ts";
+import { Base, withLayer } from "./base.ts";
+import { Layer, type NamedChange } from "./layer.ts";
 
 /** Places a history within a longer one. */
 export interface Continuation {
@@ -12,14 +15,19 @@ export interface Continuation {
   readonly counted: { readonly operations: number; readonly events: number; readonly records: ReadonlySet<object> };
 }
 
-export interface Past {
+export interface PastKeys {
+  /** The base: the keys that exist at the floor, and the log from there up to the cut. */
+  readonly layers: readonly Layer[];
+  /** The number of keys that exist at the cut. */
+  readonly keyCount: number;
+}
+
+/** It survives JSON, except for `layers`. */
+export interface Past extends PastKeys {
   /** The oldest revision whose state is known, and the newest. All of these are settled. */
   readonly floor: number;
   readonly cut: number;
-  /** The keys that exist at `floor`, and then the log up to `cut`. `keys` has the names that they refer to. */
-  readonly changes: readonly PackedChange[];
-  readonly keys: readonly string[];
-  /** The revisions of that log that no acknowledged write claims. */
+  /** The revisions above `floor` that no acknowledged write claims. */
   readonly gaps: readonly number[];
   readonly known: KnownRevisions;
   /** A compaction to this revision had been applied by `cut`. */
@@ -71,29 +79,29 @@ export interface PastLease {
   readonly gone: { readonly revision: number; readonly byNs: number } | null;
 }
 
-type PackedChange = readonly [key: number, Value, create: number, mod: number, version: number, lease: string | null];
-
-/** The part of the store's log that a past from `floor` to `cut` has. */
-export function packLog(store: ModelStore, floor: number, cut: number): Pick<Past, "keys" | "changes"> {
-  const codes = new Map<string, number>();
-  const pack = ({ key, value, createRevision, modRevision, version, lease }: KeyChange): PackedChange => {
-    const code = codes.get(key.name) ?? codes.size;
-    codes.set(key.name, code);
-    return [code, value, createRevision, modRevision, version, lease];
-  };
-  const changes = store.keys
-    .flatMap((key) => key.at(floor) ?? [])
-    .concat(store.log.filter(({ modRevision }) => floor < modRevision && modRevision <= cut))
-    .map(pack);
-  return { keys: [...codes.keys()], changes };
+/** The keys of a past that has exactly these changes, which are in the order of the log. */
+export function pastKeysOf(changes: readonly NamedChange[]): PastKeys {
+  const versions = new Map(changes.map(({ key, version }) => [key.name, version]));
+  return { layers: [Layer.of(changes)], keyCount: [...versions.values()].filter((version) => version !== 0).length };
 }
 
-/** Starts an empty store with the log of the past. */
-export function restoreLog(store: ModelStore, { floor, keys, changes }: Past): void {
-  for (const [code, value, createRevision, modRevision, version, lease] of changes) {
-    const key = store.key(keys[code] as string);
-    const change = { key, value, createRevision, modRevision, version, lease, writer: BEFORE_HISTORY, index: -1 };
-    if (modRevision > floor) store.append(change);
-    else key.changes.push(change);
-  }
+/** The keys of the past that follows `earlier`. `released` has the changes between the two cuts. */
+export function advanceKeys(earlier: Past | null, released: readonly KeyChange[], floor: number): PastKeys {
+  let keyCount = earlier?.keyCount ?? 0;
+  const first = released[0]?.modRevision ?? Infinity;
+  const last = released.at(-1)?.modRevision ?? 0;
+  assert(first > (earlier?.cut ?? 0), "a change is released once");
+  for (const key of new Set(released.map((change) => change.key)))
+    keyCount += Number(key.at(last) !== null) - Number(key.at(first - 1) !== null);
+  return { layers: withLayer(earlier?.layers ?? [], Layer.of(released), floor), keyCount };
+}
+
+/** A store that continues the past. Its log begins above `loggedAbove`, which must not be above the cut. */
+export function storeAfter({ layers, floor }: Past, loggedAbove: number): ModelStore {
+  const base = new Base(layers, floor);
+  const store = new ModelStore(base);
+  store.restoreLog(loggedAbove);
+  // A lease may end in any gap, and so delete keys that no request names.
+  for (const name of base.leasedNames()) store.key(name);
+  return store;
 }

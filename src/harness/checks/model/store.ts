@@ -1,4 +1,5 @@
 /** The reference model's state: every version of every key. It shares no code with the server. */
+import { assert } from "../../../base/assert.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { type KeyRange, type RecordedKeyValue, UNRECORDED, UNRECORDED_LEASE } from "../../model/calls.ts";
 
@@ -44,7 +45,7 @@ export interface KeyChange extends KeyState {
   readonly key: Key;
   /** The request that made it, as an index of `IndexedHistory`. A lease's expiry has that of its grant. */
   readonly writer: number;
-  /** Its position in `ModelStore.log`. */
+  /** Its position in `ModelStore.log`, or -1. */
   index: number;
 }
 
@@ -105,11 +106,12 @@ export function live(change: KeyChange | null): KeyChange | null {
   return change === null || change.version === 0 ? null : change;
 }
 
-const SURROGATE = /[\ud800-\udfff]/;
+/** UTF-16 is in the order of code points, except between a surrogate and a higher code unit. */
+const HIGH_UNIT = /[\ud800-\uffff]/;
 
 /** Whether `a` comes before `b` in etcd's order, which is that of their UTF-8 bytes and so of their code points. */
 export function precedes(a: string, b: string): boolean {
-  if (!SURROGATE.test(a) && !SURROGATE.test(b)) return a < b;
+  if (!HIGH_UNIT.test(b)) return a < b;
   let at = 0;
   while (at < a.length && a[at] === b[at]) at++;
   return (a.codePointAt(at) ?? -1) < (b.codePointAt(at) ?? -1);
@@ -119,35 +121,117 @@ export function inRange(name: string, { key, rangeEnd = "" }: KeyRange): boolean
   return rangeEnd === "" ? name === key : !precedes(name, key) && (rangeEnd === "\0" || precedes(name, rangeEnd));
 }
 
-/** The keys that a history names, and the log of their changes. */
+export interface LoggedChange {
+  readonly name: string;
+  readonly modRevision: number;
+}
+
+/** The changes from before a store's own log. A key has its state at some revision, and every later change. */
+export interface EarlierLog {
+  changesOf(name: string): readonly KeyState[];
+  /** Visits the keys that have changes, in order. */
+  forEachKey(range: KeyRange, visit: (name: string, changes: readonly KeyState[]) => void): void;
+  /** The changes above revision `above` and up to `through`, in order. */
+  log(above: number, through: number): readonly LoggedChange[];
+}
+
+/** Keys that are sorted only when a range needs it. */
+class SortedKeys {
+  readonly #keys: Key[] = [];
+  #isSorted = true;
+
+  add(key: Key): void {
+    this.#keys.push(key);
+    this.#isSorted = false;
+  }
+
+  within({ key, rangeEnd = "" }: KeyRange): readonly Key[] {
+    const keys = this.#keys;
+    if (!this.#isSorted) keys.sort((a, b) => (precedes(a.name, b.name) ? -1 : 1));
+    this.#isSorted = true;
+    return sliceOf(keys, { key, rangeEnd: rangeEnd || `${key}\0` });
+  }
+}
+
+/**
+ * The keys of a history, and the log of their changes. A key of the earlier log is loaded, and so becomes a `Key`, only
+ * when its name or a range asks for it.
+ */
 export class ModelStore {
-  /** Every change, in revision order. */
+  /** The changes in revision order. Of the earlier log, it has only those that `restoreLog` added. */
   readonly log: KeyChange[] = [];
+  readonly #earlier: EarlierLog | null;
   readonly #byName = new Map<string, Key>();
-  #sorted: Key[] = [];
+  readonly #loaded = new SortedKeys();
+  /** The keys that the earlier log does not have. */
+  readonly #added = new SortedKeys();
+  /** The earlier keys of the widest range so far with each end. The pages of a list all have the same end. */
+  readonly #ranges = new Map<string, { readonly from: string; readonly keys: readonly Key[] }>();
+  /** `log` has every change above this revision. */
+  #loggedAbove = Number.NEGATIVE_INFINITY;
+
+  constructor(earlier: EarlierLog | null = null) {
+    this.#earlier = earlier;
+  }
 
   /** The key of this name, which is added if it is new. */
   key(name: string): Key {
-    let key = this.#byName.get(name);
-    if (key === undefined) {
-      key = new Key(name);
-      this.#byName.set(name, key);
+    return this.#byName.get(name) ?? this.#load(name, this.#earlier?.changesOf(name) ?? []);
+  }
+
+  /** The keys that have been loaded or added, whether or not they exist, in no particular order. */
+  get loaded(): Iterable<Key> {
+    return this.#byName.values();
+  }
+
+  /** Those of `loaded` that are in a range, in order. No other key of the range has a change in `log`. */
+  loadedIn(range: KeyRange): readonly Key[] {
+    return this.#loaded.within(range);
+  }
+
+  /** All keys of a range in order, whether or not they exist. */
+  keysIn(range: KeyRange): readonly Key[] {
+    const { key: from, rangeEnd = "" } = range;
+    if (rangeEnd === "") return [this.key(from)];
+    if (this.#earlier === null) return this.loadedIn(range);
+    let widest = this.#ranges.get(rangeEnd);
+    if (widest === undefined || precedes(from, widest.from)) {
+      const keys: Key[] = [];
+      this.#earlier.forEachKey(range, (name, changes) =>
+        keys.push(this.#byName.get(name) ?? this.#load(name, changes)),
+      );
+      widest = { from, keys };
+      this.#ranges.set(rangeEnd, widest);
     }
-    return key;
+    return inOrder(sliceOf(widest.keys, range), this.#added.within(range));
   }
 
-  /** All keys in order, whether or not they exist. */
-  get keys(): readonly Key[] {
-    if (this.#sorted.length < this.#byName.size)
-      this.#sorted = [...this.#byName.values()].sort((a, b) => (precedes(a.name, b.name) ? -1 : 1));
-    return this.#sorted;
+  /** The states at `revision` of the keys that exist in a range, in order. It loads no key. */
+  statesIn(range: KeyRange, revision: number): readonly KeyState[] {
+    const loaded = this.loadedIn(range);
+    const states: KeyState[] = [];
+    const add = (state: KeyState | null | undefined): void => {
+      if (state != null && state.version !== 0) states.push(state);
+    };
+    let next = 0;
+    this.#earlier?.forEachKey(range, (name, changes) => {
+      while (next < loaded.length && precedes((loaded[next] as Key).name, name)) add(loaded[next++]?.at(revision));
+      if (loaded[next]?.name !== name) add(changes.findLast(({ modRevision }) => modRevision <= revision));
+    });
+    while (next < loaded.length) add(loaded[next++]?.at(revision));
+    return states;
   }
 
-  keysIn({ key, rangeEnd = "" }: KeyRange): readonly Key[] {
-    if (rangeEnd === "") return [this.key(key)];
-    const { keys } = this;
-    const before = (bound: string): number => partitionPoint(keys, ({ name }) => precedes(name, bound));
-    return keys.slice(before(key), rangeEnd === "\0" ? keys.length : before(rangeEnd));
+  /** Starts `log` with the earlier changes above `revision`. */
+  restoreLog(revision: number): void {
+    assert(this.log.length === 0, "the earlier changes come first in the log");
+    this.#loggedAbove = revision;
+    for (const logged of this.#earlier?.log(revision, Number.POSITIVE_INFINITY) ?? []) {
+      const { changes } = this.key(logged.name);
+      const change = changes[partitionPoint(changes, (each) => each.modRevision <= revision || each.index >= 0)];
+      assert(change?.modRevision === logged.modRevision, "a key has each of its changes in the log");
+      change.index = this.log.push(change) - 1;
+    }
   }
 
   /** Called when the state from `revision` on changes. */
@@ -166,7 +250,43 @@ export class ModelStore {
   }
 
   changesAt(revision: number): readonly KeyChange[] {
-    const before = (bound: number): number => partitionPoint(this.log, ({ modRevision }) => modRevision < bound);
-    return this.log.slice(before(revision), before(revision + 1));
+    if (revision > this.#loggedAbove) return changesOfRevision(this.log, revision);
+    const names = new Set(this.#earlier?.log(revision - 1, revision).map(({ name }) => name));
+    return [...names].flatMap((name) => changesOfRevision(this.key(name).changes, revision));
   }
+
+  #load(name: string, earlier: readonly KeyState[]): Key {
+    const key = new Key(name);
+    for (const { value, createRevision, modRevision, version, lease } of earlier)
+      key.changes.push({ key, value, createRevision, modRevision, version, lease, writer: BEFORE_HISTORY, index: -1 });
+    this.#byName.set(name, key);
+    this.#loaded.add(key);
+    if (this.#earlier !== null && earlier.length === 0) this.#added.add(key);
+    return key;
+  }
+}
+
+function changesOfRevision(changes: readonly KeyChange[], revision: number): readonly KeyChange[] {
+  const before = (bound: number): number => partitionPoint(changes, ({ modRevision }) => modRevision < bound);
+  return changes.slice(before(revision), before(revision + 1));
+}
+
+/** The part of `keys`, which are in order, that lies in a range with an end. */
+function sliceOf(keys: readonly Key[], { key, rangeEnd = "" }: KeyRange): readonly Key[] {
+  const before = (bound: string): number => partitionPoint(keys, ({ name }) => precedes(name, bound));
+  return keys.slice(before(key), rangeEnd === "\0" ? keys.length : before(rangeEnd));
+}
+
+/** Merges two ordered lists of different keys. It is fastest if the second is short. */
+function inOrder(many: readonly Key[], few: readonly Key[]): readonly Key[] {
+  if (many.length === 0 || few.length === 0) return many.length === 0 ? few : many;
+  const keys: Key[] = [];
+  let next = 0;
+  for (const key of few) {
+    const end = partitionPoint(many, ({ name }) => precedes(name, key.name));
+    while (next < end) keys.push(many[next++] as Key);
+    keys.push(key);
+  }
+  while (next < many.length) keys.push(many[next++] as Key);
+  return keys;
 }

@@ -15,6 +15,8 @@ export class Classifier {
   readonly #gaps: Gaps;
   /** For each change of the log, the highest revision at which a read showed it correctly. */
   readonly #readAt: Float64Array;
+  /** The same for the changes of the past that the log leaves out, above the floor. */
+  readonly #pastReadAt = new Map<KeyChange, number>();
   #puts: Map<Value, number[]> | null = null;
 
   constructor(gaps: Gaps) {
@@ -22,8 +24,14 @@ export class Classifier {
     this.#readAt = new Float64Array(gaps.history.store.log.length);
   }
 
-  noteRead({ index }: KeyChange, revision: number): void {
-    if ((this.#readAt[index] as number) < revision) this.#readAt[index] = revision;
+  noteRead(change: KeyChange, revision: number): void {
+    if (this.#lastRead(change) >= revision) return;
+    if (change.index >= 0) this.#readAt[change.index] = revision;
+    else if (change.modRevision > this.#gaps.history.floor) this.#pastReadAt.set(change, revision);
+  }
+
+  #lastRead(change: KeyChange): number {
+    return (change.index >= 0 ? this.#readAt[change.index] : this.#pastReadAt.get(change)) ?? 0;
   }
 
   /** Explains a response that shows `key` as `got` at `revision`. */
@@ -161,7 +169,7 @@ export class Classifier {
     const first = changes.lastIndexOf(change);
     for (const later of changes.slice(first, first + LATER_CHANGES_MAX)) {
       if (later !== change && later.version === 0) return false;
-      if ((this.#readAt[later.index] as number) >= revision) return true;
+      if (this.#lastRead(later) >= revision) return true;
     }
     return false;
   }

@@ -167,7 +167,8 @@ function checkDetails(
       add(wrongField("deleted", replaced, existed, false), replay.prover.isCertain(key, revision - 1));
   }
   if (range === undefined || unexpected.length > 0) return;
-  const keys = replay.history.store.keysIn({ key: range.from, rangeEnd: range.to });
+  const { store } = replay.history;
+  const keyRange = { key: range.from, rangeEnd: range.to };
   const { header } = replay.history.recorded;
   const isKubernetes = traitsOf(header).profile === "kubernetes";
   const mayLackVersions = isKubernetes || declares(header, "no-key-version");
@@ -176,9 +177,7 @@ function checkDetails(
   let versionless = 0;
   // Under the profile kubernetes, the load leaves out the create revisions too. Up to 0.4.0 it left out nothing.
   let bare = 0;
-  for (const key of keys) {
-    const kv = key.at(revision);
-    if (kv === null) continue;
+  for (const kv of store.statesIn(keyRange, revision)) {
     total++;
     const value = typeof kv.value === "number" ? kv.value : -1;
     digest = addToDigest(digest, value, kv.createRevision, kv.modRevision, kv.version);
@@ -186,6 +185,7 @@ function checkDetails(
     bare = isKubernetes ? addToDigest(bare, value, 0, kv.modRevision, 0) : digest;
   }
   if (total === range.count && [digest | 0, versionless | 0, bare | 0].includes(range.digest | 0)) return;
+  const keys = store.keysIn(keyRange);
   if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, row, SHARED);
     return;

@@ -92,11 +92,12 @@ function refusalOf({ opened, notices }: Session, waitedNs = Number.POSITIVE_INFI
 
 /** The changes of the log that a watch selects, in order. */
 export function changesIn(store: ModelStore, selects: WatchSelection): readonly KeyChange[] {
-  const keys = store.keysIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
+  const keys = store.loadedIn({ key: selects.from, rangeEnd: selects.to ?? "\0" });
   const names = new Set(keys);
   const isIncluded = ({ key, version, index }: KeyChange): boolean =>
     index >= 0 && names.has(key) && selects.kinds !== (version === 0 ? "puts" : "deletes");
-  if (2 * keys.length > store.keys.length) return store.log.filter(isIncluded);
+  const changeCount = keys.reduce((sum, { changes }) => sum + changes.length, 0);
+  if (2 * changeCount > store.log.length) return store.log.filter(isIncluded);
   return keys.flatMap(({ changes }) => changes.filter(isIncluded)).sort((a, b) => a.index - b.index);
 }
 
@@ -145,8 +146,9 @@ class SessionCheck {
     this.#missed();
     const { store } = history;
     const newEvents = events.filter((row) => history.isNew(history.eventIndex(row))).length;
+    const hasChanges = store.log.length > 0 || history.initialRevision > history.floor;
     // A watch from a future revision that receives nothing is correct, and counts as checked.
-    const isAhead = events.length === 0 && store.log.length > 0 && first > this.#replay.gaps.clock.lastRevision + 1;
+    const isAhead = events.length === 0 && hasChanges && first > this.#replay.gaps.clock.lastRevision + 1;
     const uses = {
       ...this.#uses,
       events: newEvents,

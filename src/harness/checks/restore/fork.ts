@@ -5,8 +5,8 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RecordedKeyValue } from "../../model/calls.ts";
 import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore, type RestoredPage } from "../../model/restore.ts";
-import type { Continuation, Past } from "../index/past.ts";
-import { leaseOf, toValue } from "../model/store.ts";
+import { type Continuation, type Past, pastKeysOf } from "../index/past.ts";
+import { stateOf } from "../model/store.ts";
 
 export interface Fork {
   readonly restore: Restore;
@@ -83,15 +83,7 @@ function pastOf(kvs: readonly RecordedKeyValue[], revision: number): Past {
   return {
     floor: revision,
     cut: revision,
-    keys: kvs.map(({ key }) => key),
-    changes: kvs.map((kv, i) => [
-      i,
-      toValue(kv.value),
-      kv.createRevision,
-      kv.modRevision,
-      kv.version,
-      leaseOf(kv.lease),
-    ]),
+    ...pastKeysOf(kvs.map((kv) => ({ ...stateOf(kv), key: { name: kv.key } }))),
     gaps: [],
     known: { revisions: [], timesNs: [] },
     compacted: 0,

@@ -5,10 +5,11 @@ import { join } from "node:path";
 import type { ArchiveEntry } from "../../checks/epochs/archive.ts";
 import type { Carry } from "../../checks/epochs/step.ts";
 import type { Checked } from "../../model/verdict.ts";
-import { archiveFolder, epochFolder, readCarry } from "../../stored/epochs/files.ts";
+import { archiveFolder, epochFolder } from "../../stored/epochs/files.ts";
 import { HistoryError } from "../../stored/reader.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { ArchiveFiles } from "./archive-files.ts";
+import { loadCarry } from "./carry-files.ts";
 import { checkStoredEpoch, type EpochInput } from "./step.ts";
 
 /**
@@ -52,10 +53,10 @@ export class EpochChain {
   }
 
   #beginAt(epoch: number): boolean {
-    const carry = readCarry(this.#folder, epoch);
-    if (carry === undefined) return false;
+    const carry = loadCarry(this.#folder, epoch);
+    if (carry === null) return false;
     this.close();
-    this.#carry = carry as Carry;
+    this.#carry = carry;
     this.#first = epoch;
     return true;
   }

@@ -10,16 +10,17 @@ import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import { addSecrets } from "../../secrets/known.ts";
-import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes, writeCarry } from "../../stored/epochs/files.ts";
+import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes } from "../../stored/epochs/files.ts";
 import { LogTrimmer } from "../../stored/epochs/log-trimmer.ts";
 import { EpochRetention } from "../../stored/epochs/retention.ts";
 import { readPlan, writeEvents, writeSamples, writeServer } from "../../stored/run-files.ts";
 import { type Measurements, samplesSettingsOf, samplesWith } from "../evaluate/samples.ts";
 import { ArchiveFiles } from "./archive-files.ts";
+import { CarryWriter } from "./carry-files.ts";
 import { checkStoredEpoch, type EpochInput, verdictOfEpochs } from "./step.ts";
 
 const MEBIBYTE = 2 ** 20;
-/** The limit on the carry as JSON. It must stay well below the 512 MiB that a string can hold. */
+/** The limit on the carry with its layers. Its JSON must stay well below the 512 MiB that a string can hold. */
 const CARRY_MAX_MEBIBYTES = 256;
 const REFRESH_EVERY_NS = 60e9;
 /** A liveness failure has no single time. Errors are counted in windows of a few minutes. */
@@ -55,6 +56,7 @@ export class EpochChecker {
   readonly #accumulator: SamplesAccumulator;
   readonly #retention: EpochRetention;
   readonly #archive: ArchiveFiles;
+  readonly #carries: CarryWriter;
   readonly #logs: LogTrimmer;
   #carry: Carry | null = null;
   #merged: Checked | null = null;
@@ -67,6 +69,7 @@ export class EpochChecker {
     this.#plan = readPlan(setup.folder);
     this.#accumulator = new SamplesAccumulator(samplesSettingsOf(this.#plan));
     this.#archive = new ArchiveFiles(archiveFolder(setup.folder));
+    this.#carries = new CarryWriter(setup.folder);
     this.#retention = new EpochRetention(setup.keepMegabytes * MEBIBYTE);
     this.#logs = new LogTrimmer(setup.folder);
   }
@@ -106,11 +109,14 @@ export class EpochChecker {
     this.#archive.add(result.archived);
     // Results are stored by position, so none may follow one that is missing. `check` computes the rest.
     if (this.#storedEpochs !== span.epoch - 1) return null;
-    const carryBytes = span.isLast ? 0 : writeCarry(folder, span.epoch + 1, result.carry);
+    // The epoch needs the layers of the carry that it started from.
+    const { layerFiles } = this.#carries;
+    const carryBytes = this.#carries.write(span.epoch + 1, span.isLast ? null : result.carry);
     appendToEpochResults(folder, { ...mergeEpochs(null, result), epoch: span.epoch, isLast: span.isLast });
     this.#storedEpochs++;
-    for (const epoch of this.#retention.add(span, epochBytes(folder, span.epoch), findingNs))
+    for (const epoch of this.#retention.add(span, epochBytes(folder, span.epoch), findingNs, layerFiles))
       deleteEpoch(folder, epoch);
+    this.#carries.prune((name) => this.#retention.needs(name));
     if (carryBytes <= CARRY_MAX_MEBIBYTES * MEBIBYTE) return null;
     return `the state that the checker carries between epochs reached its limit of ${CARRY_MAX_MEBIBYTES} MiB`;
   }

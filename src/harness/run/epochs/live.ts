@@ -115,9 +115,9 @@ export class LiveEpochs {
   async tick(): Promise<void> {
     const { plan, journal, clock } = this.#options;
     const nowNs = journal.nowNs();
-    // A preload reads its own operations back from the recorder.
     this.#isPreloaded ||= plan.keys.preload !== true || journal.events.some(({ kind }) => kind === "preloaded");
-    if (this.#isPreloaded) this.#log.endEpochIfDue(nowNs);
+    // A preload is divided only for its size.
+    this.#log.endEpochIfDue(nowNs, this.#isPreloaded);
     if (nowNs - (this.#backlog[0]?.closedNs ?? nowNs) > BACKLOG_MAX_MINUTES * 60e9)
       this.#endEarly("limit", `the checker fell more than ${BACKLOG_MAX_MINUTES} minutes behind the load`);
     this.#timer = clock.after(TICK_MS, () => void this.tick());

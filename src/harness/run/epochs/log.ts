@@ -39,10 +39,10 @@ export class EpochLog {
     this.#writer = this.#newWriter();
   }
 
-  /** Ends the current epoch at `nowNs` if it is long or large enough. */
-  endEpochIfDue(nowNs: number): void {
+  /** Ends the current epoch at `nowNs` if it is large enough or, with `isTimed`, long enough. */
+  endEpochIfDue(nowNs: number, isTimed = true): void {
     const { recorder, everyNs } = this.#options;
-    const isLong = Math.floor(nowNs / everyNs) > Math.floor(recorder.epochStartNs / everyNs);
+    const isLong = isTimed && Math.floor(nowNs / everyNs) > Math.floor(recorder.epochStartNs / everyNs);
     if (this.#isEnding || (!isLong && recorder.usage.share < EPOCH_SHARE_MAX)) return;
     this.#isEnding = true;
     this.#cursor.endEpochAt(nowNs);

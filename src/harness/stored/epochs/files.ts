@@ -6,13 +6,14 @@
  *   epochs/000007/requests.jsonl.gz  its part of the account
  *   epochs/000007/epoch.json         its EpochFacts, written once those two are complete
  *   epochs/000007/carry.json.gz      the checker's state before it; the first epoch has none
+ *   epochs/base/<sha256>.gz          the layers of keys that the carries name
  *   epochs/archive/                  old writes of unknown outcome, and old leases; never pruned
  */
 
 import { createHash } from "node:crypto";
-import { appendFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { gzipSync } from "node:zlib";
+import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { readBytes } from "../../../env/node/text-files.ts";
@@ -30,10 +31,19 @@ import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount }
 const FACTS_FILE = "epoch.json";
 const CARRY_FILE = "carry.json.gz";
 const EPOCH_DIGITS = 6;
+/** A run ends long before its carry is this large. */
+const LAYER_MAX_BYTES = 2 ** 30;
 
 /** The carry is the checker's own state. A release that changes its shape must raise this version. */
-const CARRY_VERSION = 1;
+const CARRY_VERSION = 2;
 const STORED_CARRY = z.object({ version: z.int(), sha256: z.string().optional(), carry: z.object({}) });
+
+/** A layer of the checker's base. `name` is its checksum. `bytes` is its size on disk, and `rawBytes` in memory. */
+export interface LayerFile {
+  readonly name: string;
+  readonly bytes: number;
+  readonly rawBytes: number;
+}
 
 export function isInEpochs(folder: string): boolean {
   return existsSync(join(folder, RUN_FILES.epochResults));
@@ -97,21 +107,60 @@ export function writeCarry(folder: string, epoch: number, carry: object): number
 }
 
 /**
- * Undefined if there is none, or if it has another version. A checksum stands in for a schema, which would accept a
+ * Undefined if there is none, or if it has an unknown version. A checksum stands in for a schema, which would accept a
  * wrong revision and so let it cause a wrong verdict.
  */
-export function readCarry(folder: string, epoch: number): object | undefined {
+export function readCarry(folder: string, epoch: number): { version: number; carry: object } | undefined {
   const path = epochFolder(folder, epoch);
   if (!existsSync(join(path, CARRY_FILE))) return undefined;
   const { version, sha256, carry } = readJson(path, CARRY_FILE, STORED_CARRY);
-  if (version !== CARRY_VERSION) return undefined;
+  if (version < 1 || version > CARRY_VERSION) return undefined;
   if (sha256 !== undefined && sha256 !== sha256Of(JSON.stringify(carry)))
     throw new HistoryError(`${join(path, CARRY_FILE)} is damaged: its content does not match its checksum`);
-  return carry;
+  return { version, carry };
 }
 
-function sha256Of(text: string): string {
-  return createHash("sha256").update(text).digest("hex");
+/** Stores the concatenation of `parts`. */
+export function writeLayer(folder: string, parts: readonly Uint8Array[]): LayerFile {
+  const name = sha256Of(...parts);
+  const content = Buffer.concat(parts.map((part) => gzipSync(part, { level: 1 })));
+  mkdirSync(baseFolder(folder), { recursive: true });
+  replaceFile(layerPath(folder, name), content);
+  return { name, bytes: content.length, rawBytes: parts.reduce((sum, { length }) => sum + length, 0) };
+}
+
+export function readLayer(folder: string, name: string): Uint8Array {
+  const path = layerPath(folder, name);
+  const unusable = (why: string): HistoryError =>
+    new HistoryError(`${path} ${why}; move the folders of the epochs away to use their stored results`);
+  if (findConfined(baseFolder(folder), `${name}.gz`, "file") === null) throw unusable("is missing");
+  const compressed = readFileSync(path);
+  let content: Uint8Array;
+  try {
+    content = gunzipSync(compressed, { maxOutputLength: LAYER_MAX_BYTES });
+  } catch (error) {
+    throw unusable(`is damaged (${(error as Error).message})`);
+  }
+  if (sha256Of(content) !== name) throw unusable("is damaged (its content does not match its checksum)");
+  return content;
+}
+
+export function deleteLayer(folder: string, name: string): void {
+  removeConfined(layerPath(folder, name));
+}
+
+function baseFolder(folder: string): ConfinedPath {
+  return requireConfined(folder, `${RUN_FILES.epochs}/base`);
+}
+
+function layerPath(folder: string, name: string): ConfinedPath {
+  return requireConfined(baseFolder(folder), `${name}.gz`);
+}
+
+function sha256Of(...parts: readonly (string | Uint8Array)[]): string {
+  const hash = createHash("sha256");
+  for (const part of parts) hash.update(part);
+  return hash.digest("hex");
 }
 
 /** Appends the header or a result as a gzip member of its own, so that a kill can tear only the last one. */

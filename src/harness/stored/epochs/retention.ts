@@ -1,10 +1,17 @@
 /** Decides which checked epochs to delete, so that a long run stays within its disk budget. */
 import type { EpochSpan } from "../../model/epochs.ts";
 
+/** A file that several epochs may need. */
+interface SharedFile {
+  readonly name: string;
+  readonly bytes: number;
+}
+
 interface KeptEpoch {
   readonly epoch: number;
   readonly untilNs: number;
   readonly bytes: number;
+  readonly shared: readonly SharedFile[];
   /** The first epoch with a finding that this one is near; null if there is none. */
   finding: number | null;
 }
@@ -16,6 +23,8 @@ interface KeptEpoch {
 export class EpochRetention {
   readonly #budgetBytes: number;
   readonly #kept: KeptEpoch[] = [];
+  /** How many kept epochs need each shared file. Its size counts once, until the last of them goes. */
+  readonly #users = new Map<string, number>();
   #bytes = 0;
   #firstFinding: number | null = null;
   #lastFinding: number | null = null;
@@ -29,9 +38,16 @@ export class EpochRetention {
    * earliest finding, which may lie in an earlier epoch, or null. A finding keeps the epochs from there to here, and
    * one more on each side.
    */
-  add({ epoch, untilNs }: EpochSpan, bytes: number, findingNs: number | null): readonly number[] {
-    this.#kept.push({ epoch, untilNs, bytes, finding: this.#lastFinding === epoch - 1 ? this.#lastFinding : null });
+  add(
+    { epoch, untilNs }: EpochSpan,
+    bytes: number,
+    findingNs: number | null,
+    shared: readonly SharedFile[] = [],
+  ): readonly number[] {
+    const finding = this.#lastFinding === epoch - 1 ? this.#lastFinding : null;
+    this.#kept.push({ epoch, untilNs, bytes, shared, finding });
     this.#bytes += bytes;
+    for (const file of shared) this.#addUsers(file, 1);
     if (findingNs !== null) {
       this.#firstFinding ??= epoch;
       this.#lastFinding = epoch;
@@ -46,8 +62,23 @@ export class EpochRetention {
       if (next === undefined) break;
       this.#kept.splice(this.#kept.indexOf(next), 1);
       this.#bytes -= next.bytes;
+      for (const file of next.shared) this.#addUsers(file, -1);
       deleted.push(next.epoch);
     }
     return deleted;
+  }
+
+  /** Whether a kept epoch needs the shared file of this name. */
+  needs(name: string): boolean {
+    return this.#users.has(name);
+  }
+
+  #addUsers({ name, bytes }: SharedFile, change: 1 | -1): void {
+    const users = (this.#users.get(name) ?? 0) + change;
+    if (!this.needs(name)) this.#bytes += bytes;
+    this.#users.set(name, users);
+    if (users > 0) return;
+    this.#users.delete(name);
+    this.#bytes -= bytes;
   }
 }

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { type Carry, checkEpoch } from "../../../../src/harness/checks/epochs/step.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { GENERATED, storedCase } from "./cases.ts";
-import { type Case, type Compared, compare, describe, MODEL_OPTIONS } from "./equivalence.ts";
+import { asStored, type Case, type Compared, compare, describe, MODEL_OPTIONS } from "./equivalence.ts";
 import { streamOf } from "./stream.ts";
 
 const FOLDER = "test/harness/checks/recorded";
@@ -58,7 +58,7 @@ for (const isWatched of [true, false])
       equal(result.checks[0]?.verdict, "valid");
       carry = result.carry;
       archived += result.archived.length;
-      sizes.push(JSON.stringify(carry.model).length);
+      sizes.push(asStored({ ...carry, checks: {} }).bytes);
     }
     ok(archived > 20);
     // A burst that no watch saw stays in the carry for an epoch or two.

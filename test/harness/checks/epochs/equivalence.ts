@@ -2,6 +2,7 @@
 import type { ArchiveEntry } from "../../../../src/harness/checks/epochs/archive.ts";
 import { type Carry, checkEpoch } from "../../../../src/harness/checks/epochs/step.ts";
 import type { Margins, Segment } from "../../../../src/harness/checks/epochs/window.ts";
+import { Layer } from "../../../../src/harness/checks/index/layer.ts";
 import { type RunChecksOptions, runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import { Operations } from "../../../../src/harness/history/operations.ts";
 import { type ObjectRecord, recordLists } from "../../../../src/harness/history/record-lists.ts";
@@ -54,7 +55,7 @@ export function compare({ history, epochs, margins, delayed, options }: Case): C
   let carry: Carry | null = null;
   for (const segment of segmentsOf(history, epochs, delayed)) {
     const result = checkEpoch(carry, segment, { ...MODEL_OPTIONS, ...options, margins, archive: { read } });
-    carry = JSON.parse(JSON.stringify(result.carry));
+    carry = asStored(result.carry).carry;
     archive.push(...JSON.parse(JSON.stringify(result.archived)));
     lastResults = result.checks;
     results.push(...lastResults.filter(({ cause }) => segment.isLast || cause !== "missing-data"));
@@ -64,6 +65,15 @@ export function compare({ history, epochs, margins, delayed, options }: Case): C
   }
   const outcomes = { whole: outcomeOf(wholeResults), inEpochs: outcomeOf(results) };
   return { ...outcomes, wholeResults, results, lastResults, cuts: cuts.size - 1, floors: floors.size - 1, archive };
+}
+
+/** A carry as it is after being written and read, and its size. */
+export function asStored(carry: Carry): { carry: Carry; bytes: number } {
+  const layers = (carry.model.past?.layers ?? []).map((layer) => Buffer.concat(layer.encode()));
+  const json = JSON.stringify(carry, (name, value) => (name === "layers" ? [] : value));
+  const read = JSON.parse(json);
+  read.model.past?.layers.push(...layers.map((layer) => Layer.decode(layer)));
+  return { carry: read, bytes: layers.reduce((sum, { length }) => sum + length, json.length) };
 }
 
 function outcomeOf(results: readonly CheckResult[]): Outcome {

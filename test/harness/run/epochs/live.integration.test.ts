@@ -4,6 +4,7 @@ import {
   appendFileSync,
   cpSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -236,6 +237,32 @@ test("epochs beyond the disk budget are deleted", async (t) => {
   await run.play("good", "good");
   await run.finish();
   assert.deepEqual(keptEpochs(run.folder), []);
+});
+
+test("the layers of the base stay exactly as long as a kept epoch needs them", async (t) => {
+  const run = new ScriptedRun(t, {}, { keepMegabytes: 0 });
+  const quiet = Array<"good">(12).fill("good");
+  await run.play(...quiet, "stale", ...quiet);
+  await run.finish();
+  const kept = keptEpochs(run.folder).map(({ epoch }) => epochFolder(run.folder, epoch));
+  const carryOf = (path: string) => JSON.parse(gunzipSync(readFileSync(join(path, "carry.json.gz"))).toString()).carry;
+  const needed = new Set(kept.flatMap((path) => carryOf(path).model.past.layers.map((name: string) => `${name}.gz`)));
+  const base = join(run.folder, "epochs", "base");
+  assert.ok(kept.length > 0 && kept.length < quiet.length && needed.size > 1);
+  assert.deepEqual(new Set(readdirSync(base)), needed);
+  const alone = await Promise.all(kept.map(check));
+  assert.ok(alone.some(({ exitCode }) => exitCode === 2));
+
+  const [first] = kept;
+  const layer = join(base, `${carryOf(first).model.past.layers[0]}.gz`);
+  const content = gunzipSync(readFileSync(layer));
+  content[content.length - 1] ^= 1;
+  writeFileSync(layer, gzipSync(content));
+  await assert.rejects(check(first), /base.*gz is damaged \(its content does not match its checksum\)/);
+  truncateSync(layer, 30);
+  await assert.rejects(check(first), /base.*gz is damaged \(unexpected end of file\)/);
+  rmSync(layer);
+  await assert.rejects(check(run.folder), /base.*gz is missing; move the folders of the epochs away/);
 });
 
 test("a large log is trimmed after an epoch", async (t) => {

@@ -24,3 +24,13 @@ test("later findings give way to earlier ones, and only the first may exceed the
   assert.deepEqual(kept(6, { 3: 25, 9: 85, 15: 145 }), [2, 3, 4, 8, 9, 10]);
   assert.deepEqual(kept(1, { 3: 25, 4: 35, 5: 45 }), [2, 3, 4]);
 });
+
+test("a shared file counts once, for as long as an epoch that needs it is kept", () => {
+  const retention = new EpochRetention(13);
+  const add = (epoch: number, name: string): readonly number[] =>
+    retention.add({ epoch, fromNs: epoch - 1, untilNs: epoch, isLast: false }, 1, null, [{ name, bytes: 10 }]);
+  assert.deepEqual([add(1, "a"), add(2, "a"), add(3, "a"), add(4, "a")], [[], [], [], [1]]);
+  assert.ok(retention.needs("a"));
+  assert.deepEqual(add(5, "b"), [2, 3, 4]);
+  assert.ok(!retention.needs("a"));
+});
