@@ -79,6 +79,15 @@ test("API servers whose lists would fill a history get epochs", () => {
   assert.deepEqual(modeOf(open(10), "8h", more), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
+test("large lists count by what changes, up to the limits on keys and on a gRPC message", () => {
+  const kubernetes = { apiServers: 3, pageKeys: 500, listEvery: "30s", compactEvery: "30s", keysPerLease: 500 };
+  const withKeys = (count: number, valueBytes = 256): object => ({ kubernetes, keys: { count, valueBytes } });
+  assert.deepEqual(modeOf(open(200), "6m", withKeys(150_000)), { epochs: null, said: "" });
+  assert.deepEqual(modeOf(open(200), "8h", withKeys(150_000)), { epochs: DEFAULT_EPOCHS, said: "" });
+  assert.throws(() => modeOf(open(200), "6m", withKeys(500_001)), /must be 2 to 500000/);
+  assert.throws(() => modeOf(open(200), "6m", withKeys(150_000, 15_000)), /must fit a gRPC message of 2 GiB/);
+});
+
 test("a plugin's check gets the whole history, also in place of a built-in one", () => {
   const registry = { ...BUILT_IN, checks: BUILT_IN.checks.map((kind) => (kind.name === "watch" ? { ...kind } : kind)) };
   const { epochs, said } = modeOf(open(10), "1m", { ...COMPACTING, epochs: {} }, registry);

@@ -37,7 +37,8 @@ const settings: z.ZodType<KubernetesPlan> = z
 export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
   description:
-    "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases.",
+    "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases. " +
+    "They list all keys, so `keys.count` can be at most 500,000, and one list must end within `clients.deadline`.",
   settings,
   recordsPerSecond,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
