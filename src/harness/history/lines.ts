@@ -51,8 +51,8 @@ const FIXED_MAX_BYTES = 1024;
 const CHARACTER_MAX_BYTES = 6;
 
 /**
- * Every line equals `JSON.stringify` of its record, unless a list is stored as a difference. The buffer grows as needed;
- * the caller bounds it with `take`.
+ * Every line equals `JSON.stringify` of its record, unless a list is stored as a difference. The buffer grows as
+ * needed; the caller bounds it with `take`.
  */
 export class Lines {
   #bytes: Buffer = Buffer.allocUnsafeSlow(FIXED_MAX_BYTES);
