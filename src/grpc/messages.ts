@@ -32,13 +32,16 @@ export type Inflate = (bytes: Uint8Array) => Uint8Array;
 export class MessageReader {
   readonly #maxBytes: number;
   readonly #inflate: Inflate | null;
+  readonly #trustsLengthAfterBytes: number;
   readonly #prefix: Buffer = Buffer.alloc(MESSAGE_PREFIX_BYTES);
   #prefixLength = 0;
   #body: Buffer | null = null;
   #bodyLength = 0;
   #length = 0;
 
-  constructor(maxBytes: number, inflate: Inflate | null = null) {
+  /** Once a message has `trustsLengthAfterBytes`, the rest of it is allocated at once. Default: never. */
+  constructor(maxBytes: number, inflate: Inflate | null = null, trustsLengthAfterBytes: number = Infinity) {
+    this.#trustsLengthAfterBytes = trustsLengthAfterBytes;
     this.#maxBytes = maxBytes;
     this.#inflate = inflate;
   }
@@ -91,7 +94,8 @@ export class MessageReader {
   #reserve(bytes: number): void {
     const body = this.#body;
     if (body !== null && body.length >= bytes) return;
-    const larger = Buffer.allocUnsafeSlow(Math.min(this.#length, Math.max(2 * bytes, 64 * 1024)));
+    const wanted = bytes >= this.#trustsLengthAfterBytes ? this.#length : Math.max(2 * bytes, 64 * 1024);
+    const larger = Buffer.allocUnsafeSlow(Math.min(this.#length, wanted));
     body?.copy(larger, 0, 0, this.#bodyLength);
     this.#body = larger;
   }

@@ -6,6 +6,12 @@ import { MESSAGE_MAX_BYTES, MessageReader } from "./messages.ts";
 import { MESSAGE_PREFIX_BYTES } from "./output.ts";
 import { codeOfHttpStatus, decodeMessage, GrpcError, StatusCode } from "./status.ts";
 
+/**
+ * Doubling the buffer of a 50 MB response would copy tens of megabytes in one turn of the event loop. The pages of a
+ * larger allocation cost nothing until data arrives for them.
+ */
+const TRUSTS_LENGTH_AFTER_BYTES = 256 * 1024;
+
 export interface ResponseSink {
   /** Ends the call. `error` is null if a well-formed response ended with status OK. */
   finish(call: ClientRpc, error: GrpcError | null): void;
@@ -64,7 +70,7 @@ export class Responses {
         this.received(call, bytes.subarray(start + MESSAGE_PREFIX_BYTES, end));
         return;
       }
-      call.reader ??= new MessageReader(this.#maxBytes);
+      call.reader ??= new MessageReader(this.#maxBytes, null, TRUSTS_LENGTH_AFTER_BYTES);
       call.reader.push(bytes, start, end, call);
     } catch (error) {
       if (!(error instanceof GrpcError)) throw error;

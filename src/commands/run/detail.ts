@@ -13,6 +13,7 @@ import { restoreCostText } from "../../harness/report/text/event.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
+import { relistFacts } from "../../harness/report/text/relist.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 
@@ -23,6 +24,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("worst", worstPlaceTexts(samples)),
     ...recoveryFacts(samples),
     ...electionFacts(samples),
+    ...relistFacts(samples),
     ...restoreFacts(samples),
     ...failoverFacts(samples),
     ...named("stale", stalenessTexts(verdict)),

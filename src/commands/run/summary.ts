@@ -14,6 +14,7 @@ import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparis
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
 import { limitsOf, limitText, peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
+import { relistFacts } from "../../harness/report/text/relist.ts";
 import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
 import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
 
@@ -28,6 +29,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
   const facts = [
     ...capacityFacts(samples),
     ...(faults.length > 0 ? faults : electionFacts(samples)),
+    ...relistFacts(samples),
     ...restoreFacts(samples),
     ...outageFacts(samples),
     // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.

@@ -4,7 +4,7 @@ import type { ClientStream } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
 import { LeaseKeepAliveRequest } from "../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../proto/gen/rpc.ts";
-import { DEADLINE_REASON, type LeaseRecord } from "../model/history.ts";
+import { DEADLINE_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/history.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { outcomeOf, reasonOf } from "./outcomes.ts";
 
@@ -73,7 +73,7 @@ export class KeepAliveStream {
 
   close(): void {
     this.#closed = true;
-    this.#cancel("the load ended");
+    this.#cancel(LOAD_ENDED_REASON);
     this.#reopen?.cancel();
     this.#link.close();
   }

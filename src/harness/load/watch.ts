@@ -24,6 +24,14 @@ export interface WatchedKeys {
   readonly count: number;
 }
 
+/** A watch that its member or its connection has ended or refused. */
+export interface WatchEnd {
+  readonly reason: string;
+  /** False if the watch was refused. */
+  readonly wasOpen: boolean;
+  readonly isCompacted: boolean;
+}
+
 /** Delay before recreating a watch that ended while its connection stayed up. */
 const REOPEN_MS = 100;
 const EMPTY = new Uint8Array(0);
@@ -69,6 +77,7 @@ export class Watcher {
   /** Null once the watcher has left the history. */
   #recorder: Recorder | null;
   #onDelivery: ((delivery: Delivery) => void) | null = null;
+  readonly #listeners: ((end: WatchEnd) => void)[] = [];
   /** The open watchers that use the link. The last one closes it. */
   readonly #sharers: Set<Watcher>;
   #stream: ClientStream<WatchRequest> | null = null;
@@ -142,6 +151,11 @@ export class Watcher {
   /** Everything up to this revision has been delivered. */
   get seenRevision(): number {
     return this.#nextRevision - 1;
+  }
+
+  /** Calls `listener` for each watch that ends against the watcher's will, retries included. */
+  listen(listener: (end: WatchEnd) => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Sends a progress request, if the plan enables them. The response is handled like any progress notification. */
@@ -363,6 +377,8 @@ export class Watcher {
   #broken(startRevision: number, reason: string, detail: WatcherDetail = {}): void {
     this.#stream = null;
     if (this.#closed) return;
+    const isCompacted = detail.compactRevision !== undefined;
+    for (const listener of this.#listeners) listener({ reason, wasOpen: this.#open, isCompacted });
     if (this.#open) this.#ended(reason, detail);
     else this.#refused(startRevision, reason, detail);
     this.#reopen?.cancel();

@@ -3,6 +3,7 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { AccountEntry } from "../model/account.ts";
+import type { LeaseRecord } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
@@ -83,6 +84,22 @@ export class DivisionTallies {
     // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
     const side = this.#sideTally(index, member, Infinity, endNs);
     if (side !== null) side.of(name).completed++;
+  }
+
+  /** Counts a keepalive in the interval of its sending, unless a fault started while it was in flight. */
+  addKeepalive({ member, startNs, endNs, outcome }: LeaseRecord): void {
+    const first = this.#division.latestAt(startNs);
+    const interval = this.#division.intervals[first];
+    if (interval === undefined || !isWithin(startNs, interval)) return;
+    const index = this.#division.intervalOf(startNs, endNs, interval.phase.name);
+    if (index < 0) return;
+    const isOk = outcome.kind === "ok";
+    const side = this.#sideTally(this.#sideIndexOf(member, first, index), member, startNs, isOk ? endNs : Infinity);
+    const isStalled = this.#stalled.touches(startNs, endNs);
+    for (const { keepalives } of [this.total.at(this.#division, index), ...(side === null ? [] : [side])]) {
+      keepalives.add(outcome.kind, "reason" in outcome ? outcome.reason : "", endNs - startNs, isStalled);
+      if (isOk) keepalives.completed++;
+    }
   }
 
   /** Counts the event of a put, which a watcher on `member` received at `atNs`. */

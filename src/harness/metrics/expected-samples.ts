@@ -23,7 +23,7 @@ export function expectedIntervals(
   disruptions: PlannedDisruptions,
 ): readonly Interval[] | null {
   const faults = plan.faults.filter(({ after, until }) => (after ?? until) === undefined);
-  const intervals = intervalsByName({ phases: plan.phases, faults }, true).get(where) ?? [];
+  const intervals = intervalsByName({ ...plan, faults }, true).get(where) ?? [];
   if (where === HEALTHY && hasHealthyInterval(plan)) {
     const disrupted = new SpanSet(
       intervals

@@ -46,11 +46,12 @@ export function withIndicative(
   const mark = (latency: LatencySummary): LatencySummary =>
     wasSaturated ? marked(latency, () => true) : markIndicative(latency, startLag);
   const markRequests = <Summary extends RequestMeasurements>(unmarked: Summary): Summary => {
-    const { classes, requests } = unmarked;
+    const { classes, requests, keepalives } = unmarked;
     return {
       ...unmarked,
       classes: classes.map((ofClass) => ({ ...ofClass, latency: mark(ofClass.latency) })),
       ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
+      ...(keepalives && { keepalives: { ...keepalives, latency: mark(keepalives.latency) } }),
     };
   };
   // A lag counts from the acknowledgement, so it includes no scheduling delay.

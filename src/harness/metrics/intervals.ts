@@ -1,7 +1,8 @@
-/** Splits a run's phases into named intervals at every fault injection and heal. */
+/** Splits a run's phases into named intervals at every fault injection and heal, and around every relist. */
 
 import { phaseGroups } from "../model/alternation.ts";
 import { isSliceEvent, type RunEvent } from "../model/events.ts";
+import { RELIST } from "../model/metric.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Condition } from "../model/samples.ts";
 import type { Split } from "../model/sides.ts";
@@ -10,6 +11,7 @@ import { SplitTracker } from "./splits.ts";
 /** A nemesis names each of its faults. Those beyond this number share one name, and so their metrics. */
 const FAULT_NAMES_MAX = 300;
 const LATER_FAULTS = "later-faults";
+const BOUNDARIES: readonly RunEvent["kind"][] = ["fault-injected", "fault-healed", "relist-started", "relist-ended"];
 
 /** The half-open time range [startNs, endNs). */
 export interface Span {
@@ -26,7 +28,8 @@ export interface Interval extends Span {
   readonly phase: Phase;
   /**
    * The interval's name in metrics: the phase until its first fault; then the active faults, joined by "+"; or, while
-   * none is active, "after-" and the fault that healed last. Intervals with the same faults share a name.
+   * none is active, "after-" and the fault that healed last. Intervals with the same faults share a name. A relist is
+   * named like a fault, but explains no error.
    */
   readonly name: string;
   /** The active faults, in order of injection. */
@@ -35,6 +38,7 @@ export interface Interval extends Span {
   readonly split?: Split;
   /** Set if each member is hit by one of those faults, although none of them hits all. */
   readonly isAllHit?: true;
+  readonly isRelist?: true;
 }
 
 /**
@@ -85,6 +89,14 @@ export function measuredIntervals(
   return splitIntoIntervals(measured, events);
 }
 
+/** Each relist from its start to its end, or to `runNs`. */
+export function relistSpans(events: readonly RunEvent[], runNs: number): readonly Span[] {
+  const ends = events.filter(({ kind }) => kind === "relist-ended");
+  return events
+    .filter(({ kind }) => kind === "relist-started")
+    .map(({ atNs }, i) => ({ startNs: atNs, endNs: ends[i]?.atNs ?? runNs }));
+}
+
 /** How much of the span lies between phases, when there is no load. `phases` must be sorted by time. */
 export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): number {
   return phases.slice(1).reduce((sum, next, i) => {
@@ -94,8 +106,8 @@ export function idleNs(phases: readonly Span[], { startNs, endNs }: Span): numbe
 }
 
 /**
- * Splits phases at every injection and heal. `phases` and `events` must be sorted by time. The sides of the faults need
- * the initial `members`.
+ * Splits phases at every injection and heal, and around every relist. `phases` and `events` must be sorted by time. The
+ * sides of the faults need the initial `members`.
  */
 export function splitIntoIntervals(
   phases: readonly TimedPhase[],
@@ -108,6 +120,7 @@ export function splitIntoIntervals(
   const nameOf = faultNamer();
   const intervals: Interval[] = [];
   let sides = tracker.state;
+  let isRelist = false;
   let next = 0;
   for (const { phase, startNs, endNs } of phases) {
     let name = names.get(phase.name) as string;
@@ -115,19 +128,25 @@ export function splitIntoIntervals(
     const close = (untilNs: number): void => {
       if (untilNs > fromNs) {
         const active = [...faults].map(nameOf);
-        const interval = { phase, name: active.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
-        intervals.push({ ...interval, ...sides });
+        const causes = isRelist ? [...active, RELIST] : active;
+        const interval = { phase, name: causes.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
+        intervals.push({ ...interval, ...sides, ...(isRelist && { isRelist }) });
       }
       fromNs = Math.max(fromNs, untilNs);
     };
     for (; next < events.length && (events[next] as RunEvent).atNs < endNs; next++) {
       const event = events[next] as RunEvent;
       tracker.onEvent(event);
-      if (event.kind !== "fault-injected" && event.kind !== "fault-healed") continue;
+      if (!BOUNDARIES.includes(event.kind)) continue;
       close(event.atNs);
       sides = tracker.state;
       if (event.kind === "fault-injected") faults.add(event.fault);
-      else if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
+      else if (event.kind === "fault-healed") {
+        if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
+      } else {
+        isRelist = event.kind === "relist-started";
+        if (!isRelist && event.atNs > startNs) name = `after-${RELIST}`;
+      }
     }
     close(endNs);
   }

@@ -9,12 +9,13 @@ import {
   joinMetricName,
   type MetricUnit,
   percentileOf,
+  RELIST,
   splitMetricName,
   standardName,
   WHOLE_RUN,
 } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import { OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
+import { mayRelist, OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
 import { SIDES } from "../model/sides.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
@@ -44,7 +45,7 @@ function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned
   return metrics;
 }
 
-/** The intervals behind each name. `healthy` gets all open-loop ones, since only a run shows what its faults leave. */
+/** The intervals behind each name. `healthy` and `relist` get all open-loop ones, since only a run shows their time. */
 export function intervalsByName(
   plan: Pick<Plan, "phases" | "faults">,
   withHealthy: boolean,
@@ -53,6 +54,7 @@ export function intervalsByName(
   const byName = new Map<string, readonly Interval[]>(groupBy(intervals, ({ name }) => name));
   const open = intervals.filter(({ phase }) => phase.loop.kind === "open");
   if (withHealthy && hasHealthyInterval(plan)) byName.set(HEALTHY, open);
+  if (mayRelist(plan)) byName.set(RELIST, open);
   return byName.set(WHOLE_RUN, intervals);
 }
 
@@ -65,12 +67,12 @@ function plannedScopes(
   const faulted = new Set<string>();
   // The plan's own times, at which every trigger fires at once, give names that released plans may use.
   for (const faults of [plan.faults, ...otherSchedules]) {
-    for (const [where, intervals] of intervalsByName({ phases: plan.phases, faults }, withHealthy)) {
+    for (const [where, intervals] of intervalsByName({ ...plan, faults }, withHealthy)) {
       const phases = phasesByName.get(where) ?? new Set<Phase>();
       for (const { phase } of intervals) phases.add(phase);
       phasesByName.set(where, phases);
-      const isHealthy = where === HEALTHY && hasHealthyInterval(plan);
-      if (!isHealthy && intervals.some((interval) => interval.faults.length > 0)) faulted.add(where);
+      const isFaultless = (where === HEALTHY && hasHealthyInterval(plan)) || (where === RELIST && mayRelist(plan));
+      if (!isFaultless && intervals.some((interval) => interval.faults.length > 0)) faulted.add(where);
     }
   }
   return [...phasesByName].flatMap(([where, phases]) =>

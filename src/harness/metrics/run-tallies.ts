@@ -6,7 +6,7 @@ import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry, ShapeTotal } from "../model/account.ts";
 import { isOfLoad } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
-import { CANCELLED_REASON } from "../model/history.ts";
+import { CANCELLED_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/history.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import { DivisionTallies } from "./division-tallies.ts";
@@ -20,6 +20,9 @@ import { SpanSet } from "./span-set.ts";
 import { type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
+
+/** A keepalive that its client stopped waiting for is no error of the store. */
+const UNAWAITED_REASONS: readonly string[] = [CANCELLED_REASON, LOAD_ENDED_REASON];
 
 /** What the plan says about a run's metrics. */
 export interface SamplesSettings {
@@ -80,9 +83,10 @@ export class RunTallies {
   }
 
   /** Empty if the run does not measure the interval. */
-  healthyTimeIn({ open }: Periods, { disrupted }: Disturbances): HealthyTime {
+  healthyTimeIn({ open, intervals }: Periods, { disrupted }: Disturbances): HealthyTime {
     const isMeasured = this.settings.hasHealthyInterval === true && disrupted !== undefined;
-    return new HealthyTime(isMeasured ? open : [], new SpanSet(disrupted ?? []));
+    const relists = intervals.filter(({ isRelist }) => isRelist);
+    return new HealthyTime(isMeasured ? open : [], new SpanSet([...(disrupted ?? []), ...relists]));
   }
 
   addOperations(operations: Operations): void {
@@ -117,6 +121,15 @@ export class RunTallies {
       this.named.addDelivery(put, member, atNs);
       this.healthy.addDelivery(put, member, atNs);
       if (events.watcher.get(row) < watchedMembers.length) this.named.addReceived(put, member);
+    }
+  }
+
+  addKeepalives(leases: readonly LeaseRecord[]): void {
+    for (const record of leases) {
+      const { action, outcome } = record;
+      if (action !== "keepalive" || ("reason" in outcome && UNAWAITED_REASONS.includes(outcome.reason))) continue;
+      this.named.addKeepalive(record);
+      this.healthy.addKeepalive(record);
     }
   }
 

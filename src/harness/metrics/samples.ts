@@ -3,6 +3,7 @@ import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
+import type { LeaseRecord } from "../model/history.ts";
 import type { Samples } from "../model/samples.ts";
 import { RecentPuts } from "./puts.ts";
 import { type Disturbances, RunTallies, type SamplesSettings } from "./run-tallies.ts";
@@ -21,18 +22,21 @@ interface MeasuredSegment extends Disturbances {
   readonly watchEvents: WatchEvents;
   /** The account of requests. Absent in runs of earlier versions. */
   readonly entries?: readonly AccountEntry[] | undefined;
+  /** Without them, keepalives are not measured. */
+  readonly leases?: readonly LeaseRecord[] | undefined;
   /** All events of the run so far, sorted by time. */
   readonly events: readonly RunEvent[];
   /** When the segment ended. */
   readonly untilNs: number;
 }
 
-export type SamplesInput = SamplesSettings & RunFacts & Pick<MeasuredSegment, "entries">;
+export type SamplesInput = SamplesSettings & RunFacts & Pick<MeasuredSegment, "entries" | "leases">;
 
 /** Summarizes the measured phases of a whole history. */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const accumulator = new SamplesAccumulator(input);
-  accumulator.add({ operations, watchEvents, entries: input.entries, events: input.events, untilNs: input.durationNs });
+  const { entries, leases, events, durationNs } = input;
+  accumulator.add({ operations, watchEvents, entries, leases, events, untilNs: durationNs });
   return accumulator.samples(input);
 }
 
@@ -73,9 +77,10 @@ export class SamplesAccumulator {
   }
 
   #count(segments: readonly MeasuredSegment[]): void {
-    for (const { operations, watchEvents, entries, untilNs } of segments) {
+    for (const { operations, watchEvents, entries, leases = [], untilNs } of segments) {
       this.#tallies.addOperations(operations);
       this.#tallies.addWatchEvents(watchEvents, this.#puts);
+      this.#tallies.addKeepalives(leases);
       if (entries !== undefined) this.#tallies.addEntries(entries);
       this.#puts.release(untilNs);
       this.#countedNs = untilNs;

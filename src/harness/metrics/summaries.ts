@@ -137,6 +137,7 @@ class Summarizer {
       startLag,
       indicativeOnly: isIndicativeOnly({ startLag, ...overview }),
       unsent,
+      ...relistsOf(this.#facts.events),
       ...(this.#elections &&
         disrupted && {
           electionsWithoutFault: countElections(this.#elections, (atNs) => !disrupted.touches(atNs, atNs)),
@@ -151,12 +152,13 @@ class Summarizer {
   /** One summary per interval name, in order of first occurrence. */
   #summaries(): readonly NamedIntervalSummary[] {
     return [...groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
-      const [{ phase, faults, startNs }] = spans as [Interval];
+      const [{ phase, faults, isRelist, startNs }] = spans as [Interval];
       return {
         name,
         phase: phase.name,
         loop: phase.loop.kind,
         faults,
+        ...(isRelist && { isRelist }),
         startNs,
         ...this.#summarize(spans, { byPlace: true }),
       };
@@ -285,6 +287,12 @@ class Summarizer {
     if (this.#periods.fault === null || endNs === undefined) return null;
     return this.#acknowledged.outage("writes", [{ startNs: this.#periods.fault.startNs, endNs }], this.#periods.loaded);
   }
+}
+
+function relistsOf(events: readonly RunEvent[]): Pick<Samples, "relists"> {
+  const started = sum(events.map((event) => (event.kind === "relist-started" ? event.apiServers : 0)));
+  const completed = sum(events.map((event) => (event.kind === "relist-ended" ? event.completed : 0)));
+  return started === 0 ? {} : { relists: { started, completed } };
 }
 
 function phasesIn(spans: readonly TimedPhase[]): readonly Phase[] {

@@ -163,7 +163,7 @@ export class ClassTallies {
   }
 }
 
-/** The tallies of one period: its operations by class, and the watch delivery latencies of its puts. */
+/** The tallies of one period: its operations by class, its keepalives, and the watch delivery latencies of its puts. */
 export class PeriodTally extends ClassTallies {
   readonly deliveries: Latencies = new Latencies();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
@@ -172,6 +172,21 @@ export class PeriodTally extends ClassTallies {
   readonly startLags: Histogram = new Histogram();
   /** The successful reads, and how many of them found their key. */
   readonly reads = { count: 0, hits: 0 };
+  /** Null without any, because a tally is large and most plans send none. */
+  #keepalives: Tally | null = null;
+
+  get keepalives(): Tally {
+    this.#keepalives ??= new Tally();
+    return this.#keepalives;
+  }
+
+  override summariesIn(
+    intervals: readonly Interval[],
+    percentiles: readonly number[],
+  ): Pick<RequestMeasurements, "classes" | "requests" | "keepalives"> {
+    const keepalives = this.#keepalives?.summary(lengthOf(intervals), percentiles);
+    return { ...super.summariesIn(intervals, percentiles), ...(keepalives && { keepalives }) };
+  }
 
   /** Merges the tallies of several periods. */
   static sum(periods: readonly PeriodTally[]): PeriodTally {
@@ -183,6 +198,7 @@ export class PeriodTally extends ClassTallies {
       all.reads.hits += period.reads.hits;
       all.lags.merge(period.lags);
       all.startLags.merge(period.startLags);
+      if (period.#keepalives !== null) all.keepalives.merge(period.#keepalives);
     }
     return all;
   }

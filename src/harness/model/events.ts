@@ -186,6 +186,10 @@ export type RunEvent = { readonly atNs: number } & (
    * none.
    */
   | { readonly kind: "leases-revoked"; readonly counts: Readonly<Record<string, number>> }
+  /** Simulated API servers whose watches were cancelled begin to list all keys again, at the same time. */
+  | { readonly kind: "relist-started"; readonly apiServers: number }
+  /** The last of them has stopped. `completed` of them got all keys, and the others will try again. */
+  | { readonly kind: "relist-ended"; readonly apiServers: number; readonly completed: number }
   /**
    * The result of the recovery probe, which began at `startNs`: whether each of `shapes` succeeded again through each
    * of `members`. Absent in runs of earlier versions, and if the load has left nothing to doubt.

@@ -122,6 +122,8 @@ export const NOT_CONNECTED_REASON = "not connected";
 
 /** The reason recorded for a request that `clients.cancel` cancelled. It counts as neither a success nor an error. */
 export const CANCELLED_REASON = "cancelled in flight by the client";
+/** The reason of a keepalive that was in flight when its stream was closed. */
+export const LOAD_ENDED_REASON = "the load ended";
 
 /** The extra phase before the load of a plan with `keys.preload`. Other plans may have a phase of this name. */
 export const PRELOAD_PHASE = "preload";

@@ -39,6 +39,9 @@ export const WHOLE_RUN = "run";
 /** The middle part of the names of metrics that cover all measured open-loop time outside faults and their recovery. */
 export const HEALTHY = "healthy";
 
+/** The interval in which the API servers of the workload `kubernetes` list again after cancelled watches. */
+export const RELIST = "relist";
+
 /** The median latency that the faults added for good, or 0 if latency fell again within the recovery time. */
 export const DEGRADATION_METRIC: string = `request.${WHOLE_RUN}.degradation`;
 

@@ -407,6 +407,12 @@ export function memberNames(count: number): readonly MemberName[] {
 /** The name of a registered check. */
 export type CheckName = string;
 
+/** Whether the plan has the workload `kubernetes`, with API servers that list again after a cancelled watch. */
+export function mayRelist(plan: object): boolean {
+  const { kubernetes } = plan as { readonly kubernetes?: { readonly relistAfterMs?: number } | null };
+  return kubernetes?.relistAfterMs !== undefined;
+}
+
 /** Whether the plan wants to be checked as it goes, which stopping early requires. */
 export function asksForEpochs({ epochs, stopEarly = [] }: Pick<Plan, "epochs" | "stopEarly">): boolean {
   return epochs !== undefined || stopEarly.length > 0;

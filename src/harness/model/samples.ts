@@ -75,6 +75,8 @@ export interface IntervalSummary {
   readonly classes: readonly ClassSummary[];
   /** The summary of all operation classes together. Absent in runs of earlier versions. */
   readonly requests?: RequestSummary;
+  /** The keepalives of the workload `leases`, from their sending. They are not among `requests`. Absent if none. */
+  readonly keepalives?: RequestSummary;
   /** Time from the start of a put to the delivery of its event, over all watchers. */
   readonly watchDelivery: LatencySummary;
   /**
@@ -117,7 +119,10 @@ export interface IntervalSummary {
 }
 
 /** The measurements of a set of requests. */
-export type RequestMeasurements = Pick<IntervalSummary, "classes" | "requests" | "outagesNs" | "outageNs">;
+export type RequestMeasurements = Pick<
+  IntervalSummary,
+  "classes" | "requests" | "keepalives" | "outagesNs" | "outageNs"
+>;
 
 /** The requests of an interval that went to one member, or to the members of one site. */
 export interface PlaceSummary extends RequestMeasurements {
@@ -151,6 +156,8 @@ export interface NamedIntervalSummary extends IntervalSummary {
   readonly loop: "open" | "closed";
   /** Names of the faults that were active. */
   readonly faults: readonly string[];
+  /** Set if API servers were listing again. The name then ends in "relist". */
+  readonly isRelist?: true;
   /** Start of the first interval with this name. */
   readonly startNs: number;
 }
@@ -382,6 +389,8 @@ export interface Samples {
   readonly electionsWithoutFault?: number;
   /** Absent unless the fault `restore` has restored the cluster. */
   readonly restore?: RestoreCost;
+  /** The lists that API servers began after cancelled watches, and how many of them completed. Absent if none. */
+  readonly relists?: { readonly started: number; readonly completed: number };
   /** The failovers of each application that had any. */
   readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
 }

@@ -127,3 +127,24 @@ test("interval names are unique lower-case slugs, in any script", () => {
     ["0-1 a-b", "1-2 a-b-2", "2-3 run-2", "3-4 cut-2", "4-5 cut"],
   );
 });
+
+test("a relist is an interval without a fault, unless one overlaps it", () => {
+  const events: RunEvent[] = [
+    { atNs: 0, kind: "phase-started", phase: "steady" },
+    { atNs: 100, kind: "relist-started", apiServers: 2 },
+    { atNs: 200, kind: "fault-injected", fault: "a", members: [], description: "" },
+    { atNs: 300, kind: "fault-healed", fault: "a" },
+    { atNs: 400, kind: "relist-ended", apiServers: 2, completed: 2 },
+  ];
+  const all = splitIntoIntervals(timedPhases([phase("steady")], events, 500), events);
+  assert.deepEqual(
+    all.map(({ name, faults, isRelist = false }) => [name, faults, isRelist]),
+    [
+      ["steady", [], false],
+      ["relist", [], true],
+      ["a+relist", ["a"], true],
+      ["relist", [], true],
+      ["after-relist", [], false],
+    ],
+  );
+});

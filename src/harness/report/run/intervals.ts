@@ -1,9 +1,9 @@
 /** The report's tables of metrics per interval. */
 
-import { formatCount, formatDuration, formatMicros, formatShare } from "../../model/format.ts";
+import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { HEALTHY, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { ClassSummary, LatencySummary, Samples } from "../../model/samples.ts";
+import type { ClassSummary, LatencySummary, RequestSummary, Samples } from "../../model/samples.ts";
 import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
@@ -11,6 +11,7 @@ import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { sideLabel } from "../text/sides.ts";
 import { storeTexts } from "../text/store.ts";
+import { KEEPALIVE_LABEL } from "./periods.ts";
 
 /** The loop type and duration: "closed loop, 2.00 s". */
 export function intervalDetails({ loop, durationNs }: IntervalRow): string {
@@ -59,7 +60,7 @@ export function classDot(name: OperationClass): Html {
   return html`<span class="dot" style="background:var(--${name})"></span>`;
 }
 
-/** Every interval, with a row for each operation class and one for watch delivery; null if no phase was measured. */
+/** Every interval, with a row for each operation class, keepalives and watch delivery; null if none was measured. */
 export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
   const rows = [...sumRow(samples), ...healthyRow(samples), ...intervals].filter(({ classes }) => classes.length > 0);
   if (rows.length === 0) return null;
@@ -83,6 +84,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         .flatMap((row) => [
           heading(row),
           ...row.classes.map((summary) => classRow(row, summary, samples)),
+          ...keepaliveRow(row),
           ...watchRow(row),
         ]),
     );
@@ -107,20 +109,25 @@ function healthyRow({ healthy, overview }: Samples): readonly IntervalRow[] {
   return [{ ...healthy, name: HEALTHY, loop: "open" }];
 }
 
-function classRow(
-  row: IntervalRow,
-  { class: name, perSecond, ok, failed, unknown, latency }: ClassSummary,
-  samples: Samples,
-): Row {
+function classRow(row: IntervalRow, summary: ClassSummary, samples: Samples): Row {
+  const { class: name, perSecond } = summary;
   const gapNs = row.outagesNs[name];
   return [
     html`${classDot(name)}${OPERATIONS[name].label}`,
     rateText(perSecond, row, samples),
-    ...[ok, failed, unknown].map(formatCount),
-    formatShare(failed + unknown, ok + failed + unknown),
-    ...times(latency),
+    ...outcomeCells(summary),
     gapNs === undefined ? null : formatDuration(gapNs),
   ];
+}
+
+function keepaliveRow({ keepalives }: IntervalRow): readonly Row[] {
+  if (keepalives === undefined) return [];
+  return [[KEEPALIVE_LABEL, formatRate(keepalives.perSecond), ...outcomeCells(keepalives), null]];
+}
+
+function outcomeCells({ ok, failed, unknown, latency }: RequestSummary): readonly string[] {
+  const errorRate = formatShare(failed + unknown, ok + failed + unknown);
+  return [...[ok, failed, unknown].map(formatCount), errorRate, ...times(latency)];
 }
 
 function watchRow({ watchDelivery }: IntervalRow): readonly Row[] {

@@ -1,6 +1,7 @@
 /** The headline metrics of a run's page, with the notes that qualify them. */
 
 import {
+  capitalize,
   formatCount,
   formatDuration,
   formatRate,
@@ -21,6 +22,7 @@ import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicati
 import { limitsOf, limitText, peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
+import { relistFacts } from "../text/relist.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { environmentRemarks } from "../text/warnings.ts";
 import { classDot } from "./intervals.ts";
@@ -54,6 +56,7 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
   const limit = limitText(limitsOf(samples));
   const sentences = [
     ...(limit === null ? [] : [limit]),
+    ...relistFacts(samples).map(([name, text]) => `${capitalize(name)}: ${styled(text).text}`),
     ...stalenessFacts(verdict).map(([, text]) => `Stale data: ${styled(text).text}`),
     // That a faulted member had errors and an outage is no news.
     ...worstPlaceTexts(samples, scope.conditions.length > 0 ? ["p50"] : undefined),

@@ -2,7 +2,7 @@
 import type { Staleness } from "../../metrics/scopes.ts";
 import { formatCount, formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { ClassSummary, IntervalSummary, LatencySummary, Samples, SideSummary } from "../../model/samples.ts";
+import type { IntervalSummary, LatencySummary, RequestSummary, Samples, SideSummary } from "../../model/samples.ts";
 import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -25,39 +25,48 @@ export interface Period {
   /** Whose requests it covers. Absent unless the faults had sides. */
   readonly who?: string;
   readonly side?: Side;
-  /** For each class of `classesOf` and for watches: its name, successes per second, `LATENCIES` and error rate. */
+  /** For each class of `classesOf`, keepalives and watches: name, successes per second, `LATENCIES` and error rate. */
   readonly rows: readonly (readonly string[])[];
 }
 
 const DURING_FAULTS = "during faults";
+export const KEEPALIVE_LABEL = "keepalive";
 
 /** The measurements of all members in one period. */
 interface PooledPeriod extends IntervalSummary {
   readonly name: string;
 }
 
-/** The open-loop time that the table shows: healthy and during the faults, or else by phase. */
+/** The open-loop time that the table shows: healthy, during the faults and in relists, or else by phase. */
 export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples): readonly PooledPeriod[] {
   const named = (name: string, summary: IntervalSummary | undefined): readonly PooledPeriod[] =>
     summary === undefined ? [] : [{ ...summary, name }];
+  const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
+  const relists = open.filter(({ isRelist }) => isRelist).slice(0, PHASES_MAX);
   if (overview?.loop === "open" && overview.conditions !== undefined) {
     const { healthy: before, faults, recovery } = overview.conditions;
-    const during = named(DURING_FAULTS, faults);
+    const during = [...named(DURING_FAULTS, faults), ...relists];
     if (healthy !== undefined) return [...named("healthy", healthy), ...during];
     if (before !== undefined) return [...named("before faults", before), ...during];
     return [...during, ...named("after faults", recovery)];
   }
-  const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
-  return open.length > PHASES_MAX && overview !== undefined ? named(plural(open.length, "phase"), overview) : open;
+  if (open.length <= PHASES_MAX || overview === undefined) return open;
+  const phases = new Set(open.map(({ phase }) => phase));
+  return [...named(plural(phases.size, "phase"), overview), ...relists];
 }
 
 /** The parts of the table, in which each side of the faults has its own. */
 export function periodsOf(samples: Samples): readonly Period[] {
-  return pooledPeriodsOf(samples).flatMap((period) =>
+  const periods = pooledPeriodsOf(samples).flatMap((period) =>
     period.name === DURING_FAULTS
       ? faultPeriods(period, samples.overview?.faultsWithoutSides)
       : pooled(period.name, period),
   );
+  // A relist is known to starve keepalives. In other runs, their rows would only lengthen the table.
+  if (samples.relists !== undefined) return periods;
+  return periods
+    .map((period) => ({ ...period, rows: period.rows.filter(([label]) => label !== KEEPALIVE_LABEL) }))
+    .filter(({ rows }) => rows.length > 0);
 }
 
 /** The period of all members; none if nothing was measured in it. */
@@ -82,15 +91,15 @@ function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | unde
 
 /** `whole` chooses the rows, so that a side whose watchers never got an event still has theirs. */
 function requestRows(
-  { classes, watchDelivery }: IntervalSummary | SideSummary,
+  { classes, keepalives, watchDelivery }: IntervalSummary | SideSummary,
   whole: IntervalSummary,
 ): Period["rows"] {
   const times = (latency: LatencySummary): string[] => LATENCIES.map((measure) => latencyText(latency, measure));
+  const cells = (one: RequestSummary): string[] => [perSecond(one.perSecond), ...times(one.latency), errorRate(one)];
   const shown = classesOf([whole]);
   return [
-    ...classes
-      .filter((one) => shown.includes(one.class))
-      .map((one) => [OPERATIONS[one.class].label, perSecond(one.perSecond), ...times(one.latency), errorRate(one)]),
+    ...classes.filter((one) => shown.includes(one.class)).map((one) => [OPERATIONS[one.class].label, ...cells(one)]),
+    ...(keepalives === undefined ? [] : [[KEEPALIVE_LABEL, ...cells(keepalives)]]),
     ...(whole.watchDelivery.count === 0 ? [] : [["watch delivery", "", ...times(watchDelivery), ""]]),
   ];
 }
@@ -165,7 +174,7 @@ export function classesOf(intervals: readonly Pick<IntervalRow, "classes">[]): r
   ];
 }
 
-export function errorRate({ ok, failed, unknown }: ClassSummary): string {
+export function errorRate({ ok, failed, unknown }: RequestSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
 }
 

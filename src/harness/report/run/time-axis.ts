@@ -1,8 +1,10 @@
-/** The time axis that all plots of a run share, with its faults, leader changes and failures. */
+/** The time axis that all plots of a run share, with its faults, relists, leader changes and failures. */
+import { relistSpans } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
 import { clip } from "../../model/format.ts";
 import { FINAL_PHASE } from "../../model/history.ts";
+import { RELIST } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { type Html, html } from "../document/html.ts";
@@ -33,6 +35,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
   const last = load.at(-1);
   const [startNs, endNs] = [load[0]?.atNs ?? 0, last?.kind === "phase-ended" ? last.atNs : samples.durationNs];
   const heals = events.filter(({ kind }) => kind === "fault-healed");
+  const bands = [...faultBands(events, samples.durationNs), ...relistBands(events, samples.durationNs)];
   const marginNs = (endNs - startNs) / 100;
   // Thousands of bands would shade every chart from end to end. Those around a failure may explain it.
   const alertsNs = alerts.map(({ at }) => at);
@@ -45,7 +48,7 @@ export function timeAxis({ events, samples, verdict }: TimedRun): Axis {
     // Connecting the clients takes a moment. Earlier releases also counted building and launching the target.
     from: Math.max(0, Math.min(startNs < 5 * marginNs ? 0 : startNs, ...alerts.map(({ at }) => at - marginNs))),
     to: Math.max(endNs, heals.at(-1)?.atNs ?? 0, ...alerts.map(({ at, until = at }) => until + marginNs)),
-    bands: legible(faultBands(events, samples.durationNs), ({ from }) => from),
+    bands: legible(bands, ({ from }) => from),
     // The first leader is no change.
     marks: [...legible(leaderMarks(events).slice(1), ({ at }) => at), ...alerts],
   };
@@ -76,6 +79,10 @@ export function faultBands(events: readonly RunEvent[], endNs: number): readonly
     const label = members.length === 0 ? name : `${name} (${isAll ? "all" : members.join(", ")})`;
     return { from: Math.round(fromNs), to: Math.round(toNs ?? endNs), label };
   });
+}
+
+export function relistBands(events: readonly RunEvent[], runNs: number): readonly Band[] {
+  return relistSpans(events, runNs).map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: RELIST }));
 }
 
 export function leaderMarks(events: readonly RunEvent[]): readonly Mark[] {

@@ -11,7 +11,7 @@ import type { Lane, LanePlot, LaneSet, LegendKey, PlotSpan } from "../plot/model
 import { bundled, SHOWN_MAX } from "./abridge.ts";
 import { applicationLanes } from "./applications.ts";
 import { downtimesOf, type MemberState, stateSpans } from "./member-states.ts";
-import { faultBands } from "./time-axis.ts";
+import { faultBands, relistBands } from "./time-axis.ts";
 
 interface TimelineRun {
   readonly plan: Pick<Plan, "phases" | "topology">;
@@ -72,9 +72,13 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
   const spans = faultBands(events, samples.durationNs).map((band, i) => {
     return { ...band, key: 0, detail: injections[i]?.description ?? "" };
   });
+  const relists = relistBands(events, samples.durationNs).map((band) => ({ ...band, key: 0 }));
   return {
-    keys: [{ label: "fault", colour: "var(--band-edge)" }],
-    lanes: [{ label: "faults", longLabels: "overflow", rows: [bundled(spans, "faults")] }],
+    keys: [{ label: relists.length === 0 ? "fault" : "fault or relist", colour: "var(--band-edge)" }],
+    lanes: [
+      { label: "faults", longLabels: "overflow", rows: [bundled(spans, "faults")] },
+      { label: "API servers", longLabels: "overflow", rows: [bundled(relists, "relists")] },
+    ],
   };
 }
 

@@ -29,11 +29,8 @@ export function eventText(event: RunEvent): string {
       return `a slice of phase "${event.phase}" ends`;
     case "member-started":
       return `${event.member} started (pid ${event.pid})`;
-    case "member-exited": {
-      const ended = event.signal === null ? `exited with code ${event.code}` : `was terminated by ${event.signal}`;
-      const reason = event.reason === undefined ? "" : ` (${event.reason})`;
-      return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;
-    }
+    case "member-exited":
+      return exitText(event);
     case "member-refused":
       return refusalText(event);
     case "stop-timed-out":
@@ -66,6 +63,9 @@ export function eventText(event: RunEvent): string {
       return recoveryProbeText(event);
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
+    case "relist-started":
+    case "relist-ended":
+      return relistText(event);
     case "metadata-compared":
       return event.mismatches.map(mismatchText)[0] ?? "no mismatch in the members' metadata";
     case "audited":
@@ -123,6 +123,17 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
 export function restoreCostText({ lostWrites, lostRevisions, downtimeNs }: RestoreCost): string {
   const lost = `${plural(lostWrites, "acknowledged write")} lost (${plural(lostRevisions, "revision")})`;
   return `${lost}, ${formatDuration(downtimeNs)} of downtime`;
+}
+
+function exitText(event: Extract<RunEvent, { kind: "member-exited" }>): string {
+  const ended = event.signal === null ? `exited with code ${event.code}` : `was terminated by ${event.signal}`;
+  const reason = event.reason === undefined ? "" : ` (${event.reason})`;
+  return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;
+}
+
+function relistText(event: Extract<RunEvent, { apiServers: number }>): string {
+  if (event.kind === "relist-started") return `relist by ${plural(event.apiServers, "API server")} begins`;
+  return `relist ends: ${event.completed} of ${plural(event.apiServers, "list")} completed`;
 }
 
 function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {

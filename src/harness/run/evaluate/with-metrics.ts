@@ -11,6 +11,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
 import { missWarnings } from "./misses.ts";
+import { relistWarnings } from "./relists.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
 interface MeasuredRun {
@@ -37,6 +38,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     amendVerdict(checked, [
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
+      ...(run.isUnfinished ? [] : relistWarnings(plan, samples)),
       ...stabilityWarnings(stability),
     ]),
     results,

@@ -9,7 +9,14 @@ import { isSliceEvent, type RunEvent } from "../../model/events.ts";
 import type { SampleSpan, ServerSamples } from "../../model/server.ts";
 import { SAMPLE_MIN_NS, ServerTrack } from "./server-track.ts";
 
-const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = ["phase-started", "phase-ended", "fault-injected", "fault-healed"];
+const BOUNDARY_EVENTS: readonly RunEvent["kind"][] = [
+  "phase-started",
+  "phase-ended",
+  "fault-injected",
+  "fault-healed",
+  "relist-started",
+  "relist-ended",
+];
 /** Reading from the OS costs the members nothing. */
 const USAGE_EVERY_MS = 1000;
 /** A scrape costs Go etcd about 5 ms of CPU, which counts towards its CPU per request. */
@@ -46,7 +53,7 @@ interface Watched {
   usageNs: number | null;
 }
 
-/** Samples from construction until `stop`: periodically, at each boundary of a phase or fault, and after elections. */
+/** Samples from construction until `stop`: periodically, at each boundary of an interval, and after elections. */
 export class ServerMeter {
   readonly #options: ServerMeterOptions;
   readonly #watched = new Map<string, Watched>();

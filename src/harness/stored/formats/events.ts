@@ -141,6 +141,8 @@ export const EVENT: Format<StoredEvent> = format(
     event.extend({ kind: z.literal("audited"), part: z.enum(AUDIT_PARTS), startNs: number }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),
+    event.extend({ kind: z.literal("relist-started"), apiServers: number }),
+    event.extend({ kind: z.literal("relist-ended"), apiServers: number, completed: number }),
     event.extend({
       kind: z.literal("recovery-probed"),
       startNs: number,

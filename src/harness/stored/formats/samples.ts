@@ -44,6 +44,7 @@ const classes = z.array(requests.extend({ class: operationClass }));
 const requestMeasurements = {
   classes,
   requests: requests.optional(),
+  keepalives: requests.optional(),
   outagesNs: z.partialRecord(operationClass, number),
   outageNs: number.optional(),
 };
@@ -75,6 +76,15 @@ const interval = z.object({
   elections: number.optional(),
   stalledNs: number.optional(),
   cpuSaturatedNs: number.optional(),
+});
+
+const namedInterval = interval.extend({
+  name: text,
+  phase: text,
+  loop,
+  faults: texts,
+  isRelist: z.literal(true).optional(),
+  startNs: number,
 });
 
 const overview = interval.extend({
@@ -191,7 +201,7 @@ export const SAMPLES: Format<Samples> = format(
     startedAt: timestamp,
     durationNs: number,
     environment,
-    stretches: z.array(interval.extend({ name: text, phase: text, loop, faults: texts, startNs: number })).optional(),
+    stretches: z.array(namedInterval).optional(),
     total: interval.optional(),
     healthy: interval.optional(),
     overview: overview.optional(),
@@ -212,6 +222,7 @@ export const SAMPLES: Format<Samples> = format(
     unsent: number,
     account: z.array(shapeTotal).optional(),
     recoveryNs: number.optional(),
+    relists: z.object({ started: number, completed: number }).optional(),
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
     restore: z.object({ lostWrites: number, lostRevisions: number, downtimeNs: number }).optional(),

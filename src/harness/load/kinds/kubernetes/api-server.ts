@@ -7,11 +7,11 @@ import {
   LeaseGrantRequest,
   type LeaseGrantResponse,
   RangeRequest,
-  type RangeResponse,
   type TxnResponse,
 } from "../../../../proto/gen/etcdserverpb.ts";
-import { KV, Lease } from "../../../../proto/gen/rpc.ts";
+import { Lease } from "../../../../proto/gen/rpc.ts";
 import type { Recorder } from "../../../history/recorder.ts";
+import { isCompacted } from "../../../model/etcd-errors.ts";
 import type { ListRecord } from "../../../model/history.ts";
 import type { Profile } from "../../../model/store-traits.ts";
 import { compact } from "../../compact.ts";
@@ -22,6 +22,13 @@ import { outcomeOf, reasonOf } from "../../outcomes.ts";
 import { leaseName } from "../../values.ts";
 import type { Watcher } from "../../watch.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
+import {
+  type EncodedList,
+  type ListDecoder,
+  type ListSummary,
+  UNDECODED_RANGE,
+  UNDECODED_RANGE_STREAM,
+} from "./list-decoder.ts";
 import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
 
 /** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
@@ -30,6 +37,8 @@ const LEASE_MARGIN_SECONDS = 24 * 3600;
 const FUTURE_REVISIONS = 1_000_000_000;
 /** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */
 const PROGRESS_EVERY_MS = 100;
+/** How often the first API server looks whether its lease is full, if the plan has no `listEvery`. */
+const LEASE_CHECK_EVERY_MS = 1000;
 const POLL_MS = 20;
 const decoder = new TextDecoder();
 
@@ -41,7 +50,10 @@ export interface KubernetesPlan {
   /** The number of API servers, assigned to the members round-robin. */
   readonly apiServers: number;
   readonly pageKeys: number;
-  readonly listEveryMs: number;
+  /** Default: no periodic lists. */
+  readonly listEveryMs?: number | undefined;
+  /** For how long an API server retries a watch without a leader before it lists again. Default: forever. */
+  readonly relistAfterMs?: number | undefined;
   readonly compactEveryMs: number;
   /** The number of the mix's transactional puts that share one lease. The leases outlive the run. */
   readonly keysPerLease: number;
@@ -63,6 +75,9 @@ interface ApiServerOptions {
   readonly keys: Keys;
   readonly kv: KvWorkload;
   readonly listedKeys: ListedKeys;
+  readonly listDecoder: ListDecoder;
+  /** Aborted when the run is interrupted. */
+  readonly signal: AbortSignal;
   readonly recorder: Recorder;
   /** A watcher of all keys on the same member, or null if there is none. */
   readonly watcher: Watcher | null;
@@ -103,11 +118,28 @@ export class ApiServer {
       this.#running = false;
     });
     const { plan, index } = this.#options;
+    const { listEveryMs } = plan;
+    const leaseCheckEveryMs = listEveryMs ?? LEASE_CHECK_EVERY_MS;
     await Promise.all([
-      this.#repeat(plan.listEveryMs, (connection) => this.#list(connection)),
+      listEveryMs === undefined
+        ? this.#listAtStart()
+        : this.#repeat(listEveryMs, (connection) => this.#list(connection)),
       this.#repeat(plan.compactEveryMs, (connection) => this.#compact(connection)),
-      ...(index === 0 ? [this.#repeat(plan.listEveryMs, (connection) => this.#renewLease(connection))] : []),
+      ...(index === 0 ? [this.#repeat(leaseCheckEveryMs, (connection) => this.#renewLease(connection))] : []),
     ]);
+  }
+
+  /**
+   * Lists all keys as the watch cache does: in pages, or in one response if their revision is compacted meanwhile.
+   * Resolves with whether it got them all.
+   */
+  async relist(): Promise<boolean> {
+    const { connection } = this.#link;
+    if (connection === null) return false;
+    const listed = await this.#pages(connection, () => this.#running);
+    if (listed !== "compacted") return listed !== null;
+    const whole = { from: this.#options.keys.text(0), limit: 0, revision: 0, countOnly: false, stream: false };
+    return (await this.#range(connection, whole)).kind === "ok";
   }
 
   /** Stands for the restart that an API server needs after a restore. */
@@ -141,11 +173,23 @@ export class ApiServer {
     return new Promise((resolve) => this.#options.clock.after(ms, resolve));
   }
 
+  /**
+   * The first list of a run costs faultline the most, because later ones are recorded as their differences. One list
+   * in the first phase, which waits for it, keeps that cost out of a relist.
+   */
+  async #listAtStart(): Promise<void> {
+    const { index, signal } = this.#options;
+    if (index !== 0 || this.#phase !== 0) return;
+    while (this.#running && this.#link.connection === null) await this.#pause(POLL_MS);
+    const { connection } = this.#link;
+    if (connection !== null) await this.#pages(connection, () => !signal.aborted);
+  }
+
   async #list(connection: Connection): Promise<void> {
     const { plan, keys, watcher } = this.#options;
     const first = keys.text(0);
-    const revision = await this.#pages(connection, first, plan.pageKeys);
-    if (revision !== null && watcher !== null) await this.#catchUp(watcher, revision);
+    const revision = await this.#pages(connection, () => this.#running);
+    if (typeof revision === "number" && watcher !== null) await this.#catchUp(watcher, revision);
     await this.#range(connection, {
       from: first,
       limit: 0,
@@ -161,15 +205,17 @@ export class ApiServer {
   }
 
   /**
-   * Lists all keys in pages at the first page's revision. Returns that revision, or null on an error or at the phase's
-   * end.
+   * Lists all keys in pages at the first page's revision. Returns that revision, "compacted" if it no longer exists, or
+   * null on another error or once `goesOn` is false.
    */
-  async #pages(connection: Connection, first: string, limit: number): Promise<number | null> {
-    let from = first;
+  async #pages(connection: Connection, goesOn: () => boolean): Promise<number | "compacted" | null> {
+    const limit = this.#options.plan.pageKeys;
+    let from = this.#options.keys.text(0);
     let revision = 0;
     for (;;) {
       const outcome = await this.#range(connection, { from, limit, revision, countOnly: false, stream: false });
-      if (outcome.kind !== "ok" || !this.#running) return null;
+      if (!goesOn()) return null;
+      if (outcome.kind !== "ok") return isCompacted(outcome.reason) ? "compacted" : null;
       if (revision === 0) revision = outcome.revision;
       const last = outcome.kvs.at(-1);
       if (!outcome.more || last === undefined) return revision;
@@ -191,7 +237,7 @@ export class ApiServer {
   }
 
   async #range(connection: Connection, query: Omit<ListRecord["request"], "to">): Promise<ListRecord["outcome"]> {
-    const { keys, nowNs, recorder, member } = this.#options;
+    const { keys, nowNs, recorder, member, listDecoder, listedKeys } = this.#options;
     const rangeEnd = keys.rangeEnd();
     const request = { ...query, to: decoder.decode(rangeEnd) };
     const startNs = nowNs();
@@ -202,9 +248,11 @@ export class ApiServer {
       revision: query.revision,
       countOnly: query.countOnly,
     });
-    const result = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
+    const encoded = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
     const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
-    const outcome = this.#outcome(result, listed);
+    const result =
+      encoded instanceof GrpcError ? encoded : await listDecoder.decode(encoded, (kv) => listedKeys.add(listed, kv));
+    const outcome = listOutcome(result, listed);
     if (!(result instanceof GrpcError) && result.header !== null)
       recorder.identity(member, result.header, startNs, nowNs());
     if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
@@ -218,39 +266,23 @@ export class ApiServer {
     return outcome;
   }
 
-  #outcome(result: RangeResponse | GrpcError, listed: ListedResponse): ListRecord["outcome"] {
-    if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
-    for (const kv of result.kvs) this.#options.listedKeys.add(listed, kv);
-    const { kvs } = listed;
-    return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
-  }
-
-  #unary(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
+  #unary(connection: Connection, request: RangeRequest): Promise<EncodedList | GrpcError> {
     return new Promise((resolve) => {
-      connection.unary(KV.Range, request, { timeoutMs: this.#options.deadlineMs }, (error, response) =>
-        resolve(error ?? (response as RangeResponse)),
+      connection.unary(UNDECODED_RANGE, request, { timeoutMs: this.#options.deadlineMs }, (error, response) =>
+        resolve(error ?? { messages: [response as Uint8Array], isStream: false }),
       );
     });
   }
 
-  /** Merges the stream's messages into one response. Header, count and `more` come from the last message. */
-  #stream(connection: Connection, request: RangeRequest): Promise<RangeResponse | GrpcError> {
+  #stream(connection: Connection, request: RangeRequest): Promise<EncodedList | GrpcError> {
     return new Promise((resolve) => {
-      const parts: RangeResponse[] = [];
+      const messages: Uint8Array[] = [];
       const stream = connection.stream(
-        KV.RangeStream,
+        UNDECODED_RANGE_STREAM,
         { timeoutMs: this.#options.deadlineMs },
         {
-          message: ({ rangeResponse }) => {
-            if (rangeResponse !== null) parts.push(rangeResponse);
-          },
-          closed: (error) => {
-            const last = parts.at(-1);
-            if (error !== null) resolve(error);
-            else if (last === undefined)
-              resolve(new GrpcError(StatusCode.INTERNAL, "the stream ended without a response"));
-            else resolve({ ...last, kvs: parts.flatMap(({ kvs }) => kvs) });
-          },
+          message: (message) => void messages.push(message),
+          closed: (error) => resolve(error ?? { messages, isStream: true }),
         },
       );
       stream.send(request);
@@ -312,4 +344,9 @@ export class ApiServer {
     kv.lease = granted.id;
     kv.leased = 0;
   }
+}
+
+function listOutcome(result: ListSummary | GrpcError, { kvs }: ListedResponse): ListRecord["outcome"] {
+  if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
+  return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
 }

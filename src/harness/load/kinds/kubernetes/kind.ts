@@ -4,12 +4,17 @@ import { MESSAGE_MAX_BYTES } from "../../../../grpc/messages.ts";
 import type { Amounts } from "../../../history/limits.ts";
 import { LISTED_KEY_BYTES, SHARED_KEY_BYTES } from "../../../history/record-lists.ts";
 import { meanValueBytes } from "../../../model/data-set.ts";
+import { RELIST } from "../../../model/metric.ts";
 import { MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
-import { duration } from "../../../plan/duration.ts";
+import { duration, durationOrZero } from "../../../plan/duration.ts";
+import type { ValidationError } from "../../../plan/text.ts";
 import type { LoadMember, WorkloadKind } from "../../kind.ts";
+import type { Watcher } from "../../watch.ts";
 import { ApiServer, type KubernetesPlan } from "./api-server.ts";
+import { ListDecoder } from "./list-decoder.ts";
 import { ListedKeys } from "./listed-keys.ts";
+import { Relists } from "./relists.ts";
 
 /** Up to this many keys, every list is recorded in full. Above it, a list is recorded as its difference. */
 const FULL_LIST_KEYS_MAX = 5000;
@@ -23,15 +28,29 @@ const settings: z.ZodType<KubernetesPlan> = z
   .strictObject({
     apiServers: z.int().min(1).max(MEMBERS_MAX).describe("Number of API servers, assigned to the members round-robin."),
     pageKeys: z.int().min(1).max(LISTED_KEYS_MAX).describe("Keys per page of a paginated list."),
-    listEvery: duration.describe("Pause between an API server's lists."),
+    listEvery: duration
+      .describe("Pause between an API server's periodic lists. Required without `relistAfter`.")
+      .optional(),
+    relistAfter: durationOrZero
+      .describe(
+        "An API server lists all keys again if its watch was cancelled for lack of a leader for this long, or for a compacted revision. Default: never.",
+      )
+      .optional(),
     compactEvery: duration.describe("Pause between an API server's compaction rounds."),
     keysPerLease: z.int().min(1).max(100_000).describe("Number of `update` operations that share one lease."),
   })
-  .transform(({ listEvery, compactEvery, ...rest }, context): KubernetesPlan => {
+  .transform(({ listEvery, relistAfter, compactEvery, ...rest }, context): KubernetesPlan => {
     for (const [name, ms] of Object.entries({ listEvery, compactEvery }))
-      if (ms < LIST_MIN_MS)
+      if (ms !== undefined && ms < LIST_MIN_MS)
         context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
-    return { ...rest, listEveryMs: listEvery, compactEveryMs: compactEvery };
+    if (listEvery === undefined && relistAfter === undefined)
+      context.addIssue({ code: "custom", path: ["listEvery"], message: "required without `relistAfter` (a duration)" });
+    return {
+      ...rest,
+      ...(listEvery !== undefined && { listEveryMs: listEvery }),
+      ...(relistAfter !== undefined && { relistAfterMs: relistAfter }),
+      compactEveryMs: compactEvery,
+    };
   });
 
 export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
@@ -66,7 +85,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   compacts: true,
   /** The last key serves as Kubernetes' `compact_rev_key`. */
   reservedKeys: 1,
-  validate(_, plan) {
+  validate({ relistAfterMs }, plan) {
     const { count } = plan.keys;
     const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
     // The API servers begin operations of their own, and choose the lease that the mix's updates attach.
@@ -78,6 +97,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
       ...(count > FULL_LIST_KEYS_MAX && count <= LISTED_KEYS_MAX && wholeListBytes(plan) > MESSAGE_MAX_BYTES
         ? [{ path: ["keys", "valueBytes"], message: tooLarge }]
         : []),
+      ...(relistAfterMs === undefined ? [] : relistErrors(plan)),
       ...(hasOperation(plan, "rewrite")
         ? [
             {
@@ -91,27 +111,37 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   async open(plan, context) {
     const { members, prng, watchers, nowNs, onEvent } = context;
     const listedKeys = new ListedKeys(context.keys, context.kv, context.keys.count > FULL_LIST_KEYS_MAX);
+    const listDecoder = new ListDecoder();
+    const watcherOf = (index: number): Watcher | null => watchers[index % members.length] ?? null;
     // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
-      const memberIndex = index % members.length;
-      const member = members[memberIndex] as LoadMember;
+      const member = members[index % members.length] as LoadMember;
       const { address, scheme = "http" } = member;
       return new ApiServer({
         ...context,
         plan,
         index,
         listedKeys,
+        listDecoder,
         get member() {
           return member.name;
         },
         // Compaction requires the root role.
         link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
-        watcher: watchers[memberIndex] ?? null,
+        watcher: watcherOf(index),
         note: (text) => onEvent({ atNs: nowNs(), kind: "note", text }),
       });
     });
+    const { relistAfterMs } = plan;
+    const listers = apiServers.flatMap((apiServer, index) => {
+      const watcher = watcherOf(index);
+      return watcher === null ? [] : { watcher, relist: () => apiServer.relist() };
+    });
+    const relists = relistAfterMs === undefined ? null : new Relists(listers, { ...context, relistAfterMs });
     return {
-      during: async (phase, ended) => void (await Promise.all(apiServers.map((one) => one.run(phase, ended)))),
+      async during(phase, ended) {
+        await Promise.all([...apiServers.map((one) => one.run(phase, ended)), relists?.run(ended)]);
+      },
       restartAt: () => {
         for (const apiServer of apiServers) apiServer.forgetRevisions();
       },
@@ -123,6 +153,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
 };
 
 function recordsPerSecond({ apiServers, listEveryMs }: KubernetesPlan, { keys, phases }: Plan): Partial<Amounts> {
+  // Relists have no rate.
+  if (listEveryMs === undefined) return {};
   // Each round lists the keys twice: in pages, and whole.
   const listed = apiServers * (1000 / listEveryMs) * 2 * keys.count;
   if (keys.count <= FULL_LIST_KEYS_MAX) return { listBytes: listed * LISTED_KEY_BYTES };
@@ -133,4 +165,17 @@ function recordsPerSecond({ apiServers, listEveryMs }: KubernetesPlan, { keys, p
 
 function wholeListBytes({ keys }: Plan): number {
   return keys.count * (Buffer.byteLength(keys.prefix) + meanValueBytes(keys) + KEY_OVERHEAD_BYTES);
+}
+
+/** What keeps the plan from having or from measuring a relist. */
+function relistErrors({ clients, phases, faults }: Plan): readonly ValidationError[] {
+  const unwatched = "must be at least 1 with `kubernetes.relistAfter`, which needs a watch to be cancelled";
+  const taken = "is the name of the interval in which API servers list again, with `kubernetes.relistAfter`";
+  const nameErrors = (key: string, named: readonly { readonly name: string }[]): readonly ValidationError[] =>
+    named.flatMap(({ name }, i) => (name.toLowerCase() === RELIST ? { path: [key, i, "name"], message: taken } : []));
+  return [
+    ...(clients.watchersPerMember === 0 ? [{ path: ["clients", "watchersPerMember"], message: unwatched }] : []),
+    ...nameErrors("phases", phases),
+    ...nameErrors("faults", faults),
+  ];
 }
