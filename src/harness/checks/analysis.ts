@@ -13,7 +13,7 @@ import { type CheckLabels, Findings } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { Continuation } from "./index/past.ts";
-import { withCurrentHeaders } from "./kubernetes-view.ts";
+import { withComparisonsAsReads } from "./kubernetes-view.ts";
 import type { CheckProgress } from "./progress.ts";
 import type { Anomalies, CheckAnomalies } from "./replay/anomalies.ts";
 import { MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
@@ -80,7 +80,7 @@ export function compareWithModel(
 ): Comparison {
   progress?.startStage("indexing");
   const indexed = new IndexedHistory(recorded, continuation);
-  const history = traitsOf(recorded.header).profile === "kubernetes" ? withCurrentHeaders(indexed) : indexed;
+  const history = traitsOf(recorded.header).profile === "kubernetes" ? withComparisonsAsReads(indexed) : indexed;
   progress?.startStage("ordering");
   const gaps = new Gaps(history);
   const prover = new Prover(gaps);

@@ -35,43 +35,46 @@ interface Change {
 }
 
 export function asKubernetesReads(history: RunHistory): RunHistory {
-  const writes = writesByKey(history.operations);
-  const changes = changesByKey(history);
-  const atItsRead = (record: OperationRecord): OperationRecord => {
-    const { key } = record.request;
-    return withRacingChange(atRevisionOfRead(record, writes.get(key) ?? []), changes.get(key) ?? []);
-  };
-  const view = withEvents(withPairs(history, readPair, atItsRead), readEvent);
+  const view = withEvents(withPairs(history, readPair), readEvent);
   return { ...view, lists: (view.lists ?? []).map(readList), calls: (view.calls ?? []).map(readCall) };
 }
 
 /**
- * Up to 1.34, kube-apiserver ignores the header of a failed comparison. 1.38 can read the key from its cache at that
- * revision or a later one, so the header may be old as long as the key has not changed since. Such an operation is
- * moved to the revision that was known when it started, at which the checks still require the state that it returned.
- *
- * Unlike `asKubernetesReads`, this needs an epoch's whole window, because an earlier segment may show that revision.
+ * Moves each failed comparison to the revision at which kube-apiserver takes it to have read its key. Unlike
+ * `asKubernetesReads`, this needs an epoch's whole window, because an earlier segment may have the writes that decide.
  */
-export function withCurrentHeaders(history: IndexedHistory): IndexedHistory {
+export function withComparisonsAsReads(history: IndexedHistory): IndexedHistory {
   const { operations, recorded, continuation } = history;
   const clock = new RevisionClock(history);
   const writes = writesByKey(operations);
+  const changes = changesByKey(recorded);
   const moved = new Map<number, OperationRecord>();
   for (let row = 0; row < operations.length; row++) {
     if (!operations.isOk(row) || !operations.isGet(row) || !operations.isConditional(row)) continue;
-    const known = clock.revisionBefore(history.startNs(row));
-    if (history.revision(row) >= known) continue;
     const record = operations.record(row);
-    const { request, outcome } = record;
-    assert(outcome.kind === "ok", "only a response has a header", { row });
-    const next = writeAfter(history.revision(row), writes.get(request.key) ?? []);
-    if (next !== undefined && next.revision <= known) continue;
-    moved.set(row, { ...record, outcome: { ...outcome, response: { ...outcome.response, revision: known } } });
+    const ownWrites = writes.get(record.request.key) ?? [];
+    const read = withRacingChange(atRevisionOfRead(record, ownWrites), changes.get(record.request.key) ?? []);
+    const current = withCurrentHeader(read, ownWrites, clock.revisionBefore(history.startNs(row)));
+    if (current !== record) moved.set(row, current);
   }
   if (moved.size === 0) return history;
   const changed = new Operations(operations.texts);
   for (let row = 0; row < operations.length; row++) changed.add(moved.get(row) ?? operations.record(row));
   return new IndexedHistory({ ...recorded, operations: changed }, continuation);
+}
+
+/**
+ * Up to 1.34, kube-apiserver ignores the header of a failed comparison. 1.38 can read the key from its cache at that
+ * revision or a later one, so the header may be old as long as the key has not changed since. Such an operation is
+ * moved to the revision that was `known` when it started, at which the checks still require the state that it returned.
+ */
+function withCurrentHeader(record: OperationRecord, writes: readonly Write[], known: number): OperationRecord {
+  const { request, outcome } = record;
+  assert(outcome.kind === "ok", "only a response has a header", { id: record.id });
+  if (request.condition === undefined || outcome.response.revision >= known) return record;
+  const next = writeAfter(outcome.response.revision, writes);
+  if (next !== undefined && next.revision <= known) return record;
+  return { ...record, outcome: { ...outcome, response: { ...outcome.response, revision: known } } };
 }
 
 function writeAfter(revision: number, writes: readonly Write[]): Write | undefined {

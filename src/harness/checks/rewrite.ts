@@ -13,15 +13,11 @@ export function withEvents(history: RunHistory, change: (event: WatchEventRecord
   return { ...history, watchEvents };
 }
 
-/** Changes the key-value pairs in all responses, after `prepare` has changed each operation of the mix. */
-export function withPairs(
-  history: RunHistory,
-  change: PairChange,
-  prepare: (record: OperationRecord) => OperationRecord = (record) => record,
-): RunHistory {
+/** Changes the key-value pairs in all responses. */
+export function withPairs(history: RunHistory, change: PairChange): RunHistory {
   const operations = new Operations(history.operations.texts);
   for (let row = 0; row < history.operations.length; row++)
-    operations.add(operationWithPair(prepare(history.operations.record(row)), change));
+    operations.add(operationWithPair(history.operations.record(row), change));
   // Large lists share most of their pairs, and so must their copies.
   const changed = new Map<RecordedKeyValue, RecordedKeyValue>();
   const changeOnce = (kv: RecordedKeyValue): RecordedKeyValue => {

@@ -48,10 +48,10 @@ class Script {
     this.#operation({ kind: "get", key, serializable }, { kind: "ok", response: { kind: "get", revision, kv } });
   }
 
-  /** A create of x fails, with the mod revision of `kv` in its header. */
-  failToCreate(kv: ObservedKeyValue): void {
-    const condition = { target: "mod-revision", equals: 0, wanted: "put" } as const;
-    const response = { kind: "get", revision: kv.modRevision, kv } as const;
+  /** A put of x fails, because its mod revision is not `equals`. By default it is a create. */
+  failToPut(kv: ObservedKeyValue, equals = 0, revision = kv.modRevision): void {
+    const condition = { target: "mod-revision", equals, wanted: "put" } as const;
+    const response = { kind: "get", revision, kv } as const;
     this.#operation({ kind: "get", key: "x", serializable: false, condition }, { kind: "ok", response });
   }
 
@@ -449,8 +449,19 @@ test("under the profile kubernetes, a failed comparison's header may be released
     script.put("x", "1");
     if (isChanged) script.put("x", "2");
     script.pass();
-    script.failToCreate({ value: "1", createRevision: 2, modRevision: 2, version: 1 });
+    script.failToPut({ value: "1", createRevision: 2, modRevision: 2, version: 1 });
     script.pass();
     script.expect(isChanged ? "invalid" : "valid");
   }
+});
+
+test("under the profile kubernetes, a header from before the conflicting write of an earlier epoch is wrong", () => {
+  const script = new Script();
+  script.traits = { profile: "kubernetes", deviations: [] };
+  script.margins = { ...TINY_MARGINS, lateNs: 2.5 * STEP_NS };
+  script.put("x", "1");
+  script.put("x", "2");
+  script.failToPut({ value: "2", createRevision: 2, modRevision: 3, version: 2 }, 2, 2);
+  script.pass();
+  script.expect("invalid");
 });
