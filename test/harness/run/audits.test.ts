@@ -94,26 +94,33 @@ test("a comparison that a compaction overtakes is repeated, five times at most",
   equal(await audit((attempt) => overtaken[attempt % 2], 17_000), "17 read, 18 incomplete");
 });
 
-test("slow hashes keep to their share of an hour, postpone no read, and are on the timeline", async () => {
+/** The audits of this many minutes, one a minute. `onRead` gives the time of a read-back, and may inject a fault. */
+async function paced(minutes: number, hashMs: number, hashes: MemberHashes, onRead = (_: Availability) => 250) {
   const { clock } = new Bench(5);
   const ended = new AbortController();
+  const availability = new Availability(["n1", "n2"]);
   const events = [];
-  const taking = (ms: number) => new Promise<void>((resolve) => clock.after(ms, resolve));
+  const taking = (ms: number) => new Promise<void>((resolve) => (ms === 0 ? resolve() : clock.after(ms, resolve)));
+  const nowNs = () => clock.monotonicMs() * 1e6;
   const audits = runAudits(
     {
       everyMs: 60_000,
-      cluster: { revisions: async () => ({ n1: 9, n2: 9 }), hashes: () => taking(9000).then(() => EQUAL) },
-      readBack: { round: () => taking(250) },
+      cluster: { revisions: async () => ({ n1: 9, n2: 9 }), hashes: () => taking(hashMs).then(() => hashes) },
+      readBack: { round: () => taking(onRead(availability)) },
       compareMetadata: async () => false,
-      availability: new Availability(["n1", "n2"]),
-      record: (event) => void events.push(event),
+      availability,
+      record(event) {
+        events.push(event);
+        if (!availability.isUndisturbed)
+          setImmediate().then(() => availability.advance({ atNs: nowNs(), kind: "fault-healed", fault: "f" }));
+      },
       recordCustom: () => {},
       clock,
-      nowNs: () => clock.monotonicMs() * 1e6,
+      nowNs,
     },
     ended.signal,
   );
-  for (let ms = 0; ms < 3_500_000; ms += 250) {
+  for (let ms = 0; ms < minutes * 60_000; ms += 250) {
     clock.advance(250);
     await setImmediate();
   }
@@ -121,13 +128,29 @@ test("slow hashes keep to their share of an hour, postpone no read, and are on t
   await audits;
   const seconds = (name: string) =>
     events.filter(({ part }) => part === name).map(({ atNs, startNs }) => (atNs - startNs) / 1e9);
-  deepEqual(seconds("hashes"), [9, 9, 9]);
-  equal(seconds("reads").length, 57);
+  return { events, reads: seconds("reads"), hashes: seconds("hashes") };
+}
+
+test("slow hashes keep to their share of the time, postpone no read, and are on the timeline", async () => {
+  const { events, reads, hashes } = await paced(58, 9000, EQUAL);
+  deepEqual([hashes, reads.length], [[9, 9, 9], 57]);
   const { lanes } = timelinePlot({ plan: { phases: [] }, events, samples: { durationNs: 3500e9 }, server: null });
   deepEqual(
     lanes.map(({ label }) => label),
     ["audits"],
   );
+});
+
+test("neither the pauses between attempts nor the wait for a new fault count as the audits' time", async () => {
+  const overtaken = await paced(4.5, 0, { ...EQUAL, n2: "b, compacted at 7" });
+  equal(overtaken.hashes.length, 4 * 5);
+  let rounds = 0;
+  const held = await paced(4.5, 0, EQUAL, (availability) => {
+    if (rounds++ > 0) return 250;
+    availability.advance({ atNs: 0, kind: "fault-injected", fault: "f", members: [], description: "" });
+    return 3000;
+  });
+  deepEqual(held.reads, [3, 0.25, 0.25, 0.25]);
 });
 
 test("a divergence is recorded once", async () => {

@@ -41,30 +41,38 @@ interface AuditOptions {
   readonly nowNs: () => number;
 }
 
-/** One part of the audits, which is left out while it would exceed its share of the time. */
-class PacedPart {
+/** Keeps one part of the audits to its share of the time. */
+class Pace {
   readonly #part: AuditPart;
-  readonly #options: Pick<AuditOptions, "record" | "nowNs">;
+  readonly #options: AuditOptions;
   readonly #sinceNs: number;
   #spentNs = 0;
   #lastNs = 0;
 
-  constructor(part: AuditPart, options: Pick<AuditOptions, "record" | "nowNs">) {
+  constructor(part: AuditPart, options: AuditOptions) {
     this.#part = part;
     this.#options = options;
     this.#sinceNs = options.nowNs();
   }
 
-  /** Runs `audit` if there is time for it to take as long as it last did, and puts it on the timeline. */
-  async run(audit: () => Promise<void>): Promise<void> {
-    const { record, nowNs } = this.#options;
+  /** Whether there is time for the requests to take as long as they last did. */
+  get hasTime(): boolean {
+    const budgetNs = Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (this.#options.nowNs() - this.#sinceNs));
+    return this.#spentNs + this.#lastNs <= budgetNs;
+  }
+
+  /** Puts the requests on the timeline, and counts their time unless a new fault may have held them up. */
+  async timed<Result>(requests: () => Promise<Result>): Promise<Result> {
+    const { availability, record, nowNs } = this.#options;
     const startNs = nowNs();
-    if (this.#spentNs + this.#lastNs > Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (startNs - this.#sinceNs))) return;
-    await audit();
+    const wasUndisturbed = availability.isUndisturbed;
+    const result = await requests();
     const atNs = nowNs();
+    record({ atNs, kind: "audited", part: this.#part, startNs });
+    if (wasUndisturbed && !availability.isUndisturbed) return result;
     this.#lastNs = atNs - startNs;
     this.#spentNs += this.#lastNs;
-    record({ atNs, kind: "audited", part: this.#part, startNs });
+    return result;
   }
 }
 
@@ -79,11 +87,11 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   const mustServe = (member: string): boolean => !pauses.over && availability.mustServe(member);
   let hasDiverged = false;
   let hasMetadataDiverged = false;
-  const reads = new PacedPart("reads", options);
-  const hashes = new PacedPart("hashes", options);
+  const reads = new Pace("reads", options);
+  const hashes = new Pace("hashes", options);
   const readServing = async (): Promise<void> => {
-    if (pauses.over) return;
-    await reads.run(async () => {
+    if (pauses.over || !reads.hasTime) return;
+    await reads.timed(async () => {
       await readBack?.round(mustServe);
       if (!hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
     });
@@ -97,22 +105,20 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
     // The reads come first: a member serves them only once it has caught up after a fault.
     await readServing();
     // Members that have diverged mostly stay so, and one event proves it.
-    if (cluster === null || hasDiverged || !mayAudit()) continue;
-    await hashes.run(async () => {
-      hasDiverged = await auditHashes(cluster, options, pauses, mayAudit);
-    });
+    if (cluster === null || hasDiverged || !hashes.hasTime) continue;
+    hasDiverged = await auditHashes(() => hashes.timed(() => readHashes(cluster)), options, pauses, mayAudit);
   }
 }
 
 /** Records whether the hashes could be compared, and resolves with whether they differ. */
 async function auditHashes(
-  cluster: HashedMembers,
+  read: () => ReturnType<typeof readHashes>,
   { record, recordCustom, nowNs }: AuditOptions,
   pauses: Pauses,
   mayAudit: () => boolean,
 ): Promise<boolean> {
   for (let attempt = 1; mayAudit(); attempt++) {
-    const { members, text, responsive } = await readHashes(cluster);
+    const { members, text, responsive } = await read();
     if (hashesDiverge(members)) {
       record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text });
       return true;
