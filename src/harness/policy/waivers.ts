@@ -345,9 +345,9 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "conformance",
     covers: ["violation", "threshold", "no-result"],
     becomes: "known",
-    needs: "`conformance --against` ran the row on the previous build too, where it was wrong or had the same result.",
+    needs: "`conformance --against` ran the row on the previous build too, where its result was at least as harmful.",
     limit:
-      "A crash still fails, and so does a wrong response to a request that was refused before. Some row must pass.",
+      "A crash still fails, and so does a wrong response where there was a refusal or only another wording. Some row must pass.",
   },
   "outside-profile": {
     shown: "a result outside the store's profile",

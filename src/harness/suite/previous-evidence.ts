@@ -86,7 +86,8 @@ function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {
   const earlier = pairs.slice(0, -1);
   const names = notCleared(earlier);
   if (names.length === 0) return [];
-  const summary = `Worse than the previous build in only ${earlier.length} of ${pairs.length} runs: ${worstText(names, earlier, against)}`;
+  const worse = valuesOf(names[0] as string, earlier).length;
+  const summary = `Worse than the previous build in only ${worse} of ${pairs.length} runs: ${worstText(names, earlier, against)}`;
   return [{ subject, kind: "warning", summary, details: valueLines(names, pairs, against) }];
 }
 

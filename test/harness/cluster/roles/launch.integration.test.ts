@@ -186,8 +186,10 @@ test("a role's leader is asked for once the later roles are up", async (t) => {
 
 test("a launch without a leader quotes the command's last output", async () => {
   const leader = ["sh", "-c", "echo no such stream; exit 4"];
-  await assert.rejects(launch(withLeader(join(folder, "unused"), { leader, startTimeout: "3s" })), {
+  // `startTimeout` limits the start too, which therefore waits for nothing.
+  const db = { leader, ready: ["true"], startTimeout: "1s" };
+  await assert.rejects(launch(withLeader(join(folder, "unused"), db)), {
     message:
-      /within 3 s \(startTimeout\), but holds for no process\. On db-n1, sh exited with code 4; .*no such stream$/s,
+      /within 1 s \(startTimeout\), but holds for no process\. On db-n1, sh exited with code 4; .*no such stream$/s,
   });
 });
