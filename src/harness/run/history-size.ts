@@ -28,10 +28,10 @@ import type { Registry } from "../registry.ts";
 const LONG_CLOSED_LOOP_MS = 30 * 60_000;
 /** A shorter run whose workloads' settings would fill a history asks for more than their clients can send. */
 const LONG_WORKLOAD_SECONDS = 300;
-/** The harness's memory in a run in epochs, as measured with 30,000 and 300,000 preloaded keys. */
-const EPOCH_MEMORY = { baseBytes: 270e6, bytesPerKey: 3000 } as const;
+/** The harness's memory in a run in epochs, as measured with 200,000 and 1,000,000 preloaded keys. */
+const EPOCH_MEMORY = { baseBytes: 400e6, bytesPerKey: 500 } as const;
 /** With this many keys, that memory reaches 1 GB. */
-const MANY_KEYS = 240_000;
+const MANY_KEYS = 1_200_000;
 /** The share of a history that a suggested duration fills. */
 const SUGGESTED_SHARE = 0.9;
 
@@ -61,7 +61,7 @@ export function lengthWarnings(plan: Plan, registry: Registry): readonly string[
   return [...limitWarnings(plan, registry), ...keyWarnings(plan, registry), ...growthWarnings(plan)];
 }
 
-/** The checker carries every key that has been written from one epoch to the next. */
+/** The checker's base and the recorder's names have every key that has been written. */
 function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
   const { count, preload = false } = plan.keys;
   const writes = sumOver(plan.phases, (phase) => {
@@ -72,7 +72,7 @@ function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
   if (keys < MANY_KEYS || epochsOf(plan, registry) === null) return [];
   const gigabytes = (EPOCH_MEMORY.baseBytes + keys * EPOCH_MEMORY.bytesPerKey) / 1e9;
   return [
-    `checking ${formatCount(keys)} keys in epochs takes about ${gigabytes.toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=100000`,
+    `checking ${formatCount(keys)} keys in epochs takes about ${gigabytes.toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=1000000`,
   ];
 }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { deleteEpoch, keptEpochs } from "../../../src/harness/stored/epochs/files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 
 /** The duration is never reached: the first epochs have a stale read. */
@@ -31,4 +32,30 @@ test("a run announces a violation and stops, and check prints the same verdict",
   const results = (text: string) => text.split("\n").filter((line) => /^(VERDICT| {2})\s*(PASS|FAIL)/.test(line));
   assert.equal(checked.code, 2, checked.stderr);
   assert.deepEqual(results(checked.stdout), results(run.stdout));
+});
+
+const PRELOADED_PLAN = `
+name: preloaded
+seed: 1
+members: 1
+keys: { count: 40000, valueBytes: 16, preload: true }
+clients: { deadline: 10s }
+phases:
+  - { name: steady, open: { ratePerSecond: 50 }, duration: 4s, mix: { put: 2, delete: 1, get-linearizable: 2 } }
+compactions: { every: 1s }
+epochs: { every: 1s }
+`;
+
+test("a preloaded data set passes its final reads, also when check starts from a stored base", async (t) => {
+  const workspace = new Workspace(PRELOADED_PLAN);
+  t.after(() => rmSync(workspace.folder, { recursive: true, force: true }));
+  const run = await workspace.run().ended;
+  assert.equal(run.code, 0, run.stdout + run.stderr);
+  const name = readdirSync(workspace.reports).find((each) => each.endsWith("-preloaded-1")) as string;
+  const folder = join(workspace.reports, name);
+  for (const { epoch } of keptEpochs(folder).slice(0, -1)) deleteEpoch(folder, epoch);
+  assert.ok(readdirSync(join(folder, "epochs", "base")).length > 0);
+  const checked = await faultline("check", folder, "--verbose");
+  assert.equal(checked.code, 0, checked.stdout + checked.stderr);
+  assert.match(checked.stdout, /on\s+at\s+least\s+(39,9\d\d|40,0\d\d)\s+keys/);
 });

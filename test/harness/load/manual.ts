@@ -32,8 +32,8 @@ export class Bench {
   readonly options: LoopOptions;
   readonly nowNs = (): number => Math.round(this.clock.monotonicMs() * 1e6);
 
-  constructor(deadlineMs: number) {
-    const keys = new Keys({ prefix: "k", count: 10 });
+  constructor(deadlineMs: number, keyCount = 10) {
+    const keys = new Keys({ prefix: "k", count: keyCount });
     const names = {
       members: ["n1"],
       clients: [0],

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
+import { RECENT_OPERATIONS } from "../../../src/harness/history/recorder.ts";
 import { finalReadsMaxMs } from "../../../src/harness/load/final-reads.ts";
 import { Keys } from "../../../src/harness/load/keys.ts";
 import { preloadKeys, preloadPace } from "../../../src/harness/load/preload.ts";
@@ -75,6 +76,25 @@ test("a preload gives up at once on a full store, and in time on a silent one", 
   const full = await preload(() => new GrpcError(StatusCode.RESOURCE_EXHAUSTED, ETCD_MESSAGES.noSpace));
   assert.deepEqual([full.failure, full.requests], [`n1: resource exhausted: ${ETCD_MESSAGES.noSpace}`, 4]);
   assert.equal((await preload(() => "silence")).failure, "n1: no answer by the deadline");
+});
+
+test("a preload of single keys outlasts the epochs whose operations the recorder frees", async () => {
+  const count = 2 * RECENT_OPERATIONS;
+  const bench = new Bench(5, count);
+  const { recorder, clock } = bench;
+  bench.serve = (done) => clock.after(1, () => done(null, SUCCESS));
+  const clients = [{ member: "n1", link: { connection: {} } }];
+  let failure: string | null | undefined;
+  void preloadKeys({ ...bench.options, recorder, clients, count, lanes: 20, batchKeys: 1 } as never).then((result) => {
+    failure = result;
+  });
+  while (failure === undefined) {
+    clock.advance(100);
+    recorder.operations.release(recorder.operations.length - RECENT_OPERATIONS);
+    await setImmediate();
+  }
+  assert.deepEqual([failure, recorder.operations.length], [null, count + clients.length]);
+  assert.ok(recorder.operations.firstRow > 0);
 });
 
 test("`auto` preloads a data set only within the limits", () => {

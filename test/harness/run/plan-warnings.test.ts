@@ -74,11 +74,12 @@ test("a listed check without requests, and a trigger without a cause, are forese
 });
 
 test("many keys draw a warning only if they are written and checked in epochs", async () => {
-  const many = ["keys.count=300000", "compactions.every=5s"];
-  const both = [...many, "keys.preload=true", "epochs={}"];
-  assert.match(await said(...both), /300,000 keys in epochs takes about 1\.2 GB.* --set keys\.count=100000$/);
-  assert.equal(await said(...both, "keys.count=100000"), "");
-  assert.equal(await said(...many, "keys.preload=true"), "");
+  const many = ["keys.count=3000000", "compactions.every=5s"];
+  const written = ["phases.steady.open.ratePerSecond=10000", "phases.steady.duration=30m", "phases.steady.mix.put=30"];
+  const both = [...many, ...written, "epochs={}"];
+  assert.match(await said(...both), /3,000,000 keys in epochs takes about 1\.9 GB.* --set keys\.count=1000000$/);
+  assert.equal(await said(...both, "keys.count=1000000", "keys.preload=true"), "");
+  assert.equal(await said(...many, ...written), "");
   assert.equal(await said(...many, "epochs={}"), "");
 });
 

@@ -152,6 +152,11 @@ class ScriptedRun {
     await this.#endEpoch();
   }
 
+  /** Counts as many calls as a large preload records. */
+  fill(): void {
+    this.#recorder.usage.add("callBytes", this.#recorder.usage.limits.callBytes / 50);
+  }
+
   async #endEpoch(): Promise<void> {
     this.nowMs = this.#epochs * EPOCH_MS;
     await this.live.tick();
@@ -230,6 +235,16 @@ test("check and pack say how to get past a truncated epoch", async (t) => {
   deleteEpoch(run.folder, 3);
   assert.equal((await check(run.folder)).exitCode, 2);
   assert.match((await readEvidence(run.folder)).headline, /^Consistency violation/);
+});
+
+test("a preload is divided into epochs by its size, and not by time", async (t) => {
+  const run = new ScriptedRun(t, { keys: { preload: true } });
+  await run.play("good", "good");
+  assert.equal(keptEpochs(run.folder).length, 0);
+  run.fill();
+  await run.play("good");
+  assert.equal(keptEpochs(run.folder).length, 1);
+  await run.finish();
 });
 
 test("epochs beyond the disk budget are deleted", async (t) => {
