@@ -1,12 +1,13 @@
 /**
  * Benchmark of etcd-ts against the newest Go etcd (`npm run bench:store`). Each measurement is printed with its target.
  * Both servers run on this machine and are measured with the same client: in turn for rates and latencies, and at the
- * same time for the CPU time of the parts steady, plans and lists. CPU time is the servers' only, read from /proc.
+ * same time for the CPU time of the parts steady, plans, lists, puts and hashes. CPU time is the servers' only, read
+ * from /proc.
  *
  * `--smoke` verifies in under a minute that everything runs. `--only ranges,keys` selects among the `PARTS`, and
  * `--json` prints machine-readable results. `--cpus 0` confines the servers to these CPUs, except in the plans part.
  * `--against DIR` compares with another build of etcd-ts instead of Go etcd. For the shapes part, `--members 3` and
- * `--cell put --cell txn` select cases. For the shapes, ranges and lists parts, `--profile DIR`
+ * `--cell put --cell txn` select cases. For the shapes, ranges, lists, puts and hashes parts, `--profile DIR`
  * writes CPU profiles of the etcd-ts members.
  */
 
@@ -18,6 +19,8 @@ import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
 import { cacheFolder } from "../../src/harness/targets/go-etcd-build.ts";
 import { measureFanout } from "./store/fanout.ts";
+import { measureHashes } from "./store/hashes.ts";
+import { measureLargePuts } from "./store/large-puts.ts";
 import { type Measurement, measurementsJson, measurementsTable, meetsTarget } from "./store/measurements.ts";
 import { measureMillion } from "./store/million.ts";
 import { measurePauses } from "./store/pauses.ts";
@@ -37,6 +40,8 @@ const PARTS = [
   "startup",
   "ranges",
   "lists",
+  "puts",
+  "hashes",
   "watch",
   "keys",
   "pauses",
@@ -133,6 +138,9 @@ async function main(): Promise<void> {
     measurements.push(
       ...(await measureLists({ ...common, durationMs: 2 * durationMs, profileDir }, smoke ? 400 : 2000)),
     );
+  if (parts.includes("puts")) measurements.push(...(await measureLargePuts({ ...common, profileDir }, smoke ? 1 : 10)));
+  if (parts.includes("hashes"))
+    measurements.push(...(await measureHashes({ ...common, profileDir }, smoke ? 2000 : 100_000)));
   if (parts.includes("watch"))
     measurements.push(...(await measureFanout({ ...common, durationMs: smoke ? 100 : 1500 })));
   if (parts.includes("keys"))

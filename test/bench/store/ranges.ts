@@ -11,19 +11,13 @@ import { KV } from "../../../src/proto/gen/rpc.ts";
 import { DiscardingConnection } from "./discarding-connection.ts";
 import { call, connectAll, load, rawMethod } from "./load.ts";
 import type { Measurement, Target } from "./measurements.ts";
+import { type PairOptions, withMembers } from "./pair.ts";
 import { keyAt, PUTS_PER_TXN } from "./requests.ts";
-import { BenchCluster, type BenchMember, type BenchServer } from "./servers.ts";
+import type { BenchMember } from "./servers.ts";
 
-export interface RangesOptions {
-  readonly ours: BenchServer;
-  /** Go etcd, or null to measure etcd-ts alone. */
-  readonly theirs: BenchServer | null;
-  readonly rounds: number;
+export interface RangesOptions extends PairOptions {
   /** Duration of one measurement round. */
   readonly durationMs: number;
-  /** If set, etcd-ts writes a CPU profile of its whole lifetime into this folder. */
-  readonly profileDir: string | null;
-  readonly log: (text: string) => void;
 }
 
 interface Case {
@@ -144,21 +138,6 @@ export function measureLists(options: RangesOptions, keys: number): Promise<read
     }
     return measurements;
   });
-}
-
-/** Runs `use` with one member of each server, ours first. */
-async function withMembers<Result>(
-  { ours, theirs, profileDir }: RangesOptions,
-  use: (sides: readonly BenchMember[]) => Promise<Result>,
-): Promise<Result> {
-  const clusters: BenchCluster[] = [];
-  try {
-    for (const program of theirs === null ? [ours] : [ours, theirs])
-      clusters.push(await BenchCluster.start({ program, members: 1, profileDir }));
-    return await use(clusters.map(({ members }) => members[0] as BenchMember));
-  } finally {
-    await Promise.all(clusters.map((cluster) => cluster.stop()));
-  }
 }
 
 function requestFor({ first, keysPerRange }: Case, range: number): RangeRequest {

@@ -19,7 +19,7 @@ const encoder = new TextEncoder();
 export const PREFIX: Uint8Array = encoder.encode("bench/");
 /** The exclusive range end that covers all keys with `PREFIX`. */
 export const PREFIX_END: Uint8Array = encoder.encode("bench0");
-const VALUE: Uint8Array = new Uint8Array(VALUE_BYTES).fill(0x61);
+export const VALUE: Uint8Array = new Uint8Array(VALUE_BYTES).fill(0x61);
 
 export function keyAt(index: number): Uint8Array {
   return encoder.encode(`bench/${String(index).padStart(KEY_BYTES - PREFIX.length, "0")}`);
