@@ -1,7 +1,9 @@
 /** CRC-32C against published test vectors and a bitwise implementation. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crc32c } from "../../src/base/crc32c.ts";
+import { Crc32cOfParts, crc32c } from "../../src/base/crc32c.ts";
+import { fold } from "../../src/base/crc32c-fold.ts";
+import { Prng } from "../../src/base/prng.ts";
 import fc from "../support/fast-check.ts";
 
 test("matches the test vectors of RFC 3720, appendix B.4", () => {
@@ -26,6 +28,35 @@ test("matches a bitwise implementation for any slice and any split", () => {
     }),
   );
 });
+
+test("a folded input has the same checksum, at each length around the threshold and around the ends of parts", () => {
+  const all = randomBytes(35_000);
+  assert.notEqual(fold(all, 0), null, "this Node runs the WebAssembly module");
+  for (const around of [4096, 16_384 + 836, 2 * 16_384 + 836])
+    for (let length = around - 2; length <= around + 33; length++) {
+      const start = length % 7;
+      const end = start + length;
+      assert.equal(crc32c(all, crc32c(all, 0, 0, start), start, end), bitwise(all.subarray(0, end)), `${length} bytes`);
+    }
+});
+
+test("the checksum of parts is that of their concatenation, even if each part is overwritten afterwards", () => {
+  const all = randomBytes(300_000);
+  const parts = new Crc32cOfParts(crc32c(all, 0, 0, 5));
+  let at = 5;
+  for (const length of [0, 17, 300, 65_536, 1, 65_535, 17, 65_537, 40_000, 40_000, 3]) {
+    const part = all.slice(at, at + length);
+    parts.add(part);
+    part.fill(0);
+    at += length;
+  }
+  assert.equal(parts.value(), bitwise(all.subarray(0, at)));
+});
+
+function randomBytes(length: number): Uint8Array {
+  const prng = new Prng(1);
+  return Uint8Array.from({ length }, () => prng.below(256));
+}
 
 function bitwise(bytes: Uint8Array): number {
   let crc = 0xffffffff;

@@ -2,7 +2,7 @@
  * etcd's Hash RPC: CRC-32C over every bucket's name, keys and values. Backends with equal contents have equal hashes.
  */
 import { bytesAfter } from "../../base/bytes.ts";
-import { crc32c } from "../../base/crc32c.ts";
+import { Crc32cOfParts } from "../../base/crc32c.ts";
 import { KNOBS, type Knobs } from "../knobs.ts";
 import { BUCKETS, type BucketReader } from "./backend.ts";
 
@@ -15,18 +15,19 @@ export async function hashBuckets(
   pause: () => Promise<boolean>,
   slice: Knobs["scan"] = KNOBS.scan,
 ): Promise<number | null> {
-  let hash = 0;
+  const hash = new Crc32cOfParts();
   for (const bucket of BUCKETS) {
-    hash = crc32c(Buffer.from(bucket), hash);
+    hash.add(Buffer.from(bucket));
     let from: Uint8Array = new Uint8Array(0);
     for (;;) {
       const last = reader.scan(bucket, { from, ...slice }, (key, value) => {
-        hash = crc32c(value, crc32c(key, hash));
+        hash.add(key);
+        hash.add(value);
       });
       if (last === null) break;
       from = bytesAfter(last);
       if (!(await pause())) return null;
     }
   }
-  return hash;
+  return hash.value();
 }
