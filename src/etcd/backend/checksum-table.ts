@@ -243,6 +243,8 @@ export class ChecksumCursor {
   readonly #chunks: readonly Chunk[];
   #place: number;
   #entry: number;
+  /** A chunk whose keys all sort before a bound, which spares `hasMore` a comparison for each. */
+  #before: { readonly chunk: Chunk; readonly to: Uint8Array } | null = null;
 
   constructor(chunks: readonly Chunk[], position: number, entry: number) {
     this.#chunks = chunks;
@@ -262,7 +264,9 @@ export class ChecksumCursor {
   hasMore(to: Uint8Array | undefined): boolean {
     const chunk = this.#chunk();
     if (chunk === undefined || to === undefined) return chunk !== undefined;
+    if (this.#before?.chunk === chunk && this.#before.to === to) return true;
     setProbe(to);
+    if (compareToProbe(chunk, chunk.count - 1) < 0) this.#before = { chunk, to };
     return compareToProbe(chunk, this.#entry) < 0;
   }
 

@@ -8,13 +8,16 @@
  */
 import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
-import { crc32c } from "../../base/crc32c.ts";
+import { Crc32cOfParts, crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
-import type { BucketReader, KeyValue } from "../backend/backend.ts";
+import type { BucketReader } from "../backend/backend.ts";
 import type { Knobs } from "../knobs.ts";
 import type { KeyIndex } from "./key-index.ts";
+import type { Slot } from "./key-table.ts";
+import { RevisionFilter } from "./revision-filter.ts";
 import { mainOf, revisionKey, subOf } from "./revision-key.ts";
-import { KEY_BUCKET, readChange } from "./storage.ts";
+import { KEY_BUCKET } from "./storage.ts";
+import { readHead } from "./stored-head.ts";
 
 export interface RevisionHash {
   readonly hash: number;
@@ -35,6 +38,8 @@ export interface HashedState {
 export type AbortablePause = () => Promise<boolean>;
 
 const SLICE_KEYS = 5000;
+/** So many keys or changes of the index are visited in about the time that one record is hashed. */
+const INDEX_STEPS_PER_RECORD = 20;
 export const EMPTY_HASH: number = crc32c(Buffer.from(KEY_BUCKET));
 
 /** A hash in progress. Each `next` reads one bounded slice. */
@@ -49,29 +54,64 @@ export async function hashOf(state: HashedState, pause: AbortablePause): Promise
   }
 }
 
-export function* hashSlices({ storage, index, revision, compactedRevision, slice }: HashedState): HashSlices {
+export function* hashSlices(state: HashedState): HashSlices {
+  const { storage, index, revision, compactedRevision, slice } = state;
   const keptAt = compactedRevision > 0 && (yield* isAnyAlive(index, revision)) ? revision : compactedRevision;
-  let hash = EMPTY_HASH;
+  const outdated = yield* findOutdated(state, keptAt);
+  const hash = new Crc32cOfParts(EMPTY_HASH);
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
     const last = storage.scan(KEY_BUCKET, { from, to, ...slice }, (key, value) => {
-      if (mainOf(key) <= compactedRevision && !isKept(index, { key, value }, keptAt)) return;
-      hash = crc32c(value, crc32c(key, hash));
+      const main = mainOf(key);
+      const mayBeOutdated = main <= compactedRevision && outdated.mayHave(main, subOf(key));
+      if (mayBeOutdated && !isKept(index, key, value, keptAt)) return;
+      hash.add(key);
+      hash.add(value);
     });
-    if (last === null) return { hash, compactedRevision, hashRevision: revision };
+    if (last === null) return { hash: hash.value(), compactedRevision, hashRevision: revision };
     from = bytesAfter(last);
     yield;
   }
 }
 
+/**
+ * Finds the changes up to the compacted revision that are not current at revision `at`, so that the others need no
+ * lookup by key. Between its slices, writes only add changes above `at`, and a compaction only removes outdated ones.
+ */
+function* findOutdated(
+  { index: { table }, compactedRevision, slice }: HashedState,
+  at: Revision,
+): Generator<void, RevisionFilter> {
+  const sliceWork = slice.limit * INDEX_STEPS_PER_RECORD;
+  const end = compactedRevision > 0 ? table.slotsEnd : 0;
+  const outdated = new RevisionFilter(end);
+  let work = 0;
+  const add = (main: number, sub: number): void => {
+    outdated.add(main, sub);
+    work++;
+  };
+  for (let slot = 0 as Slot; slot < end; slot++) {
+    if (table.changes(slot) > sliceWork && table.obsoleteAt(slot, compactedRevision) > sliceWork) {
+      // An unfinished compaction has left this key more changes than one slice may visit.
+      outdated.addAll();
+      break;
+    }
+    table.eachOutdated(slot, compactedRevision, at, add);
+    if (++work < sliceWork) continue;
+    work = 0;
+    yield;
+  }
+  return outdated;
+}
+
 /** Whether the change is the current version of a key that is live at revision `at`. Never true for a tombstone. */
-function isKept(index: KeyIndex, found: KeyValue, at: Revision): boolean {
-  const slot = index.get(readChange(found).key);
+function isKept(index: KeyIndex, key: Uint8Array, value: Uint8Array, at: Revision): boolean {
+  const slot = index.get(readHead(value).key);
   assert(slot !== null, "every stored change has its key in the index");
-  const main = mainOf(found.key);
+  const main = mainOf(key);
   const newest = index.table.at(slot, at);
-  return newest !== null && newest.main === main && newest.sub === subOf(found.key);
+  return newest !== null && newest.main === main && newest.sub === subOf(key);
 }
 
 /** Whether any key is live at `revision`. Yields between slices. */

@@ -216,11 +216,30 @@ export class KeyTable {
   /** Returns how many of the key's oldest changes a compaction at `revision` makes obsolete. */
   obsoleteAt(slot: Slot, revision: number): number {
     const past = this.#pastOf(slot);
+    if (past === null && this.version(slot) > 0) return 0;
     const size = pastSize(past);
     const last = this.main(slot) <= revision ? size : lastAtOrBefore(past, revision);
     if (last === -1) return 0;
     const { main, version } = last === size ? this.newest(slot) : changeOf(past as number[], last);
     return version === 0 && main < revision ? last + 1 : last;
+  }
+
+  /** Slots are below this number. The slot of a removed key still has its last change, a tombstone. */
+  get slotsEnd(): number {
+    return this.#end;
+  }
+
+  /** Visits the key's changes up to revision `upTo`, except for its version at revision `at`, which is not earlier. */
+  eachOutdated(slot: Slot, upTo: number, at: number, visit: (main: number, sub: number) => void): void {
+    const past = this.#pastOf(slot);
+    if (past === null && this.version(slot) > 0) return;
+    const current = this.at(slot, at);
+    const size = pastSize(past);
+    for (let position = 0; position <= size; position++) {
+      const { main, sub } = position === size ? this.newest(slot) : changeOf(past as number[], position);
+      if (main > upTo) return;
+      if (main !== current?.main || sub !== current.sub) visit(main, sub);
+    }
   }
 
   /** Removes the oldest `count` changes, but never the newest, and calls `onDropped` for each. */

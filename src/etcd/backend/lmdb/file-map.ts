@@ -17,6 +17,7 @@ const MAP_ALIGNMENT = 4096;
 export interface MapWindow {
   readonly buffer: ArrayBufferLike;
   readonly view: DataView;
+  readonly bytes: Uint8Array;
 }
 
 /** The tree of records at one commit. */
@@ -72,7 +73,7 @@ export class FileMap {
     if (known !== undefined) return known;
     const start = number * this.windowBytes;
     const buffer = memoryAt(this.#address + start, Math.min(this.windowBytes, this.#mapBytes - start));
-    this.#windows[number] = { buffer, view: new DataView(buffer) };
+    this.#windows[number] = { buffer, view: new DataView(buffer), bytes: new Uint8Array(buffer) };
     return this.#windows[number];
   }
 

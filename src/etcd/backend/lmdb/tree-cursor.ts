@@ -9,7 +9,8 @@ import type { FileMap, MappedTree, MapWindow } from "./file-map.ts";
 import { KIND, META_PAGES, NODE, OVERFLOW, PAGE } from "./format.ts";
 import type { Prefetch } from "./prefetch.ts";
 
-const NO_WINDOW: MapWindow = { buffer: new ArrayBuffer(0), view: new DataView(new ArrayBuffer(0)) };
+const NO_MEMORY = new ArrayBuffer(0);
+const NO_WINDOW: MapWindow = { buffer: NO_MEMORY, view: new DataView(NO_MEMORY), bytes: new Uint8Array(NO_MEMORY) };
 
 /** The probe: the record key being looked up, which is a bucket number followed by the key bytes. */
 const probe = new Uint8Array(1 + KEY_MAX_BYTES);
@@ -100,11 +101,11 @@ export class TreeCursor {
 
   /** A copy of the current record's key, or null if the record is in another bucket. */
   keyIn(bucketNumber: number): Uint8Array | null {
-    const { view, buffer } = this.#window;
+    const { view, bytes } = this.#window;
     const start = this.#node + NODE.bytes;
     const length = view.getUint16(this.#node + NODE.keyBytes, true);
     if (length === 0 || view.getUint8(start) !== bucketNumber) return null;
-    return copyOf(new Uint8Array(buffer, start, length), 1, length);
+    return copyOf(bytes, start + 1, start + length);
   }
 
   /** The size of the current record's value, which is at most that of the file. */
