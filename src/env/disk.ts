@@ -32,7 +32,7 @@ export interface DiskFile {
   size(): Promise<number>;
   /** Returns fewer than `length` bytes only at the end of the file. */
   read(offset: number, length: number): Promise<Uint8Array>;
-  /** Writes all of `bytes` at `offset`, or rejects: a short write is an error. */
+  /** Writes all of `bytes` at `offset`, or rejects: a short write is an error. Once it resolves, they may be reused. */
   write(bytes: Uint8Array, offset: number): Promise<void>;
   /** Makes every write that resolved before this call durable (fdatasync). */
   sync(): Promise<void>;

@@ -8,7 +8,7 @@ import { HIGH, LOW, SHORT_STRING_LENGTH, TWO_32, unsignedWord, words } from "./w
  */
 const BLOCK_BYTES = 16 * 1024;
 /** Larger messages are copied out of the block, so that retaining one does not retain the whole block. */
-const SHARED_MAX_BYTES = 2048;
+export const SHARED_MAX_BYTES = 2048;
 /** The scratch buffer for messages larger than a block is reused if it is no larger than this. */
 const LARGE_KEEP_BYTES = 4 * 1024 * 1024;
 
@@ -26,6 +26,8 @@ export class Writer {
   #memory: ArrayBufferLike = this.#block.buffer;
   /** Scratch buffer for a message larger than a block. Results are always copied out of it. */
   #large: Uint8Array = NOTHING;
+  /** While `#large` is in use: the free part of the block before it, in which the next message continues. */
+  #interrupted: Uint8Array = NOTHING;
   /** End offset of the current message, which is where the previous message starts. */
   #end = BLOCK_BYTES;
   /** Start offset of the bytes written so far. */
@@ -54,7 +56,7 @@ export class Writer {
     this.#position = this.#end;
     if (this.#block !== this.#large) return;
     if (this.#large.length > LARGE_KEEP_BYTES) this.#large = NOTHING;
-    this.#moveTo(new Uint8Array(BLOCK_BYTES));
+    this.#moveTo(this.#interrupted);
   }
 
   /**
@@ -154,6 +156,7 @@ export class Writer {
       this.#moveTo(new Uint8Array(BLOCK_BYTES));
       return;
     }
+    if (this.#block !== this.#large) this.#interrupted = this.#block.subarray(0, this.#end);
     if (this.#block === this.#large || this.#large.length < needed) this.#large = new Uint8Array(2 * needed);
     this.#moveTo(this.#large);
   }

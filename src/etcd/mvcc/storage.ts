@@ -7,6 +7,7 @@ import type { Revision } from "../../base/ids.ts";
 import { copyOf } from "../../base/shared-bytes.ts";
 import { KeyValue } from "../../proto/gen/mvccpb.ts";
 import { Reader } from "../../proto/reader.ts";
+import { SHARED_MAX_BYTES } from "../../proto/writer.ts";
 import { type Bucket, type BucketReader, LOCATION_WORDS, type ValueCopier } from "../backend/backend.ts";
 import type { StoredKeyValue } from "../model.ts";
 import type { EncodedKeyValues } from "./encoded.ts";
@@ -46,9 +47,9 @@ interface StoredBytes {
 }
 
 export function writeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
-  // Copy, because the encoder's output shares a buffer with short-lived messages and would keep it alive.
+  // A small message shares its buffer with short-lived ones and would keep it alive, so it is copied.
   const message = KeyValue.encode(change);
-  const encoded = copyOf(message, 0, message.length);
+  const encoded = message.length > SHARED_MAX_BYTES ? message : copyOf(message, 0, message.length);
   storage.put(KEY_BUCKET, revisionKey(main, sub, change.version === 0), encoded);
   // Decode the stored bytes, so that the result does not keep the request's buffer alive.
   return decodeChange(main, encoded);

@@ -153,10 +153,20 @@ export function readHead(
   };
 }
 
-export function encodeBatch(batch: WalBatch, position: BatchPosition): Encoded {
+/** The size of a batch that is written at `offset`, with its seal. */
+export function batchBytesOf(batch: WalBatch, offset: number): number {
+  return sealedEnd(offset + BATCH_START_BYTES + recordsBytesOf(batch)) - offset;
+}
+
+/** Overwrites all of `bytes`, which must have the size that `batchBytesOf` returns. */
+export function encodeBatch(
+  batch: WalBatch,
+  position: BatchPosition,
+  bytes: Uint8Array = new Uint8Array(batchBytesOf(batch, position.offset)),
+): Encoded {
   const recordsBytes = recordsBytesOf(batch);
   const recordsEnd = BATCH_START_BYTES + recordsBytes;
-  const bytes = new Uint8Array(sealedEnd(position.offset + recordsEnd) - position.offset).fill(SEAL, recordsEnd);
+  bytes.fill(SEAL, recordsEnd);
   const start = new RecordWriter(bytes.subarray(0, BATCH_START_BYTES));
   const startsAt = start.begin();
   start.uint64(position.number);

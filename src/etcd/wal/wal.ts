@@ -15,11 +15,12 @@
  * and the member must stop.
  */
 import { assert } from "../../base/assert.ts";
+import { BufferPool, capacityFor } from "../../base/buffer-pool.ts";
 import type { LogIndex } from "../../base/ids.ts";
 import type { Disk, DiskFile } from "../../env/disk.ts";
 import { KNOBS } from "../knobs.ts";
 import type { Entry, HardState, Identity } from "../model.ts";
-import { type Encoded, encodeBatch, encodeHead, type WalBatch } from "./record.ts";
+import { batchBytesOf, type Encoded, encodeBatch, encodeHead, type WalBatch } from "./record.ts";
 import { Replay, type Replayed } from "./replay.ts";
 import {
   createLog,
@@ -61,6 +62,10 @@ interface PendingAppend {
 }
 
 const PREALLOCATE_BYTES = 1024 * 1024;
+/** A batch of this size preallocates nothing: under such batches, writing the zeros costs more than it saves. */
+const EXTENDS_FROM_BYTES = 64 * 1024;
+/** Room for one buffer of each size up to 2 MiB. */
+const BUFFERS_MAX_BYTES = 4 * 1024 * 1024;
 /** Maximum size of one batch: its length must fit in a u32, and its write should not take seconds. */
 const BATCH_MAX_BYTES = 64 * 1024 * 1024;
 
@@ -126,6 +131,8 @@ export class Wal {
   #durableIndex: number;
   /** The hard state as of the last durable batch. */
   #hardState: HardState;
+  /** Buffers for batches. Only the write of a batch reads its buffer, and the next batch is encoded after that. */
+  readonly #buffers = new BufferPool(BUFFERS_MAX_BYTES);
   #waiting: PendingAppend[] = [];
   #writing: Promise<void> | null = null;
   #error: Error | null = null;
@@ -220,12 +227,14 @@ export class Wal {
   }
 
   async #writeIntoThisSegment(batch: WalBatch): Promise<void> {
-    const encoded = encodeBatch(batch, this.#position);
     const { offset } = this.#position;
-    const end = offset + encoded.bytes.length;
-    const zeros = end > this.#fileBytes ? this.#zerosAfter(end) : 0;
-    const bytes = zeros > 0 ? Buffer.concat([encoded.bytes, new Uint8Array(zeros)]) : encoded.bytes;
-    await this.#file.write(bytes, offset);
+    const length = batchBytesOf(batch, offset);
+    const end = offset + length;
+    const zeros = end > this.#fileBytes && length < EXTENDS_FROM_BYTES ? this.#zerosAfter(end) : 0;
+    const buffer = this.#buffers.take(capacityFor(length + zeros));
+    const encoded = encodeBatch(batch, this.#position, buffer.subarray(0, length));
+    await this.#file.write(buffer.subarray(0, length + zeros).fill(0, length), offset);
+    this.#buffers.give(buffer);
     this.#fileBytes = Math.max(this.#fileBytes, end + zeros);
     this.#advance(encoded);
   }

@@ -1,6 +1,7 @@
 /** The WAL keeps every acknowledged batch across restarts, torn writes and disk errors, and detects corruption. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
 import type { ClusterId, LogIndex, MemberId, Term } from "../../../src/base/ids.ts";
 import type { Entry, HardState, Identity } from "../../../src/etcd/model.ts";
 import { encodeBatch, type WalBatch } from "../../../src/etcd/wal/record.ts";
@@ -428,6 +429,45 @@ test("what a killed process wrote but never synced is made durable before it is 
   disk.before = () => {};
   assert.equal((await open(disk)).entries.length, 1);
   assert.equal((await open(disk.crash(() => false))).entries.length, 1);
+});
+
+test("a batch's buffer is not reused while it is written, and none of its earlier contents reaches the file", async () => {
+  const disk = new MemoryDisk();
+  const { wal } = await open(disk, 1 << 24, 20_000);
+  const sizes = [30_000, 100_000, 10, 100_000, 100_000, 25_000, 5000, 10];
+  const appends: Promise<void>[] = [];
+  let log = EMPTY;
+  const appendNext = (): void => {
+    const bytes = sizes[appends.length];
+    if (bytes === undefined) return;
+    const term = appends.length + 1;
+    const batch = batchOf(log, { ...drafted(""), data: [new Uint8Array(bytes).fill(term)] }, term);
+    log = after(log, batch);
+    appends.push(append(wal, batch));
+  };
+  // Each write reads its bytes only after the next batch was appended.
+  disk.before = async (call) => {
+    if (call !== "write") return;
+    await turn();
+    appendNext();
+    await turn();
+  };
+  appendNext();
+  for (const appended of appends) {
+    await appended;
+    assert.equal((await open(disk.crash(() => false))).repaired, null);
+  }
+  assert.equal(log.entries.length, sizes.length);
+  assert.deepEqual(logOf(await open(disk.crash(() => false))), log);
+});
+
+test("a large batch extends the file without zeros, and the next small one preallocates again", async () => {
+  const large = { ...drafted(""), data: [new Uint8Array(100_000).fill(1)] };
+  const { batchBytes } = await written([large, drafted("small"), drafted("small")], 1 << 24, 1 << 20);
+  assert.deepEqual(
+    batchBytes.map((bytes) => Math.round(bytes / 100_000)),
+    [1, 10, 0],
+  );
 });
 
 function open(disk: MemoryDisk, segmentMaxBytes = 1 << 20, preallocateBytes = 0): Promise<OpenedWal> {
