@@ -1,15 +1,19 @@
 /**
- * Tunes V8's garbage collector for short pauses.
+ * Tunes V8's garbage collector for short pauses, and for few major collections under large requests.
  *
  * V8's compilers keep their default thresholds, because a server is warm for most of its life. Among the followers of
  * one cluster on Node 24, `--invocation-count-for-turbofan=30000` saves 16 % of the CPU in the first seconds, but costs
  * 13 % more after a minute. A value of 1,000 saves 4 % then, but needs up to 40 MiB more. `--no-maglev` saves nothing.
  */
-import { PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 
 /** The young generation doubles until one semi-space holds more than this, so it ends at 8 MiB. */
 const GROWS_UP_TO_BYTES = 6 * 1024 ** 2;
+/** The growth of buffers at which V8 starts a major collection, whatever the heap's limit. */
+const BUFFER_GROWTH_BYTES = 64 * 1024 ** 2;
+/** Major collections that start less than this apart are frequent. */
+const FREQUENT_MS = 1000;
 
 /**
  * Call before serving. A scavenge pauses the program while it copies the surviving young objects, and written data
@@ -29,6 +33,46 @@ export function keepCollectionsShort(): void {
     mayGrow = !mayGrow;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   }).observe({ entryTypes: ["gc"] });
+}
+
+/**
+ * Call before serving. V8 counts new buffers against the heap's limit, but derives that limit from the heap alone. With
+ * a small heap and puts of 100 kB, it then collects the whole heap every 40 requests, which takes a third of the CPU.
+ * So while major collections are frequent, the limit is set by `heapGrowingPercent`.
+ */
+export function keepMajorCollectionsRare(frequentMs: number = FREQUENT_MS): void {
+  let lastMs = Number.NEGATIVE_INFINITY;
+  let percent = 0;
+  new PerformanceObserver((list) => {
+    for (const { startTime } of list.getEntries().filter(isMajor)) {
+      const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+      const wanted = heapGrowingPercent({ isFrequent: startTime - lastMs < frequentMs, heapBytes, bufferBytes });
+      lastMs = startTime;
+      if (wanted !== percent) setFlagsFromString(`--heap-growing-percent=${wanted}`);
+      percent = wanted;
+    }
+  }).observe({ entryTypes: ["gc"] });
+}
+
+/** The state after a major collection. */
+export interface Collected {
+  readonly isFrequent: boolean;
+  readonly heapBytes: number;
+  readonly bufferBytes: number;
+}
+
+/**
+ * How much the heap may grow until the next major collection, or 0 to let V8 decide. The garbage that this admits is at
+ * most `BUFFER_GROWTH_BYTES`, and never more than the buffers that the member holds anyway.
+ */
+export function heapGrowingPercent({ isFrequent, heapBytes, bufferBytes }: Collected): number {
+  const isMostlyBuffers = bufferBytes >= BUFFER_GROWTH_BYTES && heapBytes <= BUFFER_GROWTH_BYTES / 2;
+  return isMostlyBuffers && isFrequent ? Math.floor((100 * BUFFER_GROWTH_BYTES) / heapBytes) : 0;
+}
+
+function isMajor(entry: PerformanceEntry): boolean {
+  const { detail } = entry as PerformanceEntry & { readonly detail: { readonly kind: number } };
+  return detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 }
 
 function semiSpaceBytes(): number {

@@ -8,7 +8,7 @@ import type { Trace } from "../../env/trace.ts";
 import { CLUSTER_VERSION, SERVER_VERSION } from "../api/version.ts";
 import { clearCopies, disksOf } from "../boot/data-directory.ts";
 import { damageLine, EnvironmentError, messageOf, storageFailure } from "../boot/environment.ts";
-import { keepCollectionsShort } from "../boot/gc-tuning.ts";
+import { keepCollectionsShort, keepMajorCollectionsRare } from "../boot/gc-tuning.ts";
 import { notifySystemd } from "../boot/systemd.ts";
 import { type Config, type ConfigResult, parseConfig } from "../config/config.ts";
 import { ConfigError } from "../config/flags.ts";
@@ -94,6 +94,7 @@ function openTrace({ logLevel, logOutputs, logRotation }: Config): Trace {
 
 async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<void> {
   keepCollectionsShort();
+  keepMajorCollectionsRare();
   const { dataDir } = config;
   trace.info("starting etcd-ts", startFields(config));
   let running: RunningServer | null = null;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
+import { heapGrowingPercent } from "../../../src/etcd/boot/gc-tuning.ts";
 
 const COLLECTOR: string = new URL("../../../src/etcd/boot/gc-tuning.js", import.meta.url).href;
 const MEBIBYTE = 1024 * 1024;
@@ -81,4 +82,37 @@ test("between turns of the event loop, the young generation grows to two semi-sp
 
 test("without the flags, V8 grows the young generation", () => {
   assert.ok(collect("").youngBytes > YOUNG_MAX_BYTES);
+});
+
+/** The heap's room to grow after the last major collection of a script that keeps 80 MB of buffers, as a Raft log. */
+function roomBytes(first: string): number {
+  const script = `${first}
+    const kept = [];
+    for (let i = 0; i < 4000; i++) {
+      kept[i % 800] = Buffer.allocUnsafeSlow(100_000);
+      await new Promise(setImmediate);
+    }`;
+  // Without background threads, the collections do not depend on when those get a core.
+  const args = ["--single-threaded-gc", "--trace-gc", "--trace-gc-verbose", "--input-type=module", "-e", script];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
+  assert.equal(status, 0, stderr);
+  const limits = [...stdout.matchAll(/\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g)];
+  const [, size, limit] = limits.at(-1) ?? assert.fail("V8 traced no limit");
+  return (Number(limit) - Number(size)) * 1024;
+}
+
+test("under frequent collections of buffers, a small heap gets about 64 MiB of room, and far less by default", () => {
+  const tuned = roomBytes(`
+    import { keepMajorCollectionsRare } from ${JSON.stringify(COLLECTOR)};
+    keepMajorCollectionsRare(Infinity);`);
+  assert.ok(tuned > 48 * MEBIBYTE, `${tuned} bytes`);
+  assert.ok(roomBytes("") < tuned - 24 * MEBIBYTE);
+});
+
+test("V8 keeps its own limit unless collections are frequent, the heap is small and the buffers are large", () => {
+  const busy = { isFrequent: true, heapBytes: 16 * MEBIBYTE, bufferBytes: 64 * MEBIBYTE };
+  assert.equal(heapGrowingPercent(busy), 400);
+  assert.equal(heapGrowingPercent({ ...busy, isFrequent: false }), 0);
+  assert.equal(heapGrowingPercent({ ...busy, heapBytes: 33 * MEBIBYTE }), 0);
+  assert.equal(heapGrowingPercent({ ...busy, bufferBytes: 63 * MEBIBYTE }), 0);
 });
