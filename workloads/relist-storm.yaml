@@ -36,7 +36,7 @@ phases:
     measured: false
   - name: steady
     open: { ratePerSecond: 500, arrivals: poisson }
-    duration: 30s
+    duration: 45s
     mix: { get-linearizable: 50, update: 50 }
 
 # A leader without a quorum steps down within two election timeouts, and a member cancels watches after three more.
