@@ -7,6 +7,8 @@
  * `--smoke` verifies in seconds that everything runs, and builds nothing. `--etcd 3.7.3` makes that release of Go etcd
  * the server instead of etcd-ts. `--workers N` sets `clients.workers`. `--only put,get-linearizable`, `--rounds N` and
  * `--total N` (requests per round) select what is measured and for how long. `--json` prints machine-readable results.
+ *
+ * `--watch` measures the CPU time per watch event with 10,000 watchers instead, in runs of `--seconds N`.
  */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,6 +18,7 @@ import { median } from "../../src/harness/stats/median.ts";
 import { findGoEtcd } from "../../src/harness/targets/go-etcd.ts";
 import { removeOnExit } from "../support/resources.ts";
 import { findTool, measureTool, TOOL_RELEASE, writeToolKey } from "./generator/etcd-tool.ts";
+import { measureFanOut } from "./generator/fan-out.ts";
 import { MeasuredGenerator } from "./generator/faultline.ts";
 import { type Cost, REQUESTS, type Request } from "./generator/shape.ts";
 import { type Measurement, measurementsJson, measurementsTable } from "./store/measurements.ts";
@@ -33,6 +36,8 @@ const { values: flags } = parseArgs({
     workers: { type: "string", default: "1" },
     rounds: { type: "string" },
     total: { type: "string" },
+    watch: { type: "boolean", default: false },
+    seconds: { type: "string" },
   },
 });
 const rounds = positive("rounds", flags.rounds ?? (flags.smoke ? "1" : "5"));
@@ -89,11 +94,23 @@ async function measure(
   ];
 }
 
-async function main(): Promise<void> {
+async function benchWatches(folder: string): Promise<void> {
+  const target = flags.etcd === undefined ? "ts" : `etcd@${flags.etcd}`;
+  const seconds = positive("seconds", flags.seconds ?? (flags.smoke ? "2" : "60"));
+  if (seconds === 1) throw new Error("--seconds: expected at least 2");
+  const watchers = flags.smoke ? 200 : 10_000;
+  const measurements = await measureFanOut({ target, watchers, seconds, folder });
+  const facts = { target, node: process.version, watchers, seconds };
+  if (flags.json) console.log(JSON.stringify({ ...facts, figures: measurementsJson(measurements) }, null, 2));
+  else {
+    const table = measurementsTable(measurements, ["faultline", ""]);
+    console.log(`${watchers} watchers on one member of the target ${target}, Node ${process.version}\n\n${table}`);
+  }
+}
+
+async function benchRequests(folder: string): Promise<void> {
   const tool = await findTool(!flags.smoke, log);
   if (tool === null) log("etcd's benchmark tool is not built on this machine: nothing to compare with");
-  const folder = mkdtempSync(join(tmpdir(), "faultline-bench-"));
-  removeOnExit(folder);
   const cluster = await BenchCluster.start({ program: await findServer(flags.etcd), members: 1 });
   const member = await cluster.leader();
   await writeToolKey(member);
@@ -115,7 +132,9 @@ async function main(): Promise<void> {
     const table = measurementsTable(measurements, ["faultline", `benchmark ${TOOL_RELEASE}`]);
     console.log(`Load generators against one member of ${server}, Node ${process.version}\n\n${table}`);
   }
-  if (flags.smoke) log("smoke run: too short for meaningful results");
 }
 
-await main();
+const folder = mkdtempSync(join(tmpdir(), "faultline-bench-"));
+removeOnExit(folder);
+await (flags.watch ? benchWatches(folder) : benchRequests(folder));
+if (flags.smoke) log("smoke run: too short for meaningful results");

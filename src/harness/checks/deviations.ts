@@ -4,7 +4,7 @@
  * `cached-serializable-reads`.
  */
 import type { RunHistory } from "../history/run-history.ts";
-import type { IdentityRecord, ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
+import type { EventContent, IdentityRecord, ObservedKeyValue } from "../model/history.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
 import { asKubernetesReads } from "./kubernetes-view.ts";
 import { UNKNOWN } from "./model/store.ts";
@@ -38,7 +38,7 @@ function withUncertainCompactions(history: RunHistory): RunHistory {
   return { ...history, compactions: compactions.map((one) => (one.outcome.kind === "ok" ? { ...one, outcome } : one)) };
 }
 
-function eventWithoutVersions(event: WatchEventRecord): WatchEventRecord {
+function eventWithoutVersions(event: EventContent): EventContent {
   const { kind, createRevision = UNKNOWN, revision: modRevision, previous } = event;
   const version = kind === "put" ? relaxedVersion({ ...event, createRevision, modRevision }) : event.version;
   return previous == null ? { ...event, version } : { ...event, version, previous: relaxedKv(previous) };

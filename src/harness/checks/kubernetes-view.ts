@@ -7,7 +7,7 @@ import { partitionPoint } from "../../base/partition-point.ts";
 import { Operations } from "../history/operations.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import { UNRECORDED_LEASE } from "../model/calls.ts";
-import type { CallRecord, ListRecord, ObservedKeyValue, OperationRecord, WatchEventRecord } from "../model/history.ts";
+import type { CallRecord, EventContent, ListRecord, ObservedKeyValue, OperationRecord } from "../model/history.ts";
 import { IndexedHistory } from "./index/history.ts";
 import { RevisionClock } from "./index/revision-clock.ts";
 import { UNKNOWN } from "./model/store.ts";
@@ -90,7 +90,7 @@ function readPair<Kv extends ObservedKeyValue>(kv: Kv): Kv {
  * Of a delete, only the key and the revision are read. A put is a creation if its create revision is its revision. The
  * value of prev_kv is read unless the event is a creation.
  */
-function readEvent(event: WatchEventRecord): WatchEventRecord {
+function readEvent(event: EventContent): EventContent {
   const { lease: _, previous, ...rest } = event;
   const isCreation = event.kind === "put" && event.createRevision === event.revision;
   const old = previous == null || isCreation ? null : { ...readPair(previous), modRevision: UNKNOWN };
@@ -213,8 +213,13 @@ function changesByKey({ operations, watchEvents }: RunHistory): ReadonlyMap<stri
       toNs: operations.endNs.get(row),
     });
   }
+  const earliestNs = new Float64Array(watchEvents.contents.length).fill(Infinity);
   for (let row = 0; row < watchEvents.length; row++) {
-    const { key, kind, revision, atNs } = watchEvents.record(row);
+    const content = watchEvents.content.get(row);
+    const atNs = watchEvents.atNs.get(row);
+    if (atNs >= (earliestNs[content] as number)) continue;
+    earliestNs[content] = atNs;
+    const { key, kind, revision } = watchEvents.record(row);
     add(key, { revision, isDelete: kind === "delete", fromNs: 0, toNs: atNs });
   }
   const inOrder = (changes: Iterable<Change>): readonly Change[] =>

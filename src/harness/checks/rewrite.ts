@@ -3,13 +3,14 @@ import { Operations } from "../history/operations.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import { WatchEvents } from "../history/watch-events.ts";
 import type { CallResult, RecordedKeyValue } from "../model/calls.ts";
-import type { ObservedKeyValue, OperationRecord, WatchEventRecord } from "../model/history.ts";
+import type { EventContent, ObservedKeyValue, OperationRecord } from "../model/history.ts";
+import { rowsFrom } from "./rows.ts";
 
 type PairChange = <Kv extends ObservedKeyValue>(kv: Kv) => Kv;
 
-export function withEvents(history: RunHistory, change: (event: WatchEventRecord) => WatchEventRecord): RunHistory {
+export function withEvents(history: RunHistory, change: (event: EventContent) => EventContent): RunHistory {
   const watchEvents = new WatchEvents(history.watchEvents.texts);
-  for (let row = 0; row < history.watchEvents.length; row++) watchEvents.add(change(history.watchEvents.record(row)));
+  watchEvents.copy(history.watchEvents, rowsFrom(0, history.watchEvents.length), change);
   return { ...history, watchEvents };
 }
 

@@ -1,15 +1,18 @@
 /** Merges the recorder's tables into the single ordered stream of records that the history file holds. */
-import type {
-  CallRecord,
-  CompactionRecord,
-  CustomRecord,
-  HistoryRecord,
-  IdentityRecord,
-  LeaseRecord,
-  ListRecord,
-  LockRecord,
-  WatcherRecord,
+import {
+  type CallRecord,
+  type CompactionRecord,
+  type CustomRecord,
+  type HistoryHeader,
+  type HistoryRecord,
+  type IdentityRecord,
+  type LeaseRecord,
+  type ListRecord,
+  type LockRecord,
+  sharesEvents,
+  type WatcherRecord,
 } from "../model/history.ts";
+import { DELIVERIES_MAX, packDeliveries } from "./deliveries.ts";
 import type { Lines } from "./lines.ts";
 import type { Operations } from "./operations.ts";
 import type { WatchEvents } from "./watch-events.ts";
@@ -41,6 +44,9 @@ interface RecordedTables {
 /** How many records of each table lie before the end of an epoch. */
 export type EpochEnd = Readonly<Record<Exclude<keyof RecordedTables, "isBehind"> | "untilNs", number>>;
 
+/** Stands for the watch event that the cursor has just passed. */
+const EVENT = Symbol("event");
+
 /**
  * Yields each record of a run once, in history order, while the run is in progress: operations and reserved requests
  * by start time, interleaved with the watch events and other records that had arrived by then.
@@ -55,9 +61,14 @@ export class HistoryCursor {
   #other = 0;
   #untilNs = Number.POSITIVE_INFINITY;
   #isAtEpochEnd = false;
+  readonly #packsEvents: boolean;
+  /** The watch events that `appendTo` has passed and not yet packed. */
+  readonly #unpacked: number[] = [];
 
-  constructor(tables: RecordedTables) {
+  /** `header` is that of the file to which `appendTo` writes. It tells whether events become `deliveries` records. */
+  constructor(tables: RecordedTables, header?: HistoryHeader) {
     this.#tables = tables;
+    this.#packsEvents = header?.version === 3 && sharesEvents(header.watchers);
   }
 
   /** Whether every operation and every reserved request has been yielded. */
@@ -98,16 +109,42 @@ export class HistoryCursor {
 
   /** Yields the records whose position is final. */
   *take(): Generator<HistoryRecord> {
-    for (let next = this.#next(); next !== null; next = this.#next())
-      yield typeof next === "number" ? this.#tables.operations.record(next) : next;
+    const { operations, watchEvents } = this.#tables;
+    for (let next = this.#next(); next !== null; next = this.#next()) {
+      if (next === EVENT) yield watchEvents.record(this.#event - 1);
+      else yield typeof next === "number" ? operations.record(next) : next;
+    }
   }
 
   /** Appends the next record to `lines`. Returns false if no further record's position is final. */
   appendTo(lines: Lines): boolean {
     const next = this.#next();
-    if (typeof next === "number") lines.operation(this.#tables.operations, next);
-    else if (next !== null) lines.record(next);
+    if (next === EVENT) this.#appendEvent(lines, this.#event - 1);
+    else if (typeof next === "number") lines.operation(this.#tables.operations, next);
+    else {
+      // Events may follow later requests, but a file that ends after a watcher's record must have the events before it.
+      if (next === null || next.type === "watcher") this.#pack(lines);
+      if (next !== null) lines.record(next);
+    }
     return next !== null;
+  }
+
+  #appendEvent(lines: Lines, row: number): void {
+    const { watchEvents } = this.#tables;
+    if (!this.#packsEvents) {
+      lines.record(watchEvents.record(row));
+      return;
+    }
+    // The reader of a truncated file relies on no other line lying among the events of one response.
+    const isFull = this.#unpacked.length >= DELIVERIES_MAX;
+    if (isFull && watchEvents.atNs.get(row) !== watchEvents.atNs.get(row - 1)) this.#pack(lines);
+    this.#unpacked.push(row);
+  }
+
+  #pack(lines: Lines): void {
+    if (this.#unpacked.length === 0) return;
+    for (const record of packDeliveries(this.#tables.watchEvents, this.#unpacked)) lines.record(record);
+    this.#unpacked.length = 0;
   }
 
   /**
@@ -115,7 +152,7 @@ export class HistoryCursor {
    * request that is still in flight, or yet to be recorded. A file that ends anywhere therefore has every write that
    * started before its last record did.
    */
-  #next(): HistoryRecord | number | null {
+  #next(): HistoryRecord | typeof EVENT | number | null {
     const { operations, reserved } = this.#tables;
     const request = reserved[this.#reserved];
     const hasOperation = this.#operation < operations.length;
@@ -138,7 +175,7 @@ export class HistoryCursor {
    * Advances to the next record that arrived before `limitNs`, if there is one. Timestamps can be equal, so on a tie a
    * watcher's `opened` record sorts before its events and its `closed` record after them.
    */
-  #arrival(limitNs: number): HistoryRecord | null {
+  #arrival(limitNs: number): HistoryRecord | typeof EVENT | null {
     const { watchEvents, watchers, leases, otherRecords } = this.#tables;
     const lifecycle = watchers[this.#watcher];
     const lease = leases[this.#lease];
@@ -151,6 +188,7 @@ export class HistoryCursor {
       return (lease?.endNs === responseNs ? leases[this.#lease++] : otherRecords[this.#other++]) as HistoryRecord;
     if (lifecycleNs < eventNs || (lifecycleNs === eventNs && lifecycle?.what === "opened"))
       return watchers[this.#watcher++] as WatcherRecord;
-    return watchEvents.record(this.#event++);
+    this.#event++;
+    return EVENT;
   }
 }

@@ -11,6 +11,7 @@ export const OPERATION_IDS_MAX = 2_000_000_000;
 export type Resource =
   | "operations"
   | "events"
+  | "deliveries"
   | "watcherRecords"
   | "leaseRecords"
   | "lockRecords"
@@ -27,6 +28,8 @@ export const HISTORY_LIMITS: Amounts = {
   // Each takes about 45 bytes, and 50% more during checking.
   operations: 25_000_000,
   events: 25_000_000,
+  // An event that many watchers share counts once in `events`. A delivery takes 12 bytes, and 32 during checking.
+  deliveries: 75_000_000,
   // Each of these takes about 150 bytes.
   watcherRecords: 2_000_000,
   leaseRecords: 1_000_000,
@@ -41,9 +44,15 @@ export const HISTORY_LIMITS: Amounts = {
   callBytes: Math.min(768 * MEBIBYTE, HEAP_BYTES / 3),
 };
 
+/** An epoch ends early at this share of any limit of a history, which is 250,000 operations. */
+const EPOCH_SHARE_MAX = 0.01;
+/** Each watcher costs an epoch as much as 30 deliveries, so 10,000 of them need longer epochs: 3,000,000 deliveries. */
+const EPOCH_DELIVERIES_SHARE_MAX = 0.04;
+
 const NOUNS: Readonly<Record<Resource, string>> = {
   operations: "operations",
   events: "watch events",
+  deliveries: "deliveries of watch events",
   watcherRecords: "records of watchers",
   leaseRecords: "lease requests",
   lockRecords: "lock requests",
@@ -70,22 +79,30 @@ export interface LimitOptions {
   readonly onLimit?: ((limit: string) => void) | undefined;
 }
 
+interface Meter {
+  used: number;
+  readonly limit: number;
+}
+
 /** Counts what has been recorded since the run or its current epoch began. */
 export class Usage {
   readonly limits: Amounts;
-  readonly #used = Object.fromEntries(RESOURCES.map((resource) => [resource, 0])) as Record<Resource, number>;
+  readonly #meters: Readonly<Record<Resource, Meter>>;
   #onLimit: LimitOptions["onLimit"];
 
   constructor({ limits, onLimit }: LimitOptions) {
     this.limits = { ...HISTORY_LIMITS, ...limits };
+    const meters = RESOURCES.map((resource) => [resource, { used: 0, limit: this.limits[resource] }]);
+    this.#meters = Object.fromEntries(meters);
     this.#onLimit = onLimit;
   }
 
   /** Returns whether the total is still within its limit. */
   add(resource: Resource, amount = 1): boolean {
-    this.#used[resource] += amount;
-    if (this.#used[resource] <= this.limits[resource]) return true;
-    this.exceed(resource, this.limits[resource]);
+    const meter = this.#meters[resource];
+    meter.used += amount;
+    if (meter.used <= meter.limit) return true;
+    this.exceed(resource, meter.limit);
     return false;
   }
 
@@ -97,10 +114,23 @@ export class Usage {
 
   /** The largest share of any limit that is used. */
   get share(): number {
-    return Math.max(...RESOURCES.map((resource) => this.#used[resource] / this.limits[resource]));
+    return Math.max(...RESOURCES.map((resource) => this.#shareOf(resource)));
+  }
+
+  /** Whether an epoch that holds this much should end. */
+  get fillsEpoch(): boolean {
+    return RESOURCES.some((resource) => {
+      const shareMax = resource === "deliveries" ? EPOCH_DELIVERIES_SHARE_MAX : EPOCH_SHARE_MAX;
+      return this.#shareOf(resource) >= shareMax;
+    });
   }
 
   reset(): void {
-    for (const resource of RESOURCES) this.#used[resource] = 0;
+    for (const resource of RESOURCES) this.#meters[resource].used = 0;
+  }
+
+  #shareOf(resource: Resource): number {
+    const { used, limit } = this.#meters[resource];
+    return used / limit;
   }
 }

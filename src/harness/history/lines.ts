@@ -4,7 +4,7 @@
  * sending the request.
  */
 import { assert } from "../../base/assert.ts";
-import type { HistoryRecord } from "../model/history.ts";
+import type { DeliveriesRecord, HistoryRecord } from "../model/history.ts";
 import type { ListEncoder, ListLine } from "./list-differences.ts";
 import type { Operations } from "./operations.ts";
 
@@ -79,7 +79,7 @@ export class Lines {
     return lines;
   }
 
-  record(record: HistoryRecord): void {
+  record(record: HistoryRecord | DeliveriesRecord): void {
     assert(this.#listLines === null, "a list is complete before the next record");
     if (record.type === "list" && this.#lists !== null) this.#listLines = this.#lists.lines(record);
     else this.#raw(`${JSON.stringify(record)}\n`);

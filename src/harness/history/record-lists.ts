@@ -4,6 +4,7 @@ import type {
   CallRecord,
   CompactionRecord,
   CustomRecord,
+  DeliveriesRecord,
   HistoryRecord,
   IdentityRecord,
   LeaseRecord,
@@ -49,6 +50,7 @@ export function recordLists(records: readonly ObjectRecord[]): RecordLists {
  * adds `LISTED_KEY_BYTES` per key, and a call `PART_BYTES` per request, comparison, result and key.
  */
 const ROW_BYTES = 100;
+const DELIVERY_BYTES = 32;
 const RECORD_BYTES = 400;
 export const LISTED_KEY_BYTES = 300;
 const PART_BYTES = 150;
@@ -61,10 +63,12 @@ export function bytesSavedBy(sharedKeys: number): number {
 }
 
 /** The estimated heap use of a record, in bytes. */
-export function bytesOf(record: HistoryRecord): number {
+export function bytesOf(record: HistoryRecord | DeliveriesRecord): number {
   switch (record.type) {
     case "event":
       return ROW_BYTES;
+    case "deliveries":
+      return record.events.length * ROW_BYTES + record.event.length * DELIVERY_BYTES;
     case "operation":
       return (
         ROW_BYTES +

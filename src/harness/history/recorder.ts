@@ -118,6 +118,7 @@ export class Recorder {
   readonly #reasons = new TextTable();
   readonly #leaseIds = new TextTable();
   #epochStartNs = 0;
+  #firstRepeatable = 0;
   /**
    * The column code of each of the load generator's keys, by index. `#members` and `#phases` are the same for their
    * names.
@@ -354,11 +355,27 @@ export class Recorder {
     return this.#names.clients.length + this.#addedClients++;
   }
 
-  /** Records a watch event. Its `key`, `value` and `previous.value` are numeric codes, not text. */
-  event(watcher: number, atNs: number, event: DeliveredEvent): void {
+  /**
+   * Records a watch event, and returns a number for `repeatEvent`. Its `key`, `value` and `previous.value` are numeric
+   * codes, not text.
+   */
+  event(watcher: number, atNs: number, event: DeliveredEvent): number {
     this.usage.add("events");
+    this.usage.add("deliveries");
     const member = this.#memberOfWatcher(watcher);
     this.watchEvents.write(watcher, member, atNs, event, this.#key(event.key));
+    return this.watchEvents.contents.length - 1;
+  }
+
+  /**
+   * @internal Records another delivery of the event for which `event` returned `content`. Records nothing and returns
+   * false if an epoch has been released since then, which may free the event and its texts.
+   */
+  repeatEvent(watcher: number, atNs: number, response: number, content: number): boolean {
+    if (content < this.#firstRepeatable) return false;
+    this.usage.add("deliveries");
+    this.watchEvents.deliver(content, watcher, this.#memberOfWatcher(watcher), atNs, response);
+    return true;
   }
 
   watcher(
@@ -452,6 +469,7 @@ export class Recorder {
     this.#epochStartNs = end.untilNs;
     this.operations.release(end.operations - RECENT_OPERATIONS);
     this.watchEvents.release(end.watchEvents);
+    this.#firstRepeatable = this.watchEvents.contents.length;
     for (const list of ["watchers", "leases", "otherRecords", "reserved"] as const) this[list].splice(0, end[list]);
     for (const texts of [this.#foreign, this.#reasons, this.#leaseIds]) texts.releaseUnused();
   }

@@ -6,6 +6,7 @@ import { API_ROWS } from "../model/api-rows.ts";
 import {
   type CompactionRecord,
   type Condition,
+  type DeliveriesRecord,
   type HistoryHeader,
   type HistoryRecord,
   type IdentityRecord,
@@ -13,7 +14,6 @@ import {
   type ListRecord,
   LOCK_ACTIONS,
   type LockRecord,
-  type ObservedKeyValue,
   type OperationOutcome,
   type OperationRecord,
   type OperationRequest,
@@ -22,7 +22,6 @@ import {
   type ResponseDetails,
   type UnexpectedField,
   WATCHER_EVENTS,
-  type WatchEventRecord,
   type WatcherRecord,
   type WatchSelection,
 } from "../model/history.ts";
@@ -37,6 +36,7 @@ import {
   traitsField,
 } from "../model/store-traits.ts";
 import { readCallRecord } from "./call-records.ts";
+import { readDeliveries, readEvent } from "./delivery-records.ts";
 import {
   boolean,
   type Fields,
@@ -102,6 +102,12 @@ function readTraits(input: unknown): StoreTraits {
   if (!Array.isArray(lacks) || !lacks.every((name) => API_ROWS.includes(name)))
     throw new RecordError("traits.lacks: expected a list of rows that `faultline conformance --list` shows");
   return { profile: profile as Profile, deviations, lacks };
+}
+
+/** Like `readRecord`, for a line of a history file, which may stand for many records. */
+export function readLine(input: unknown, line: number): HistoryRecord | DeliveriesRecord {
+  const fields = object(input, "a record");
+  return fields["type"] === "deliveries" ? readDeliveries(fields) : readRecord(fields, line);
 }
 
 /** Validates one record. The line number `line` is the default id of an operation. */
@@ -248,31 +254,6 @@ function readIdentity(fields: Fields): IdentityRecord {
     term: nonNegative(fields, "term"),
     ...readTimes(fields),
   };
-}
-
-function readEvent(fields: Fields): WatchEventRecord {
-  const kind = fields["kind"];
-  if (kind !== "put" && kind !== "delete") throw invalidField(fields, "kind", '"put" or "delete"');
-  return {
-    type: "event",
-    watcher: nonNegative(fields, "watcher"),
-    member: text(fields, "member"),
-    atNs: nonNegative(fields, "atNs"),
-    kind,
-    key: text(fields, "key"),
-    value: text(fields, "value"),
-    revision: integer(fields, "revision"),
-    version: integer(fields, "version"),
-    ...(fields["createRevision"] === undefined ? {} : { createRevision: integer(fields, "createRevision") }),
-    ...optional(fields, "lease", text),
-    ...(fields["previous"] === undefined ? {} : { previous: readPrevious(fields["previous"]) }),
-    ...(boolean(fields, "anew", false) ? { anew: true } : {}),
-    ...(fields["response"] === undefined ? {} : { response: nonNegative(fields, "response") }),
-  };
-}
-
-function readPrevious(input: unknown): ObservedKeyValue | null {
-  return input === null ? null : readKeyValue(object(input, "previous"));
 }
 
 function readWatcher(fields: Fields): WatcherRecord {

@@ -1,18 +1,11 @@
 /** Columnar in-memory storage for the watch events of a history. */
-import type { ObservedKeyValue, WatchEventRecord } from "../model/history.ts";
+import type { DeliveriesRecord, EventContent, WatchEventRecord } from "../model/history.ts";
+import { type CodedContent, EventContents } from "./event-contents.ts";
 import { Columns, type IntColumn } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
-import { LeaseColumn, withLease } from "./texts.ts";
 
 /** An event that a watcher received, with its key and values as numeric codes. */
-export interface DeliveredEvent
-  extends Pick<WatchEventRecord, "kind" | "revision" | "version" | "createRevision" | "lease" | "response" | "anew"> {
-  readonly key: number;
-  /** The event's value; ignored for a delete. */
-  readonly value: number;
-  /** The event's prev_kv: null if it had none, absent if the watch did not request it. */
-  readonly previous?: (Omit<ObservedKeyValue, "value"> & { readonly value: number }) | null;
-}
+export interface DeliveredEvent extends CodedContent, Pick<WatchEventRecord, "response"> {}
 
 /** When a watcher on `member` received a revision. */
 export interface Delivery {
@@ -21,48 +14,63 @@ export interface Delivery {
   readonly atNs: number;
 }
 
-const DELETION = 1;
-const HAS_CREATE_REVISION = 2;
-const HAS_RESPONSE = 4;
-const REQUESTED_PREVIOUS = 8;
-const HAS_PREVIOUS = 16;
-const RECREATED = 32;
+const NO_RESPONSE = -1;
 
-/** Watch events stored in columns, one row each, like `Operations`. */
+/** A column of the contents, read by the row of a delivery. */
+class ContentColumn {
+  readonly #contents: IntColumn;
+  readonly #values: IntColumn;
+
+  constructor(contents: IntColumn, values: IntColumn) {
+    this.#contents = contents;
+    this.#values = values;
+  }
+
+  get(row: number): number {
+    return this.#values.get(this.#contents.get(row));
+  }
+}
+
+/**
+ * Watch events stored in columns like `Operations`, one row for each delivery. The deliveries of one event to many
+ * watchers can share its content.
+ */
 export class WatchEvents {
   readonly #columns = new Columns();
   readonly texts: OperationTexts;
+  /** @internal */
+  readonly contents: EventContents;
+  /** @internal The row of `contents`. Equal contents may still have different rows. */
+  readonly content: IntColumn = this.#columns.add();
   readonly atNs: IntColumn = this.#columns.add();
   readonly watcher: IntColumn = this.#columns.add();
   readonly member: IntColumn = this.#columns.add();
-  readonly key: IntColumn = this.#columns.add();
+  readonly key: ContentColumn;
   /** The code of the value that was written. Set only for puts. */
-  readonly value: IntColumn = this.#columns.add();
-  readonly revision: IntColumn = this.#columns.add();
-  readonly version: IntColumn = this.#columns.add();
-  readonly #createRevision = this.#columns.add();
+  readonly value: ContentColumn;
+  readonly revision: ContentColumn;
+  readonly version: ContentColumn;
   readonly #response = this.#columns.add();
-  readonly #flags = this.#columns.add();
-  readonly #previousValue = this.#columns.add();
-  readonly #previousCreateRevision = this.#columns.add();
-  readonly #previousModRevision = this.#columns.add();
-  readonly #previousVersion = this.#columns.add();
-  readonly #lease: LeaseColumn;
-  readonly #previousLease: LeaseColumn;
   #length = 0;
   #firstRow = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
-    this.#lease = new LeaseColumn(texts.leases, this.#columns);
-    this.#previousLease = new LeaseColumn(texts.leases, this.#columns);
+    this.contents = new EventContents(texts);
+    this.key = new ContentColumn(this.content, this.contents.key);
+    this.value = new ContentColumn(this.content, this.contents.value);
+    this.revision = new ContentColumn(this.content, this.contents.revision);
+    this.version = new ContentColumn(this.content, this.contents.version);
   }
 
   /**
    * Returns the events in columnar form. `texts` must be the string tables of the operations that they are checked
    * against.
    */
-  static of(records: WatchEvents | readonly WatchEventRecord[], texts: OperationTexts): WatchEvents {
+  static of(
+    records: WatchEvents | readonly (WatchEventRecord | DeliveriesRecord)[],
+    texts: OperationTexts,
+  ): WatchEvents {
     if (records instanceof WatchEvents) return records;
     const events = new WatchEvents(texts);
     for (const record of records) events.add(record);
@@ -78,124 +86,135 @@ export class WatchEvents {
     return this.#firstRow;
   }
 
-  /** @internal Frees the rows before `row`. The other rows keep their numbers. */
+  /** @internal Frees the rows before `row`, and the contents that only they use. The others keep their numbers. */
   release(row: number): void {
     this.#firstRow = Math.max(this.#firstRow, row);
     this.#columns.release(row);
+    let firstContent = this.contents.length;
+    for (let kept = this.#firstRow; kept < this.#length; kept++)
+      firstContent = Math.min(firstContent, this.content.get(kept));
+    this.contents.release(firstContent);
   }
 
   isDelete(row: number): boolean {
-    return (this.#flags.get(row) & DELETION) !== 0;
+    return this.contents.isDelete(this.content.get(row));
   }
 
   /** Whether the event is a put whose revision deleted the key first. */
   recreatesKey(row: number): boolean {
-    return (this.#flags.get(row) & RECREATED) !== 0;
+    return this.contents.recreatesKey(this.content.get(row));
   }
 
   createRevision(row: number): number | undefined {
-    return (this.#flags.get(row) & HAS_CREATE_REVISION) === 0 ? undefined : this.#createRevision.get(row);
+    return this.contents.createRevision(this.content.get(row));
   }
 
   /** The key's lease in hex; "" for none. */
   lease(row: number): string {
-    return this.#lease.get(row);
+    return this.contents.lease(this.content.get(row));
   }
 
   response(row: number): number | undefined {
-    return (this.#flags.get(row) & HAS_RESPONSE) === 0 ? undefined : this.#response.get(row);
+    const response = this.#response.get(row);
+    return response === NO_RESPONSE ? undefined : response;
   }
 
   /** Whether the event has a prev_kv. */
   hasPrevious(row: number): boolean {
-    return (this.#flags.get(row) & HAS_PREVIOUS) !== 0;
+    return this.contents.hasPrevious(this.content.get(row));
   }
 
   /** The event's prev_kv: null if it had none, undefined if the watch did not request it. */
   previous(row: number): DeliveredEvent["previous"] {
-    if ((this.#flags.get(row) & REQUESTED_PREVIOUS) === 0) return undefined;
-    if (!this.hasPrevious(row)) return null;
-    const previous = {
-      value: this.#previousValue.get(row),
-      createRevision: this.#previousCreateRevision.get(row),
-      modRevision: this.#previousModRevision.get(row),
-      version: this.#previousVersion.get(row),
-    };
-    return withLease(previous, this.#previousLease.get(row));
+    return this.contents.previous(this.content.get(row));
   }
 
   /** Appends an event. `key` is its key's column code, if that differs from `event.key`. */
   write(watcher: number, member: number, atNs: number, event: DeliveredEvent, key: number = event.key): void {
+    this.deliver(this.contents.write(event, key), watcher, member, atNs, event.response);
+  }
+
+  /** @internal Appends a delivery of a row of `contents`. */
+  deliver(content: number, watcher: number, member: number, atNs: number, response: number = NO_RESPONSE): void {
     const row = this.#length++;
-    const { kind, createRevision, response, previous } = event;
+    this.content.set(row, content);
     this.watcher.set(row, watcher);
     this.member.set(row, member);
     this.atNs.set(row, atNs);
-    this.key.set(row, key);
-    if (kind === "put") this.value.set(row, event.value);
-    this.revision.set(row, event.revision);
-    this.version.set(row, event.version);
-    if (event.lease !== undefined) this.#lease.set(row, event.lease);
-    let flags = (kind === "delete" ? DELETION : 0) | (event.anew === true ? RECREATED : 0);
-    if (createRevision !== undefined) {
-      this.#createRevision.set(row, createRevision);
-      flags |= HAS_CREATE_REVISION;
-    }
-    if (response !== undefined) {
-      this.#response.set(row, response);
-      flags |= HAS_RESPONSE;
-    }
-    if (previous !== undefined) flags |= REQUESTED_PREVIOUS;
-    if (previous != null) {
-      this.#previousValue.set(row, previous.value);
-      this.#previousCreateRevision.set(row, previous.createRevision);
-      this.#previousModRevision.set(row, previous.modRevision);
-      this.#previousVersion.set(row, previous.version);
-      if (previous.lease !== undefined) this.#previousLease.set(row, previous.lease);
-      flags |= HAS_PREVIOUS;
-    }
-    this.#flags.set(row, flags);
+    this.#response.set(row, response);
   }
 
-  add(record: WatchEventRecord): void {
-    const { keys, values, members } = this.texts;
-    const { kind, previous } = record;
-    // Naming every field gives all events one shape, which is much faster than spreading the record.
-    this.write(record.watcher, members.code(record.member), record.atNs, {
-      kind,
-      previous: previous && { ...previous, value: values.code(previous.value) },
-      key: keys.code(record.key),
-      value: kind === "put" ? values.code(record.value) : 0,
-      revision: record.revision,
-      version: record.version,
-      createRevision: record.createRevision,
-      lease: record.lease,
-      response: record.response,
-      anew: record.anew,
-    } as DeliveredEvent);
+  add(record: WatchEventRecord | DeliveriesRecord): void {
+    const { members } = this.texts;
+    if (record.type !== "deliveries") {
+      this.deliver(
+        this.contents.add(record),
+        record.watcher,
+        members.code(record.member),
+        record.atNs,
+        record.response,
+      );
+      return;
+    }
+    const contents = record.events.map((content) => this.contents.add(content));
+    const codes = record.members.map((name) => members.code(name));
+    let atNs = record.startNs;
+    for (let at = 0; at < record.event.length; at++) {
+      const content = contents[record.event[at] as number] as number;
+      const member = codes[record.member[at] as number] as number;
+      atNs += record.afterNs[at] as number;
+      this.deliver(content, record.watcher[at] as number, member, atNs, record.response[at] ?? undefined);
+    }
+  }
+
+  /** @internal Appends rows of another table. `change` is applied once to each of their contents. */
+  copy(from: WatchEvents, rows: Iterable<number>, change?: (content: EventContent) => EventContent): void {
+    const copies = new Int32Array(from.contents.length).fill(-1);
+    const members: number[] = [];
+    for (const row of rows) {
+      const content = from.content.get(row);
+      if (copies[content] === -1) {
+        const record = from.contents.record(content);
+        copies[content] = this.contents.add(change?.(record) ?? record);
+      }
+      const member = from.member.get(row);
+      members[member] ??= this.texts.members.code(from.texts.members.text(member));
+      const atNs = from.atNs.get(row);
+      this.deliver(copies[content] as number, from.watcher.get(row), members[member], atNs, from.#response.get(row));
+    }
   }
 
   /** The row as a history record. */
   record(row: number): WatchEventRecord {
-    const { keys, values, members } = this.texts;
-    const [isDelete, lease] = [this.isDelete(row), this.lease(row)];
-    const [createRevision, response, previous] = [this.createRevision(row), this.response(row), this.previous(row)];
-    const decoded = previous == null ? previous : { ...previous, value: values.text(previous.value) };
-    return {
-      type: "event",
-      watcher: this.watcher.get(row),
-      member: members.text(this.member.get(row)),
-      atNs: this.atNs.get(row),
-      kind: isDelete ? "delete" : "put",
-      key: keys.text(this.key.get(row)),
-      value: isDelete ? "" : values.text(this.value.get(row)),
-      revision: this.revision.get(row),
-      version: this.version.get(row),
-      ...(createRevision === undefined ? {} : { createRevision }),
-      ...(lease === "" ? {} : { lease }),
-      ...(response === undefined ? {} : { response }),
-      ...(decoded === undefined ? {} : { previous: decoded }),
-      ...(this.recreatesKey(row) ? { anew: true } : {}),
-    };
+    const content = this.contents.record(this.content.get(row));
+    const member = this.texts.members.text(this.member.get(row));
+    return eventRecord(content, this.watcher.get(row), member, this.atNs.get(row), this.response(row));
   }
+}
+
+/** The record of one delivery, with its fields in the order of the history's lines. */
+export function eventRecord(
+  { kind, key, value, revision, version, createRevision, lease, previous, anew }: EventContent,
+  watcher: number,
+  member: string,
+  atNs: number,
+  response: number | undefined,
+): WatchEventRecord {
+  const record: { -readonly [Name in keyof WatchEventRecord]: WatchEventRecord[Name] } = {
+    type: "event",
+    watcher,
+    member,
+    atNs,
+    kind,
+    key,
+    value,
+    revision,
+    version,
+  };
+  if (createRevision !== undefined) record.createRevision = createRevision;
+  if (lease !== undefined) record.lease = lease;
+  if (response !== undefined) record.response = response;
+  if (previous !== undefined) record.previous = previous;
+  if (anew !== undefined) record.anew = anew;
+  return record;
 }

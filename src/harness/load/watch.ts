@@ -17,6 +17,7 @@ import { type KvWorkload, withLeaseOf } from "./kv.ts";
 import { type Connection, Link, type LinkOptions } from "./link.ts";
 import { reasonOf } from "./outcomes.ts";
 import { watchAnomaly, watchNumber } from "./unexpected.ts";
+import type { WatchDecoder } from "./watch-decoder.ts";
 
 /** A contiguous range of keys, by index. */
 export interface WatchedKeys {
@@ -35,18 +36,20 @@ export interface WatchEnd {
 /** Delay before recreating a watch that ended while its connection stayed up. */
 const REOPEN_MS = 100;
 const EMPTY = new Uint8Array(0);
-const decoder = new TextDecoder();
+const utf8 = new TextDecoder();
 
 export interface WatcherOptions {
   readonly watcher: number;
   /** The member to which `link` currently leads. */
-  readonly member: string;
+  readonly member: { readonly name: string };
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly keys: Keys;
   readonly workload: KvWorkload;
   readonly recorder: Recorder;
+  /** Shared by many watchers, so that they decode and record each event once. Default: each does so on its own. */
+  readonly decoder?: WatchDecoder | undefined;
   /** The run's first revision. */
   readonly fromRevision: number;
   /** The revision at which each of the watcher's watches starts. */
@@ -124,7 +127,7 @@ export class Watcher {
   }
 
   get member(): string {
-    return this.#options.member;
+    return this.#options.member.name;
   }
 
   /** The member has confirmed the watch, and it has not ended since. */
@@ -220,12 +223,13 @@ export class Watcher {
   }
 
   #watch(connection: Connection): void {
-    const { prevKv, start, link, profile, watcher, member } = this.#options;
-    this.#recorder?.placeWatcher(watcher, member);
+    const { prevKv, start, link, profile, watcher } = this.#options;
+    this.#recorder?.placeWatcher(watcher, this.member);
     const startRevision = this.#startRevision();
     const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;
-    const stream = connection.stream(Watch.Watch, this.#options.requiresLeader ? { metadata: REQUIRE_LEADER } : {}, {
+    const method = this.#options.decoder?.method ?? Watch.Watch;
+    const stream = connection.stream(method, this.#options.requiresLeader ? { metadata: REQUIRE_LEADER } : {}, {
       message: (response) => {
         // A member rejects a stale auth token by cancelling the watch, not the stream.
         if (response.canceled && link.login?.isStale(response.cancelReason)) link.login.forget(token);
@@ -294,7 +298,8 @@ export class Watcher {
 
   #received(stream: ClientStream<WatchRequest>, startRevision: number, response: WatchResponse): void {
     if (this.#closed || this.#stream !== stream) return;
-    const { watcher, member, nowNs, prevKv, profile } = this.#options;
+    const { watcher, nowNs, prevKv, profile } = this.#options;
+    const { member } = this;
     const atNs = nowNs();
     const revision = response.header?.revision ?? 0;
     const place = { response: this.#responses++ };
@@ -313,8 +318,11 @@ export class Watcher {
       this.#recorder?.watcher(watcher, atNs, "opened", this.#nextRevision, "", detail);
     }
     if (anomaly !== null) this.#recorder?.watcher(watcher, atNs, "unexpected", revision, anomaly, place);
-    for (const [i, event] of response.events.entries()) {
-      const [before, after] = [response.events[i - 1], response.events[i + 1]];
+    const { events } = response;
+    for (let i = 0; i < events.length; i++) {
+      const event = events[i] as Event;
+      const before = i > 0 ? events[i - 1] : undefined;
+      const after = events[i + 1];
       // A transaction may delete a key and put it again; the pair is recorded as one change.
       if (event.kv === null || (after !== undefined && isRewrite(event, after))) continue;
       const deletion = before !== undefined && isRewrite(before, event) ? before : null;
@@ -340,8 +348,20 @@ export class Watcher {
   }
 
   /** Records an event. `deleted` is the deletion of the same key in the same revision, if a put follows one. */
-  #event(atNs: number, { type, prevKv }: Event, kv: KeyValue, response: number, deleted: Event | null): void {
-    const { watcher, workload } = this.#options;
+  #event(atNs: number, event: Event, kv: KeyValue, response: number, deleted: Event | null): void {
+    const recorder = this.#recorder;
+    if (recorder === null) return;
+    const { watcher, prevKv, decoder } = this.#options;
+    // The record of a rewrite depends on two events, so it is not shared.
+    const recorded = deleted === null ? decoder?.recorded(prevKv) : undefined;
+    const content = recorded?.get(event);
+    if (content !== undefined && recorder.repeatEvent(watcher, atNs, response, content)) return;
+    const added = recorder.event(watcher, atNs, this.#coded(event, kv, response, deleted));
+    recorded?.set(event, added);
+  }
+
+  #coded({ type, prevKv }: Event, kv: KeyValue, response: number, deleted: Event | null): DeliveredEvent {
+    const { workload } = this.#options;
     const deletion = type === EventType.DELETE;
     const event = {
       kind: deletion ? "delete" : "put",
@@ -354,12 +374,7 @@ export class Watcher {
     } as const;
     const whole = withLeaseOf(kv, deleted === null ? event : ({ ...event, anew: true } as const));
     const shown = deleted?.prevKv ?? prevKv;
-    const { prevKv: wantsPrevious } = this.#options;
-    this.#recorder?.event(
-      watcher,
-      atNs,
-      wantsPrevious ? { ...whole, previous: shown && this.#previous(shown) } : whole,
-    );
+    return this.#options.prevKv ? { ...whole, previous: shown && this.#previous(shown) } : whole;
   }
 
   #previous(kv: KeyValue): NonNullable<DeliveredEvent["previous"]> {
@@ -370,7 +385,7 @@ export class Watcher {
   #selects(): WatchSelection {
     const { key, rangeEnd } = this.#range();
     const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
-    return { from: decoder.decode(key), to: isOpen ? null : decoder.decode(rangeEnd), kinds: "all" };
+    return { from: utf8.decode(key), to: isOpen ? null : utf8.decode(rangeEnd), kinds: "all" };
   }
 
   /** Records the end of the watch and schedules a new one. If the connection broke too, the link redials. */

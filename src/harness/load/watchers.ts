@@ -3,11 +3,13 @@ import type { Prng } from "../../base/prng.ts";
 import type { Login } from "../../client/login.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import { type RecoveryFailure, WATCHERS } from "../model/account.ts";
+import { sharesEvents } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import { Accountant } from "./account/accountant.ts";
 import type { Canceller } from "./cancel/canceller.ts";
 import type { LoadMember } from "./kind.ts";
 import { type WatchedKeys, Watcher, type WatcherOptions } from "./watch.ts";
+import { WatchDecoder } from "./watch-decoder.ts";
 
 /** Per member. Further watchers share them: 10,000 then need 100 streams on each, which HTTP/2 servers allow. */
 export const WATCH_CONNECTIONS_MAX = 100;
@@ -42,17 +44,17 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
   const watched = Math.min(clients.watchedKeys ?? 0, keys.count);
   const randomKeys = (): WatchedKeys | null =>
     watched === 0 ? null : { first: prng.below(keys.count - watched + 1), count: watched };
+  const count = clients.watchersPerMember * members.length;
+  const decoder = sharesEvents(count) ? new WatchDecoder(keys.prefixBytes.length) : undefined;
   const watchers: Watcher[] = [];
-  for (let watcher = 0; watcher < clients.watchersPerMember * members.length; watcher++) {
+  for (let watcher = 0; watcher < count; watcher++) {
     const connection = watcher % (WATCH_CONNECTIONS_MAX * members.length);
     const member = members[watcher % members.length] as LoadMember;
     const { address, scheme = "http" } = member;
     const own: WatcherOptions = {
-      ...common,
       watcher,
-      get member() {
-        return member.name;
-      },
+      decoder,
+      member,
       link: {
         network,
         address,
@@ -70,6 +72,8 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
       prevKv: watcher % 2 === 1 || profile === "kubernetes",
       progressEveryMs: clients.progressEveryMs ?? null,
       rewatchEveryMs: clients.watchAgainEveryMs ?? null,
+      // After a leading spread, V8 gives each object a hidden class of its own, which costs 2 µs for each response.
+      ...common,
     };
     watchers.push(new Watcher(own, watchers[connection]));
   }

@@ -17,6 +17,22 @@ import { SpanSet } from "./span-set.ts";
 import type { MeasuredRequest, PeriodTally } from "./tally.ts";
 
 /**
+ * Where a delivery counts. No field returns to an earlier value as the delivery gets later, so the deliveries between
+ * two with the same place have it too.
+ */
+interface DeliveryPlace {
+  /** The interval of the delivery, and that of the put's acknowledgement if it was earlier. */
+  readonly index: number;
+  readonly first: number;
+  readonly side: PeriodTally | null;
+  readonly isStalled: boolean;
+}
+
+function isSamePlace(a: DeliveryPlace | null, b: DeliveryPlace | null): boolean {
+  return a?.index === b?.index && a?.first === b?.first && a?.side === b?.side && a?.isStalled === b?.isStalled;
+}
+
+/**
  * An operation, or the delivery of a put's event, belongs to the interval of the operation's scheduled start, unless a
  * fault started while it was in flight. Throughput alone counts an operation in the interval in which it ended, so that
  * a store that falls behind is not credited with its backlog. A side has its own rule: see `#sideIndexOf`.
@@ -102,28 +118,36 @@ export class DivisionTallies {
     }
   }
 
-  /** Counts the event of a put, which a watcher on `member` received at `atNs`. */
-  addDelivery(
-    { intendedNs, startNs, fromNs, acknowledgedNs, phase, isStandIn }: MeasuredPut,
-    member: string,
-    atNs: number,
-  ): void {
+  /** Counts the event of a put, which watchers on `member` received at these times, in ascending order. */
+  addDeliveries(put: MeasuredPut, member: string, timesNs: readonly number[]): void {
+    const place = this.#placeOfDelivery(put, member, timesNs[0] as number);
+    if (timesNs.length > 1 && !isSamePlace(place, this.#placeOfDelivery(put, member, timesNs.at(-1) as number))) {
+      for (const atNs of timesNs) this.addDeliveries(put, member, [atNs]);
+      return;
+    }
+    if (place === null) return;
+    const { startNs, fromNs, acknowledgedNs } = put;
+    const { index, side, isStalled } = place;
+    const total = this.total.at(this.#division, index);
+    for (const { deliveries, lags } of side === null ? [total] : [total, side])
+      for (const atNs of timesNs) {
+        // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
+        deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
+        if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
+      }
+  }
+
+  /** Null if the put is in no interval. */
+  #placeOfDelivery(put: MeasuredPut, member: string, atNs: number): DeliveryPlace | null {
+    const { intendedNs, acknowledgedNs, phase, isStandIn } = put;
     const index = this.#division.intervalOf(intendedNs, atNs, phase);
-    if (index < 0) return;
-    const tallies = [this.total.at(this.#division, index)];
-    if (acknowledgedNs !== null && !isStandIn) {
-      const first = this.#division.intervalOf(intendedNs, Math.min(acknowledgedNs, atNs), phase);
-      const own = this.#sideIndexOf(member, first, index);
-      const isCounted = own >= 0 && this.#isAcknowledgedInFault(own, acknowledgedNs);
-      const side = isCounted ? this.#sideTally(own, member, intendedNs, atNs) : null;
-      if (side !== null) tallies.push(side);
-    }
+    if (index < 0) return null;
     const isStalled = this.#stalled.touches(intendedNs, atNs);
-    for (const { deliveries, lags } of tallies) {
-      // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
-      deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
-      if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
-    }
+    if (acknowledgedNs === null || isStandIn) return { index, first: index, side: null, isStalled };
+    const first = this.#division.intervalOf(intendedNs, Math.min(acknowledgedNs, atNs), phase);
+    const own = this.#sideIndexOf(member, first, index);
+    const isCounted = own >= 0 && this.#isAcknowledgedInFault(own, acknowledgedNs);
+    return { index, first, side: isCounted ? this.#sideTally(own, member, intendedNs, atNs) : null, isStalled };
   }
 
   /** Notes that the put's event has reached the first watcher of `member`, which is owed every event. */

@@ -112,15 +112,19 @@ export class RunTallies {
 
   addWatchEvents(events: WatchEvents, puts: RecentPuts): void {
     const { watchedMembers = [] } = this.settings;
-    for (let row = 0; row < events.length; row++) {
-      const atNs = events.atNs.get(row);
-      const put = puts.behind(events, row);
-      const member = events.texts.members.text(events.member.get(row));
-      this.timeline.addEvent(member, atNs, put);
-      if (put === null) continue;
-      this.named.addDelivery(put, member, atNs);
-      this.healthy.addDelivery(put, member, atNs);
-      if (events.watcher.get(row) < watchedMembers.length) this.named.addReceived(put, member);
+    for (let first = 0; first < events.length; ) {
+      const timesNs = timesOfRun(events, first);
+      const end = first + timesNs.length;
+      const put = puts.behind(events, first);
+      const member = events.texts.members.text(events.member.get(first));
+      this.timeline.addDeliveries(member, timesNs, put);
+      if (put !== null) {
+        this.named.addDeliveries(put, member, timesNs);
+        this.healthy.addDeliveries(put, member, timesNs);
+        for (let row = first; row < end; row++)
+          if (events.watcher.get(row) < watchedMembers.length) this.named.addReceived(put, member);
+      }
+      first = end;
     }
   }
 
@@ -159,4 +163,17 @@ export class RunTallies {
     reads.count++;
     reads.hits += found / wanted;
   }
+}
+
+/** The times of the rows from `first` on that deliver the same event from the same member, while they ascend. */
+function timesOfRun({ content, member, atNs, length }: WatchEvents, first: number): readonly number[] {
+  const ownContent = content.get(first);
+  const ownMember = member.get(first);
+  const timesNs = [atNs.get(first)];
+  for (let row = first + 1; row < length && content.get(row) === ownContent && member.get(row) === ownMember; row++) {
+    const ns = atNs.get(row);
+    if (ns < (timesNs[timesNs.length - 1] as number)) break;
+    timesNs.push(ns);
+  }
+  return timesNs;
 }

@@ -78,18 +78,20 @@ export class BucketTallies {
   }
 
   /** Counts a watch event that arrived in the bucket. */
-  arrived(member: string): void {
-    tallyOf(this.#watch, member).ok++;
+  arrived(member: string, events: number): void {
+    tallyOf(this.#watch, member).ok += events;
   }
 
-  /** Records the delivery latency of a put that was scheduled in the bucket. */
-  delivered(member: string, latencyNs: number): void {
-    tallyOf(this.#watch, member).latency.record(latencyNs);
+  /** Records the delivery latencies of a put that was scheduled in the bucket. */
+  delivered(member: string, fromNs: number, timesNs: readonly number[]): void {
+    const { latency } = tallyOf(this.#watch, member);
+    for (const atNs of timesNs) latency.record(Math.max(0, atNs - fromNs));
   }
 
-  /** Records the time from the acknowledgement of such a put to its event. */
-  lagged(member: string, lagNs: number): void {
-    tallyOf(this.#watchLags, member).latency.record(lagNs);
+  /** Records the times from the acknowledgement of such a put to its deliveries. */
+  lagged(member: string, acknowledgedNs: number, timesNs: readonly number[]): void {
+    const { latency } = tallyOf(this.#watchLags, member);
+    for (const atNs of timesNs) latency.record(Math.max(0, atNs - acknowledgedNs));
   }
 
   merge(other: BucketTallies): void {

@@ -48,14 +48,16 @@ export class TimelineTallies {
     this.#holding(request.endNs)?.completed(request, reason);
   }
 
-  /** Adds a watch event that arrived from `member`, with the put whose delivery it measures. */
-  addEvent(member: string, atNs: number, put: MeasuredPut | null): void {
+  /** Adds the deliveries of an event from `member`, in ascending order, with the put whose delivery they measure. */
+  addDeliveries(member: string, timesNs: readonly number[], put: MeasuredPut | null): void {
     this.#watched.add(member);
-    this.#holding(atNs)?.arrived(member);
+    const first = this.#holding(timesNs[0] as number);
+    if (first !== undefined && first === this.#holding(timesNs.at(-1) as number)) first.arrived(member, timesNs.length);
+    else for (const atNs of timesNs) this.#holding(atNs)?.arrived(member, 1);
     if (put === null) return;
     const bucket = this.#nearest(put.phase, put.intendedNs);
-    bucket?.delivered(member, Math.max(0, atNs - put.fromNs));
-    if (put.acknowledgedNs !== null) bucket?.lagged(member, Math.max(0, atNs - put.acknowledgedNs));
+    bucket?.delivered(member, put.fromNs, timesNs);
+    if (put.acknowledgedNs !== null) bucket?.lagged(member, put.acknowledgedNs, timesNs);
   }
 
   /** `measured` are the covered phases, or their beginning. */

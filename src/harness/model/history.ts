@@ -204,6 +204,38 @@ export interface WatchEventRecord {
   readonly response?: number;
 }
 
+/** The fields of an event that are the same for every watcher. */
+export type EventContent = Omit<WatchEventRecord, "type" | "watcher" | "member" | "atNs" | "response">;
+
+/**
+ * Format 3's compact form of consecutive `event` records, with each distinct content once. The last five lists are
+ * columns, with one item for each delivery.
+ */
+export interface DeliveriesRecord {
+  readonly type: "deliveries";
+  /** When the first and the last delivery arrived. */
+  readonly startNs: number;
+  readonly endNs: number;
+  readonly events: readonly EventContent[];
+  readonly members: readonly string[];
+  /** A position in `events`. */
+  readonly event: readonly number[];
+  readonly watcher: readonly number[];
+  /** A position in `members`. */
+  readonly member: readonly number[];
+  readonly response: readonly (number | null)[];
+  /** The time since the previous delivery, or for the first since `startNs`. */
+  readonly afterNs: readonly number[];
+}
+
+/** Up to this many watchers, each delivery is decoded on its own, and stored as an `event` record. */
+const FEW_WATCHERS_MAX = 100;
+
+/** Whether a run with this many watchers decodes and records each event once, and stores `deliveries` records. */
+export function sharesEvents(watchers: number): boolean {
+  return watchers > FEW_WATCHERS_MAX;
+}
+
 /** The key range and event filter of a watch. */
 export interface WatchSelection {
   /** Start of the range, inclusive. */

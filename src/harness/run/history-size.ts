@@ -7,6 +7,7 @@ import { canShowGrowth, LIFE_MIN_NS } from "../metrics/growth.ts";
 import { measureOf } from "../metrics/measures.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { formatCount } from "../model/format.ts";
+import { sharesEvents } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import {
   asksForEpochs,
@@ -44,10 +45,10 @@ export function epochsOf(plan: Plan, registry: Registry): EpochPlan | null {
 
 /** Why the plan is sure to end at a limit, in one line, or null if it may run to its end. */
 export function whyTooLong(plan: Plan, registry: Registry): string | null {
-  const { operations, events } = scheduledAmounts(plan);
+  const { operations, events, deliveries } = scheduledAmounts(plan);
   if (operations > OPERATION_IDS_MAX)
     return `plan ${plan.name} sends about ${amountText("operations", operations)}, but a run has at most ${amountText("operations", OPERATION_IDS_MAX)}: lower its rate or its duration`;
-  const ofPhases = plan.checks.includes("watch") ? { operations, events } : { operations };
+  const ofPhases = plan.checks.includes("watch") ? { operations, events, deliveries } : { operations };
   const scheduled = registry.workloads.filter(({ isScheduled }) => isScheduled);
   const excess = excessOf(withWorkloads(ofPhases, plan, scheduled));
   // Whether the checker's state outgrows its own limit is not certain, so a plan that asks for epochs may try.
@@ -148,7 +149,8 @@ function excessOf(planned: Partial<Amounts>): string | null {
 }
 
 /** Leaves out what depends on the store's speed or state, such as closed loops and conditional writes. */
-function scheduledAmounts({ phases, members, keys, clients }: Plan): Pick<Amounts, "operations" | "events"> {
+function scheduledAmounts(plan: Plan): Pick<Amounts, "operations" | "events" | "deliveries"> {
+  const { phases, members, keys, clients } = plan;
   const puts = sumOver(phases, (phase) => {
     const weight = phase.mix.put ?? 0;
     return weight === 0 ? 0 : (requestsOf(phase) * weight) / sumOver(Object.values(phase.mix), Number);
@@ -159,8 +161,10 @@ function scheduledAmounts({ phases, members, keys, clients }: Plan): Pick<Amount
       ? Math.ceil(clients.watchersPerMember / 2)
       : clients.watchersPerMember * Math.min(1, clients.watchedKeys / keys.count);
   // A watch that starts in the future may never get an event.
-  const events = typeof clients.watchFrom === "number" ? 0 : puts * watchersPerKey * members;
-  return { operations: sumOver(phases, requestsOf), events };
+  const deliveries = typeof clients.watchFrom === "number" ? 0 : puts * watchersPerKey * members;
+  // Many watchers share two records of an event: one with its prev_kv, and one without.
+  const events = sharesEvents(clients.watchersPerMember * members) ? Math.min(deliveries, 2 * puts) : deliveries;
+  return { operations: sumOver(phases, requestsOf), events, deliveries };
 }
 
 /** Adds the workloads' records. Most of their clients wait for each response, so a slow store gets fewer. */

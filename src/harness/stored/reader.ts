@@ -2,10 +2,11 @@
 
 import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
+import { unpackDeliveries } from "../history/deliveries.ts";
 import { RecordError } from "../history/fields.ts";
 import { isListLine, ListDecoder } from "../history/list-differences.ts";
-import { readHeader, readRecord } from "../history/records.ts";
-import type { HistoryHeader, HistoryRecord } from "../model/history.ts";
+import { readHeader, readLine } from "../history/records.ts";
+import type { DeliveriesRecord, HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RunFileError } from "./run-file-error.ts";
 
 /** Maximum line length, which bounds memory on a file that is not a history. */
@@ -22,13 +23,13 @@ export class HistoryError extends RunFileError {
   }
 }
 
-interface HistoryFile {
+interface HistoryFile<Item = HistoryRecord> {
   readonly header: HistoryHeader;
   /**
    * The records in file order; can be iterated once. Throws `HistoryError` at the first invalid line, after yielding
    * everything before it. Leaving the loop early closes the file.
    */
-  readonly records: AsyncIterable<HistoryRecord>;
+  readonly records: AsyncIterable<Item>;
   /** The number of pairs that the lists so far share with earlier ones. */
   readonly sharedKeys: () => number;
 }
@@ -39,11 +40,37 @@ interface HistoryFile {
  * read. `bytes` is the file's content, if the caller has already opened it. Records whose line `isWanted` rejects are
  * skipped without being parsed.
  */
-export async function openHistory(
+export function openHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
   isWanted: (line: string) => boolean = () => true,
 ): Promise<HistoryFile> {
+  return open(file, bytes, { isWanted, unpacks: true }) as Promise<HistoryFile>;
+}
+
+/** Like `openHistory`, but yields a `deliveries` record itself instead of the events that it stands for. */
+export function openPackedHistory(
+  file: string,
+  bytes: AsyncIterable<Uint8Array> = readBytes(file),
+): Promise<HistoryFile<HistoryRecord | DeliveriesRecord>> {
+  return open(file, bytes, { isWanted: () => true, unpacks: false });
+}
+
+/** A filter for readers that need no watch events, which can be nearly all of a history. */
+export function hasNoDeliveries(line: string): boolean {
+  return !line.startsWith('{"type":"deliveries"');
+}
+
+interface Reading {
+  readonly isWanted: (line: string) => boolean;
+  readonly unpacks: boolean;
+}
+
+async function open(
+  file: string,
+  bytes: AsyncIterable<Uint8Array>,
+  reading: Reading,
+): Promise<HistoryFile<HistoryRecord | DeliveriesRecord>> {
   const name = displayName(file);
   const pieces = linesOf(bytes, name, (last, linesBefore) => {
     if (last.startsWith("{") && !isJson(last)) throw truncatedError(name, linesBefore);
@@ -57,7 +84,7 @@ export async function openHistory(
       else {
         const header = parseLine(name, number + at, lines[at] as string, readHeader);
         const lists = header.version === 3 ? new ListDecoder() : null;
-        const records = recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, isWanted, lists);
+        const records = recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, reading, lists);
         return { header, records, sharedKeys: () => lists?.sharedKeys ?? 0 };
       }
     }
@@ -73,11 +100,11 @@ async function* recordsOf(
   number: number,
   first: readonly string[],
   pieces: AsyncGenerator<readonly string[]>,
-  isWanted: (line: string) => boolean,
+  { isWanted, unpacks }: Reading,
   lists: ListDecoder | null,
-): AsyncGenerator<HistoryRecord> {
-  const read = (input: unknown, line: number): HistoryRecord | null =>
-    lists !== null && isListLine(input) ? lists.read(input) : readRecord(input, line);
+): AsyncGenerator<HistoryRecord | DeliveriesRecord> {
+  const read = (input: unknown, line: number): HistoryRecord | DeliveriesRecord | null =>
+    lists !== null && isListLine(input) ? lists.read(input) : readLine(input, line);
   // A later list may repeat the keys of one that is not wanted.
   const isNeeded = (line: string): boolean => isWanted(line) || line.startsWith('{"type":"list-keys"');
   // The `finally` also closes the file when the consumer stops early.
@@ -85,7 +112,8 @@ async function* recordsOf(
     for (let lines = first; ; ) {
       for (const line of lines) {
         const record = !isBlank(line) && isNeeded(line) ? parseLine(name, number, line, read) : null;
-        if (record !== null) yield record;
+        if (record?.type === "deliveries" && unpacks) for (const event of unpackDeliveries(record)) yield event;
+        else if (record !== null) yield record;
         number++;
       }
       const next = await pieces.next();

@@ -104,6 +104,11 @@ export class TinyServer {
     return listener.address;
   }
 
+  /** The open watch streams whose range starts at `key`, in the order in which they get an event. */
+  streamsFrom(key: string): ServerStream<WatchRequest, WatchResponse>[] {
+    return [...this.streams].filter((stream) => this.#watched.get(stream)?.key === key);
+  }
+
   /** Closes every connection; clients may reconnect. */
   breakConnections(): void {
     for (const socket of this.#sockets) socket.destroy();

@@ -41,10 +41,11 @@ test("keepalives that would fill a history get epochs, or a refusal if nothing c
 
 test("a plan that is sure to end at a limit is refused", () => {
   assert.match(modeOf(open(5000), "8h").said, /^plan long records about 144,000,000 operations.*no workload compacts/);
-  assert.match(
-    modeOf(open(1000), "1h", { clients: { watchersPerMember: 100 } }).said,
-    /^plan.*54,000,000 watch events/,
-  );
+  const watched = (watchersPerMember: number, duration: string): string =>
+    modeOf(open(1000), duration, { clients: { watchersPerMember } }).said;
+  assert.match(watched(32, "2h"), /^plan.*34,560,000 watch events/);
+  assert.equal(watched(100, "1h"), "");
+  assert.match(watched(100, "2h"), /^plan.*108,000,000 deliveries of watch events, but one history holds 75,000,000/);
   assert.match(modeOf(open(50_000), "24h", COMPACTING).said, /at most 2,000,000,000 operations/);
 });
 
@@ -65,7 +66,7 @@ test("a plan that may fit one history is not refused", () => {
   const whole = { epochs: null, said: "" };
   assert.deepEqual(modeOf(open(10), "3m", { api: { ratePerSecond: 10_000 } }), whole);
   assert.deepEqual(modeOf(open(1000), "1h", { clients: { watchersPerMember: 100, watchFrom: 1_000_000 } }), whole);
-  for (const more of [{ api: {} }, { clients: { watchersPerMember: 100 }, checks: ["linearizable"] }]) {
+  for (const more of [{ api: {} }, { clients: { watchersPerMember: 200 }, checks: ["linearizable"] }]) {
     const { epochs, said } = modeOf(open(100), "8h", more);
     assert.equal(epochs, null);
     assert.match(said, /^the run may end early.*no workload compacts/);

@@ -2,11 +2,12 @@
 import { ListDecoder, ListEncoder, type ListLine } from "../../history/list-differences.ts";
 import type { Operations } from "../../history/operations.ts";
 import type { ObjectRecord } from "../../history/record-lists.ts";
-import type { OperationRecord, WatchEventRecord } from "../../model/history.ts";
+import type { DeliveriesRecord, OperationRecord, WatchEventRecord } from "../../model/history.ts";
 
 export interface PackedRecords {
   readonly operations: PackedOperation[];
-  readonly events: WatchEventRecord[];
+  /** Only carries of version 1 have `event` records. */
+  readonly events: (DeliveriesRecord | WatchEventRecord)[];
   readonly others: ObjectRecord[];
   /** The lists as differences, between `packLists` and `unpackLists`. Otherwise they are among `others`. */
   readonly lists?: readonly ListLine[];

@@ -1,7 +1,8 @@
 /** Carries watch sessions over a cut: how much of the log they still need, and what remains of their records. */
 import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { WatchEventRecord, WatcherRecord } from "../../model/history.ts";
+import { packDeliveries } from "../../history/deliveries.ts";
+import type { DeliveriesRecord, WatcherRecord } from "../../model/history.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { PastWatch } from "../index/past.ts";
 import { isRefusal, type Session } from "../index/watch-sessions.ts";
@@ -34,16 +35,17 @@ export function floorOfWatches(history: IndexedHistory, settlement: Settlement):
 interface KeptWatches {
   readonly pasts: PastWatch[];
   readonly records: WatcherRecord[];
-  readonly events: WatchEventRecord[];
+  readonly events: DeliveriesRecord[];
 }
 
 /** Releases each watcher's arrivals up to the first that must stay. */
 export function cutWatches(history: IndexedHistory, cut: Cut): KeptWatches {
-  const kept: KeptWatches = { pasts: [], records: [], events: [] };
+  const kept: Omit<KeptWatches, "events"> = { pasts: [], records: [] };
+  const rows: number[] = [];
   const keep = ({ opened, events, notices }: Session, from: Position, ending: readonly WatcherRecord[]): void => {
     kept.records.push(...(opened === null ? [] : [opened]), ...ending);
     for (const { record } of notices.slice(from.notices)) kept.records.push(record);
-    for (const row of events.subarray(from.events)) kept.events.push(history.events.record(row));
+    for (const row of events.subarray(from.events)) rows.push(row);
   };
   for (const [watcher, sessions] of groupBy(history.sessions, (session) => session.watcher)) {
     let hasEvents = sessions[0]?.past?.hasEvents ?? false;
@@ -60,7 +62,8 @@ export function cutWatches(history: IndexedHistory, cut: Cut): KeptWatches {
       break;
     }
   }
-  return kept;
+  // In the order of the table, the deliveries of an event are close enough to share a record.
+  return { ...kept, events: packDeliveries(history.events, Int32Array.from(rows).sort()) };
 }
 
 /** A number of a session's events and notices. */

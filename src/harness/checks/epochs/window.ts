@@ -4,6 +4,7 @@
  * A response above the horizon is deferred. So is an error that depends on the store's state, until a later request
  * bounds the revisions that it can have seen.
  */
+import { packDeliveries } from "../../history/deliveries.ts";
 import { Operations } from "../../history/operations.ts";
 import { type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";
@@ -14,6 +15,7 @@ import { simpleCalls } from "../index/calls.ts";
 import { type Entry, entriesOf } from "../index/history.ts";
 import type { Continuation } from "../index/past.ts";
 import { stateErrorOf } from "../replay/errors.ts";
+import { type Rows, rowsWhere } from "../rows.ts";
 import { DETECTION_NS } from "../terms.ts";
 import type { UnknownWrite } from "./archive.ts";
 import { addPacked, noRecords, type PackedRecords, packOperation } from "./packed.ts";
@@ -69,7 +71,7 @@ export class Window {
   readonly #segment: Segment;
   /** The rows that are checked for the first time. */
   readonly #operations: readonly (readonly [Operations, number[]])[];
-  readonly #events: readonly (readonly [WatchEvents, number[]])[];
+  readonly #events: readonly (readonly [WatchEvents, Rows])[];
   /** The start of the last linearizable request, which bounds the revisions that earlier responses can have seen. */
   readonly #boundedNs: number;
 
@@ -110,12 +112,13 @@ export class Window {
     for (const write of earlier) addWrite(write);
     for (const packed of kept.operations) addPacked(operations, packed);
     const records = new Set([...kept.others, ...leases, ...earlier.map(({ record }) => record)]);
-    const counted = { operations: operations.length, events: kept.events.length, records };
+    const keptOperations = operations.length;
     for (const [table, rows] of this.#operations)
       for (const row of rows) addPacked(operations, packOperation(table, row));
     for (const write of this.newWrites) addWrite(write);
     const watchEvents = WatchEvents.of(kept.events, operations.texts);
-    for (const [table, rows] of this.#events) for (const row of rows) watchEvents.add(table.record(row));
+    const counted = { operations: keptOperations, events: watchEvents.length, records };
+    for (const [table, rows] of this.#events) watchEvents.copy(table, rows);
     const { header, events, identities = [], custom = [] } = this.#segment;
     return {
       history: { header, events, operations, watchEvents, ...recordLists(others), identities, custom },
@@ -145,12 +148,10 @@ export class Window {
     return rows;
   }
 
-  #admitEvents(table: WatchEvents): number[] {
-    const rows: number[] = [];
-    for (let row = 0; row < table.length; row++)
-      if (table.atNs.get(row) < this.completeNs) rows.push(row);
-      else this.deferred.events.push(table.record(row));
-    return rows;
+  #admitEvents(table: WatchEvents): Rows {
+    const waiting = rowsWhere(table.length, (row) => table.atNs.get(row) >= this.completeNs);
+    for (const record of packDeliveries(table, waiting)) this.deferred.events.push(record);
+    return rowsWhere(table.length, (row) => table.atNs.get(row) < this.completeNs);
   }
 
   #admit(record: ObjectRecord, entry: Entry | undefined): void {

@@ -105,7 +105,7 @@ export class IndexedHistory {
       this.#claims[operations.length + at] = CLAIMS.indexOf(claim);
       this.#revisions[operations.length + at] = revision;
     }
-    for (let row = 0; row < watchEvents.length; row++) this.keyOf(watchEvents.key.get(row));
+    for (let row = 0; row < watchEvents.contents.length; row++) this.keyOf(watchEvents.contents.key.get(row));
     for (const { call } of this.entries)
       for (const step of call === null ? [] : simpleCalls(call)) if (step.kind === "put") this.store.key(step.key);
     const all = rowsWhere(this.length, (i) => this.claim(i) === "write" && this.revision(i) > this.initialRevision);

@@ -102,10 +102,13 @@ class Arrivals {
    */
   #breakTies(): void {
     const order = this.#order;
+    let tiedNs = this.#atNs(order[0] as number);
     for (let begin = 0, end = 1; end <= order.length; end++) {
-      if (end < order.length && this.#atNs(order[end] as number) === this.#atNs(order[begin] as number)) continue;
+      const atNs = end < order.length ? this.#atNs(order[end] as number) : Infinity;
+      if (atNs === tiedNs) continue;
       if (end - begin > 1) order.subarray(begin, end).sort((a, b) => this.#compare(a, b));
       begin = end;
+      tiedNs = atNs;
     }
   }
 
@@ -140,14 +143,14 @@ class Arrivals {
     const head = arrivals[0] as number;
     const { watcher, member } = head >= 0 ? this.#events.record(head) : this.#record(head);
     const opened = head < 0 && this.#rank(head) === 0 ? this.#record(head) : null;
-    const events = arrivals.filter((arrival) => arrival >= 0);
+    const rows = new Int32Array(arrivals.length);
     const notices: Session["notices"][number][] = [];
     let eventsBefore = 0;
     let last = 0;
     let progress = 0;
     for (const arrival of arrivals) {
       if (arrival >= 0) {
-        eventsBefore++;
+        rows[eventsBefore++] = arrival;
         last = Math.max(last, this.#events.revision.get(arrival));
       } else if (this.#record(arrival) !== opened) {
         const record = this.#record(arrival);
@@ -155,6 +158,7 @@ class Arrivals {
         if (record.what === "progress") progress = Math.max(progress, record.revision);
       }
     }
+    const events = rows.subarray(0, eventsBefore);
     const firstEvent = events.length === 0 ? null : this.#events.revision.get(events[0] as number);
     // etcd registers a watch from now before it reads the revision for the header, so earlier events may follow.
     const requested = opened?.fromNow ? Math.min(opened.revision, firstEvent ?? opened.revision) : opened?.revision;

@@ -8,7 +8,7 @@ import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
-import { type Key, type KeyChange, type ModelStore, UNKNOWN } from "../model/store.ts";
+import { type Key, type KeyChange, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { AnomalySource, Explanation } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
@@ -21,12 +21,13 @@ export function checkWatches(replay: Replay, compactions: Compactions): Doubt | 
   const selected = new Map<string, readonly KeyChange[]>();
   const waitedNs = recorded.events.find(({ kind }) => kind === "watchers-waited")?.atNs ?? Number.POSITIVE_INFINITY;
   const latest = new Map<number, SessionCheck>();
+  const matches: Matches = new Array(replay.history.events.contents.length);
   for (const session of sessions) {
     const { from, to, kinds } = session.selects;
     const name = JSON.stringify([from, to, kinds]);
     const expected = selected.get(name) ?? changesIn(store, session.selects);
     selected.set(name, expected);
-    const check = new SessionCheck(replay, compactions, session, expected);
+    const check = new SessionCheck(replay, compactions, session, expected, matches);
     check.run();
     // The run does not wait for a watch that starts after its wait, such as a replay after a reconnect.
     const isLate = (session.opened?.atNs ?? 0) > waitedNs;
@@ -101,9 +102,16 @@ export function changesIn(store: ModelStore, selects: WatchSelection): readonly 
   return keys.flatMap(({ changes }) => changes.filter(isIncluded)).sort((a, b) => a.index - b.index);
 }
 
+/**
+ * For each content of an event: the change that it has been found to show in every field, including its prev_kv. That
+ * holds for all its deliveries. A content that differs is compared again for each, so each is reported.
+ */
+type Matches = (KeyChange | undefined)[];
+
 class SessionCheck {
   readonly #replay: Replay;
   readonly #compactions: Compactions;
+  readonly #matches: Matches;
   readonly session: Session;
   /** The changes that the session selects, and the range of those that it covers. */
   readonly #expected: readonly KeyChange[];
@@ -120,8 +128,15 @@ class SessionCheck {
   #isCancelling = false;
   readonly #uses = { Atomic: 0, Bookmarkable: 0, PrevKV: 0 };
 
-  constructor(replay: Replay, compactions: Compactions, session: Session, expected: readonly KeyChange[]) {
+  constructor(
+    replay: Replay,
+    compactions: Compactions,
+    session: Session,
+    expected: readonly KeyChange[],
+    matches: Matches,
+  ) {
     this.#replay = replay;
+    this.#matches = matches;
     this.#compactions = compactions;
     this.session = session;
     this.#expected = expected;
@@ -145,17 +160,18 @@ class SessionCheck {
     for (; next < events.length; next++) this.#event(events[next] as number);
     this.#missed();
     const { store } = history;
-    const newEvents = events.filter((row) => history.isNew(history.eventIndex(row))).length;
+    let newEvents = 0;
+    for (const row of events) if (history.isNew(history.eventIndex(row))) newEvents++;
     const hasChanges = store.log.length > 0 || history.initialRevision > history.floor;
     // A watch from a future revision that receives nothing is correct, and counts as checked.
     const isAhead = events.length === 0 && hasChanges && first > this.#replay.gaps.clock.lastRevision + 1;
     const uses = {
-      ...this.#uses,
       events: newEvents,
       responses: newEvents + (isAhead && history.continuation?.isLast !== false ? 1 : 0),
       Resumable: opened === null ? 0 : events.length,
     };
-    for (const [rule, times] of Object.entries(uses)) this.#replay.exercise("watch", rule, times);
+    for (const [rule, times] of [...Object.entries(this.#uses), ...Object.entries(uses)])
+      this.#replay.exercise("watch", rule, times);
     for (const rule of ["Ordered", "Unique", "Reliable", "IsCreate"])
       this.#replay.exercise("watch", rule, events.length);
     if (this.#expected.length < store.log.length) this.#replay.exercise("watch", "Filter", events.length);
@@ -179,11 +195,10 @@ class SessionCheck {
     const { events } = history;
     const { selects, opened, start, past } = this.session;
     const { initialRevision } = history.recorded.header;
-    const [key, revision, isDelete] = [
-      history.keyOf(events.key.get(row)),
-      events.revision.get(row),
-      events.isDelete(row),
-    ];
+    const content = events.content.get(row);
+    const key = history.keyOf(events.contents.key.get(content));
+    const revision = events.contents.revision.get(content);
+    const isDelete = events.contents.isDelete(content);
     const source = history.eventIndex(row);
     const at = this.#find(key, revision, isDelete);
     if (at < 0) {
@@ -225,7 +240,8 @@ class SessionCheck {
     else if (events.recreatesKey(row))
       this.#wrong("IsCreate", row, key, "that revision did not delete the key first", change.writer);
     this.#order(row, at);
-    this.#contents(row, change);
+    if (this.#matches[content] !== change) this.#contents(row, change);
+    else if (events.contents.hasPrevious(content)) this.#uses.PrevKV++;
   }
 
   /** The position of a change in `#expected`, or -1 if the session does not cover such a change. */
@@ -245,7 +261,8 @@ class SessionCheck {
   #order(row: number, at: number): void {
     const { history } = this.#replay;
     const { events } = history;
-    const [source, revision] = [history.eventIndex(row), events.revision.get(row)];
+    const source = history.eventIndex(row);
+    const revision = events.revision.get(row);
     const against = history.eventIndex(this.#row);
     if (this.#progress !== null && revision <= this.#progress.revision) {
       const reason = `a progress notification had covered revision ${revision}`;
@@ -296,10 +313,13 @@ class SessionCheck {
     }
     this.#replay.matched("watch", history.eventIndex(row), change, modRevision);
     const previous = history.previousDelivered(row);
-    if (previous === undefined) return;
-    const before = key.at(modRevision - 1);
+    const before = previous === undefined ? null : key.at(modRevision - 1);
     if (before !== null) this.#uses.PrevKV++;
-    if (isSameState(before, previous)) return;
+    if (previous === undefined || isSameState(before, previous)) {
+      // `matched` reports each delivery of a change that no request explains.
+      if (writer !== NO_WRITER) this.#matches[history.events.content.get(row)] = change;
+      return;
+    }
     // etcd reads prev_kv when it sends the event, and omits it for a new key or if it has been compacted by then.
     const atNs = history.events.atNs.get(row);
     if (previous === null && change.version === 1 && !history.events.recreatesKey(row)) return;

@@ -7,6 +7,7 @@ import type { RecordedKeyValue } from "../../model/calls.ts";
 import { RESTORE_ENTRY, RESTORED_PAGE_ENTRY, type Restore, type RestoredPage } from "../../model/restore.ts";
 import { type Continuation, type Past, pastKeysOf } from "../index/past.ts";
 import { stateOf } from "../model/store.ts";
+import { rowsWhere } from "../rows.ts";
 
 export interface Fork {
   readonly restore: Restore;
@@ -59,8 +60,8 @@ function partOf(history: RunHistory, times: Pick<Fork, "lostNs" | "restoredNs">,
   for (let row = 0; row < history.operations.length; row++)
     if (startsHere(history.operations.startNs.get(row))) operations.add(history.operations.record(row));
   const watchEvents = new WatchEvents(history.watchEvents.texts);
-  for (let row = 0; row < history.watchEvents.length; row++)
-    if (endsHere(history.watchEvents.atNs.get(row))) watchEvents.add(history.watchEvents.record(row));
+  const delivered = rowsWhere(history.watchEvents.length, (row) => endsHere(history.watchEvents.atNs.get(row)));
+  watchEvents.copy(history.watchEvents, delivered);
   return {
     ...history,
     operations,

@@ -91,18 +91,11 @@ export class AccountedChannel implements Calls {
     handler: ClientStreamHandler<Response>,
   ): ClientStream<Request> {
     const requests = new StreamRequests(this.#accountant, this.#member, method.path);
-    const stream = this.#channel.stream(method, options, {
-      message(response) {
-        requests.received(response);
-        handler.message(response);
-      },
-      drained: () => handler.drained?.(),
-      closed: (error) => {
-        if (this.#isClosed) requests.abandon();
-        requests.closed(error, options.timeoutMs);
-        handler.closed(error);
-      },
-    });
+    const closing = (error: GrpcError | null): void => {
+      if (this.#isClosed) requests.abandon();
+      requests.closed(error, options.timeoutMs);
+    };
+    const stream = this.#channel.stream(method, options, new AccountedHandler(requests, handler, closing));
     return observedStream(stream, method, {
       sending: (request) => requests.sent(request),
       cancelling: () => requests.abandon(),
@@ -114,6 +107,44 @@ export class AccountedChannel implements Calls {
     this.#isClosed = true;
     this.#channel.close();
   }
+}
+
+/** A class rather than closures: with thousands of streams, each object on a response's path is a cache miss. */
+class AccountedHandler<Response> implements ClientStreamHandler<Response> {
+  readonly #requests: StreamRequests;
+  readonly #handler: ClientStreamHandler<Response>;
+  readonly #closing: (error: GrpcError | null) => void;
+  readonly #isWatch: boolean;
+
+  constructor(
+    requests: StreamRequests,
+    handler: ClientStreamHandler<Response>,
+    closing: (error: GrpcError | null) => void,
+  ) {
+    this.#requests = requests;
+    this.#handler = handler;
+    this.#closing = closing;
+    this.#isWatch = requests.isWatch;
+  }
+
+  message(response: Response): void {
+    if (!this.#isWatch || !hasOnlyEvents(response as WatchResponse)) this.#requests.received(response);
+    this.#handler.message(response);
+  }
+
+  drained(): void {
+    this.#handler.drained?.();
+  }
+
+  closed(error: GrpcError | null): void {
+    this.#closing(error);
+    this.#handler.closed(error);
+  }
+}
+
+/** Such a response answers no request. */
+function hasOnlyEvents({ created, canceled, events }: WatchResponse): boolean {
+  return !created && !canceled && events.length > 0;
 }
 
 /** What a response must name to answer a request: a lease, a watch to cancel, or the kind of request. */
@@ -137,14 +168,18 @@ class StreamRequests {
     this.#path = path;
   }
 
+  get isWatch(): boolean {
+    return this.#path === Watch.Watch.path;
+  }
+
   sent(message: unknown): void {
-    if (this.#path === Watch.Watch.path) this.#watchRequest(message as WatchRequest);
+    if (this.isWatch) this.#watchRequest(message as WatchRequest);
     else if (this.#path === Lease.LeaseKeepAlive.path) this.#expect((message as LeaseKeepAliveRequest).id, message);
     else this.#expect("stream", message);
   }
 
   received(message: unknown): void {
-    if (this.#path === Watch.Watch.path) this.#watchResponse(message as WatchResponse);
+    if (this.isWatch) this.#watchResponse(message as WatchResponse);
     else if (this.#path === Lease.LeaseKeepAlive.path) this.#answer((message as LeaseKeepAliveResponse).id);
     // Unlike other streams of responses, this one has no end.
     else if (this.#path === Election.Observe.path) this.#answer("stream");

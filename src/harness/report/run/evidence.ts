@@ -6,6 +6,7 @@ import { isBookkeeping } from "../../model/events.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
+import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { readMemberLog } from "./member-log.ts";
@@ -40,7 +41,7 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
   const involved = new Set(findings.flatMap(({ operations }) => operations));
-  const { header, records } = await openRunHistory(folder);
+  const { header, records } = await openRunHistory(folder, hasNoDeliveries);
   const operations: string[] = [];
   for await (const record of records)
     if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)

@@ -6,9 +6,6 @@ import type { HistoryHeader } from "../../model/history.ts";
 import { createEpoch } from "../../stored/epochs/files.ts";
 import { HistoryWriter } from "../../stored/writer.ts";
 
-/** An epoch ends early at this share of any limit of a history, which is 250,000 operations. */
-const EPOCH_SHARE_MAX = 0.01;
-
 interface EpochLogOptions {
   readonly folder: string;
   readonly header: HistoryHeader;
@@ -35,7 +32,7 @@ export class EpochLog {
   /** Throws system errors. */
   constructor(options: EpochLogOptions) {
     this.#options = options;
-    this.#cursor = new HistoryCursor(options.recorder);
+    this.#cursor = new HistoryCursor(options.recorder, options.header);
     this.#writer = this.#newWriter();
   }
 
@@ -43,7 +40,7 @@ export class EpochLog {
   endEpochIfDue(nowNs: number, isTimed = true): void {
     const { recorder, everyNs } = this.#options;
     const isLong = isTimed && Math.floor(nowNs / everyNs) > Math.floor(recorder.epochStartNs / everyNs);
-    if (this.#isEnding || (!isLong && recorder.usage.share < EPOCH_SHARE_MAX)) return;
+    if (this.#isEnding || (!isLong && !recorder.usage.fillsEpoch)) return;
     this.#isEnding = true;
     this.#cursor.endEpochAt(nowNs);
     recorder.usage.reset();

@@ -9,10 +9,10 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { plural } from "../../model/format.ts";
-import type { WatchEventRecord } from "../../model/history.ts";
+import type { DeliveriesRecord, WatchEventRecord } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
-import { HistoryError, openHistory } from "../../stored/reader.ts";
+import { HistoryError, openPackedHistory } from "../../stored/reader.ts";
 import { historyOf } from "../../stored/run-files.ts";
 
 const TOO_LONG =
@@ -43,7 +43,7 @@ export async function readTables(
   events: readonly RunEvent[],
   { bytesMax = getHeapStatistics().heap_size_limit, content, onProgress }: ReadOptions = {},
 ): Promise<ReadTables> {
-  const { header, records, sharedKeys } = await openHistory(file, content);
+  const { header, records, sharedKeys } = await openPackedHistory(file, content);
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   let others: ObjectRecord[] = [];
@@ -52,7 +52,8 @@ export async function readTables(
   let lastNs = 0;
   const doubts: string[] = [];
   // The events of a response are added together: if the file broke off among them, the rest would count as missed.
-  const response: WatchEventRecord[] = [];
+  const response: (WatchEventRecord | DeliveriesRecord)[] = [];
+  let responseNs = 0;
   const endResponse = (): void => {
     for (const event of response) watchEvents.add(event);
     response.length = 0;
@@ -62,9 +63,14 @@ export async function readTables(
       if (++count % RECORDS_PER_STATUS === 0) onProgress?.(`reading the history: ${plural(count, "record")}`);
       bytes += bytesOf(record);
       if (bytes - bytesSavedBy(sharedKeys()) > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
-      if (record.type !== "event" || record.atNs !== response[0]?.atNs) endResponse();
+      if (record.type === "event" || record.type === "deliveries") {
+        if ((record.type === "event" ? record.atNs : record.startNs) !== responseNs) endResponse();
+        response.push(record);
+        responseNs = record.type === "event" ? record.atNs : record.endNs;
+        continue;
+      }
+      endResponse();
       if (record.type === "operation") operations.add(record);
-      else if (record.type === "event") response.push(record);
       else others.push(record);
       if (record.type === "operation" || record.type === "call") lastNs = Math.max(lastNs, record.startNs);
     }

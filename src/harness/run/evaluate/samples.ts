@@ -16,7 +16,7 @@ import type { RunFacts } from "../../metrics/summaries.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
-import type { HistoryHeader } from "../../model/history.ts";
+import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
@@ -54,16 +54,17 @@ export function headerOf(
   const hasUnrecordedWrites = registry.workloads.some(
     (kind) => !kind.recordsAllWrites && settingsOf(plan, kind) !== null,
   );
+  const watchers = plan.clients.watchersPerMember * plan.members;
   const needsCompactRecords = registry.workloads.some(
     (kind) => settingsOf(plan, kind) !== null && kind.needsCompactRecords?.(plan),
   );
   return {
     type: "history",
-    version: needsCompactRecords ? 3 : 1,
+    version: needsCompactRecords || sharesEvents(watchers) ? 3 : 1,
     run,
     members: initialMemberNames(cluster),
     initialRevision: driver.initialRevision,
-    watchers: plan.clients.watchersPerMember * plan.members,
+    watchers,
     watchEventsLost: 0,
     ...(sharesStore(plan) || hasUnrecordedWrites ? { exclusive: false } : {}),
     ...traitsField(traitsOf(plan.target)),

@@ -22,7 +22,7 @@ export class HistoryLog {
   #writing: Promise<void> | null = null;
 
   constructor(folder: string, header: HistoryHeader, recorder: Recorder, onError: (error: Error) => void) {
-    this.#cursor = new HistoryCursor(recorder);
+    this.#cursor = new HistoryCursor(recorder, header);
     this.#writer = new HistoryWriter(join(folder, RUN_FILES.history), header);
     void this.#writer.written.then((error) => {
       if (error !== null) onError(error);

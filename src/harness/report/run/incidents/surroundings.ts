@@ -2,6 +2,7 @@
 
 import type { OperationRecord } from "../../../model/history.ts";
 import { openRunHistory } from "../../../stored/open-run.ts";
+import { hasNoDeliveries } from "../../../stored/reader.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
 
@@ -31,7 +32,7 @@ export async function readOperations(
   if (ids.size === 0) return found;
   const isWanted = (line: string): boolean => {
     const id = /"id":(\d+),/.exec(line)?.[1];
-    return id === undefined || ids.has(Number(id));
+    return id === undefined ? hasNoDeliveries(line) : ids.has(Number(id));
   };
   const { records } = await openRunHistory(folder, isWanted);
   for await (const record of records) {

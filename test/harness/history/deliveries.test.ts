@@ -1,0 +1,93 @@
+/** `deliveries` records stand for exactly the `event` records that they replace. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { Readable } from "node:stream";
+import { test } from "node:test";
+import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
+import { DELIVERIES_MAX } from "../../../src/harness/history/deliveries.ts";
+import { Lines } from "../../../src/harness/history/lines.ts";
+import { Recorder } from "../../../src/harness/history/recorder.ts";
+import type { HistoryHeader, HistoryRecord } from "../../../src/harness/model/history.ts";
+import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
+import { openHistory } from "../../../src/harness/stored/reader.ts";
+
+const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
+const NAMES = { members: ["n1", "n2"], clients: [0], watchers: [0, 1], phases: ["load"], keyText: String };
+const HEADER: HistoryHeader = { ...JSON.parse(FIXTURE.split("\n")[0] as string), watchers: 101 };
+const PUT = { kind: "put", key: 0, value: 1, revision: 2, version: 1, response: 1 } as const;
+
+const bytesOf = (text: string): Readable => Readable.from([Buffer.from(text)]);
+
+async function recordsIn(text: string): Promise<HistoryRecord[]> {
+  const records: HistoryRecord[] = [];
+  for await (const record of (await openHistory("file", bytesOf(text))).records) records.push(record);
+  return records;
+}
+
+function textOf(recorder: Recorder, header: HistoryHeader = HEADER): string {
+  const cursor = new HistoryCursor(recorder, header);
+  const lines = new Lines();
+  while (cursor.appendTo(lines));
+  return `${JSON.stringify(header)}\n${lines.take()}`;
+}
+
+test("the fixture opens as three events", async () => {
+  const event = { type: "event", kind: "put", key: "a", value: "0", revision: 2, version: 1 };
+  assert.deepEqual((await recordsIn(FIXTURE)).slice(1), [
+    { ...event, watcher: 0, member: "n1", atNs: 300, response: 1 },
+    { ...event, watcher: 1, member: "n2", atNs: 305, response: 1, previous: null },
+    { ...event, watcher: 2, member: "n1", atNs: 312 },
+  ]);
+});
+
+test("an invalid record is rejected with its line and field", async () => {
+  const cases = [
+    ['"event":[0,1,0]', '"event":[0,2,0]', 'event[1]: expected a position in "events", got 2'],
+    ['"event":[0,1,0]', '"event":[]', "event: expected a list that is not empty, got []"],
+    ['"member":[0,1,0]', '"member":[0,1,-1]', 'member[2]: expected a position in "members", got -1'],
+    ["[0,1,2]", "[0,1]", 'watcher: expected a list as long as "event", got [0,1]'],
+    ["[1,1,null]", '[1,"1",null]', 'response[1]: expected a non-negative integer or null, got "1"'],
+    ["[0,5,7]", "[0,-301,7]", "afterNs[1]: expected a non-negative integer, got -301"],
+    ['"endNs":312', '"endNs":313', "endNs: expected 312, the time of the last delivery, got 313"],
+    ['"revision":2,"version":1}', '"revision":2}', "version: expected an integer, got nothing"],
+  ] as const;
+  for (const [right, wrong, message] of cases)
+    await assert.rejects(recordsIn(FIXTURE.replace(right, wrong)), { message: `file:3: ${message}` });
+});
+
+test("packing keeps every field, time and order, and starts above 100 watchers", async () => {
+  const recorder = new Recorder(NAMES);
+  const previous = { value: recorder.foreign("old"), createRevision: 1, modRevision: 1, version: 1, lease: "a" };
+  for (let i = 0; i < 2 * DELIVERIES_MAX; i++) {
+    const event = { ...PUT, revision: i, createRevision: 1, lease: "b", previous, anew: true } as const;
+    const content = recorder.event(0, i * i, i % 3 === 0 ? event : { ...PUT, kind: "delete" });
+    assert.ok(recorder.repeatEvent(1, i * i + (i % 2), i, content));
+    if (i === 5000) recorder.watcher(1, i * i + 2, "progress", i, "");
+  }
+  const packed = textOf(recorder);
+  assert.doesNotMatch(packed, /"type":"event"/);
+  assert.deepEqual(await recordsIn(packed), [...recorder.records()]);
+  assert.doesNotMatch(textOf(recorder, { ...HEADER, watchers: 100 }), /"type":"deliveries"/);
+});
+
+test("a file that breaks off within a response has none of its events", async () => {
+  const recorder = new Recorder(NAMES);
+  recorder.event(0, 1, PUT);
+  recorder.watcher(0, 2, "progress", 2, "");
+  for (let key = 0; key < 2 * DELIVERIES_MAX; key++) recorder.event(0, 3, { ...PUT, key, revision: 3 });
+  const tables = await readTables("file", [], { content: bytesOf(textOf(recorder).slice(0, -10)) });
+  assert.deepEqual([tables.isTruncated, tables.watchEvents.length], [true, 1]);
+});
+
+test("an event is not repeated after its epoch, and a delivery that was held back keeps its content", () => {
+  const recorder = new Recorder(NAMES);
+  const cursor = new HistoryCursor(recorder);
+  const first = recorder.event(0, 1, PUT);
+  for (let i = 0; i < 10_000; i++) recorder.event(0, 2, { ...PUT, revision: 3 + i });
+  cursor.endEpochAt(3);
+  recorder.repeatEvent(1, 3, 1, first);
+  const [earliest] = [...cursor.take()];
+  recorder.release(cursor.nextEpoch());
+  assert.equal(recorder.repeatEvent(1, 4, 2, first), false);
+  assert.deepEqual([...cursor.take()], [{ ...earliest, watcher: 1, member: "n2", atNs: 3 }]);
+});
