@@ -90,7 +90,10 @@ export class MessageReader {
     return start + taken;
   }
 
-  /** Grows the buffer with the bytes received, not the announced length, which a peer can inflate for free. */
+  /**
+   * Grows the buffer with the bytes received, because a peer can inflate the announced length for free. From
+   * `trustsLengthAfterBytes` on, it allocates that length.
+   */
   #reserve(bytes: number): void {
     const body = this.#body;
     if (body !== null && body.length >= bytes) return;

@@ -39,10 +39,12 @@ interface RecordedTables {
   readonly reserved: readonly Reservation[];
   /** Whether an operation has started that `operations` does not have yet. Default: false. */
   readonly isBehind?: boolean;
+  /** The earliest arrival of a response that `otherRecords` does not have yet. Default: infinity. */
+  readonly heldFromNs?: number;
 }
 
 /** How many records of each table lie before the end of an epoch. */
-export type EpochEnd = Readonly<Record<Exclude<keyof RecordedTables, "isBehind"> | "untilNs", number>>;
+export type EpochEnd = Readonly<Record<Exclude<keyof RecordedTables, "isBehind" | "heldFromNs"> | "untilNs", number>>;
 
 /** Stands for the watch event that the cursor has just passed. */
 const EVENT = Symbol("event");
@@ -150,18 +152,20 @@ export class HistoryCursor {
   /**
    * Advances to the next record, and returns it or an operation's row. Returns null at the first operation or reserved
    * request that is still in flight, or yet to be recorded. A file that ends anywhere therefore has every write that
-   * started before its last record did.
+   * started before its last record did. It also returns null at a response that is still being decoded.
    */
   #next(): HistoryRecord | typeof EVENT | number | null {
-    const { operations, reserved } = this.#tables;
+    const { operations, reserved, heldFromNs = Number.POSITIVE_INFINITY } = this.#tables;
     const request = reserved[this.#reserved];
     const hasOperation = this.#operation < operations.length;
     if (!hasOperation && this.#tables.isBehind === true) return null;
     const operationNs = hasOperation ? operations.startNs.get(this.#operation) : Number.POSITIVE_INFINITY;
     const isRequestFirst = request !== undefined && request.startNs < operationNs;
     const startNs = isRequestFirst ? request.startNs : operationNs;
-    const arrival = this.#arrival(Math.min(startNs, this.#untilNs));
+    const limitNs = Math.min(startNs, this.#untilNs);
+    const arrival = this.#arrival(Math.min(limitNs, heldFromNs));
     if (arrival !== null) return arrival;
+    if (heldFromNs < limitNs) return null;
     if (startNs >= this.#untilNs) {
       this.#isAtEpochEnd = Number.isFinite(this.#untilNs);
       return null;

@@ -107,6 +107,8 @@ export class Recorder {
   readonly usage: Usage;
   /** During a handover, returns the number of operations that have started, on any thread. */
   #started: (() => number) | null = null;
+  /** When each list arrived that is still being decoded, in order. */
+  readonly #heldNs: number[] = [];
   #addedClients = 0;
   #acknowledgedWrites = 0;
   /** The header of each member's latest response. */
@@ -403,10 +405,30 @@ export class Recorder {
     return record.type === "lock" ? this.usage.add("lockRecords") : this.usage.add("listBytes", bytesOf(record));
   }
 
-  /** Like `other`, for a list that has just ended and shares `sharedKeys` of its pairs with earlier lists. */
-  list(record: ListRecord, sharedKeys: number): boolean {
-    this.otherRecords.push(record);
-    return this.usage.add("listBytes", bytesOf(record) - bytesSavedBy(sharedKeys));
+  /**
+   * Like `other`, for a list that has just arrived, and takes time to decode. Later records stay out of the
+   * history's file until it has its place. `sharedKeys` is the number of its pairs that earlier lists have too.
+   */
+  async list(
+    arrived: Omit<ListRecord, "outcome">,
+    decode: () => Promise<{ readonly outcome: ListRecord["outcome"]; readonly sharedKeys: number }>,
+  ): Promise<ListRecord["outcome"]> {
+    const { endNs } = arrived;
+    this.#heldNs.push(endNs);
+    try {
+      const { outcome, sharedKeys } = await decode();
+      const record = { ...arrived, outcome };
+      this.otherRecords.splice(this.otherRecords.findLastIndex((other) => other.endNs <= endNs) + 1, 0, record);
+      this.usage.add("listBytes", bytesOf(record) - bytesSavedBy(sharedKeys));
+      return outcome;
+    } finally {
+      this.#heldNs.splice(this.#heldNs.indexOf(endNs), 1);
+    }
+  }
+
+  /** When the earliest list arrived that is still being decoded. Infinity if there is none. */
+  get heldFromNs(): number {
+    return this.#heldNs[0] ?? Number.POSITIVE_INFINITY;
   }
 
   /** Records a plugin's call that has just ended. For a write, use `reserve`. */

@@ -71,6 +71,8 @@ export interface EpochPlan {
 export const DEFAULT_EPOCHS: EpochPlan = { everyMs: 30_000, keepMegabytes: 2048 };
 
 export const MEMBERS_MAX = 7;
+/** Up to this many keys, `kubernetes` records every list in full. Above it, a list is recorded as its difference. */
+export const FULL_LIST_KEYS_MAX = 5000;
 export const WORKERS_MAX = 16;
 /** Maximum request rate, in operations per second. */
 export const RATE_MAX = 200_000;

@@ -3,51 +3,77 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { faultline, Workspace } from "../../support/faultline.ts";
+import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
-const SMALL = ["keys.count=1500", "kubernetes.pageKeys=600", "leases.count=20", "phases.0.duration=200ms"];
+const PLUGIN = fileURLToPath(new URL("relist-plugin.js", import.meta.url));
+/** An API server pauses for 1 ms between pages, so that a list of 100 pages meets other requests on any machine. */
+const SMALL = ["keys.count=1500", "kubernetes.pageKeys=15", "leases.count=20", "phases.0.duration=200ms"];
 
-function run(workspace: Workspace, settings: readonly string[], ...args: readonly string[]) {
+function run(workspace: Workspace, settings: readonly string[], ...args: readonly string[]): Faultline {
   const sets = [...SMALL, ...settings].flatMap((setting) => ["--set", setting]);
-  return faultline("run", "relist-storm", "--seed", "1", "--out", workspace.reports, ...sets, ...args);
+  return new Faultline(["run", "relist-storm", "--seed", "1", "--out", workspace.reports, ...sets, ...args]);
+}
+
+/** The members accept watches again one by one, and a slow machine fails lists, so there may be several storms. */
+function completedLists(progress: string): number {
+  return [...progress.matchAll(/relist ends: (\d+) of/g)].reduce((sum, [, lists]) => sum + Number(lists), 0);
 }
 
 test("all API servers list again after the partition, in an interval of their own", async (t) => {
   const workspace = new Workspace();
-  t.after(() => workspace.remove());
-  const { code, stdout, stderr } = await run(workspace, [
-    "flags={ heartbeat-interval: 30, election-timeout: 300 }",
-    "leases.keepAliveEvery=20ms",
-    "phases.1.open.ratePerSecond=200",
-    "phases.1.duration=11s",
-    "faults.0.at=500ms",
-    "faults.0.duration=3s",
-  ]);
-  assert.equal(code, 0, stdout + stderr);
-  assert.match(stdout, /^relist +linearizable get .*\n +update .*\n +keepalive /m);
-  assert.match(stdout, /^relist +6 lists of all keys completed in .*\nmemory +a member had up to .* before it$/m);
-  const read = (file: string): string => readFileSync(join(workspace.runs()[0] as string, file), "utf8");
-  const { stretches = [] } = JSON.parse(read("samples.json")) as Samples;
-  assert.deepEqual(
-    stretches.map(({ name }) => name),
-    ["steady", "partition", "after-partition", "relist", "after-relist"],
+  // The partition lasts until the watches are cancelled, and the load until the lists have completed.
+  const running = run(
+    workspace,
+    [
+      "cancellations={}",
+      "faults=[{ name: partition, leaderless: { isolate: majority }, phase: steady, at: 500ms, duration: 100ms }]",
+      "flags={ heartbeat-interval: 30, election-timeout: 300 }",
+      "leases.keepAliveEvery=50ms",
+      "phases.1.open.ratePerSecond=200",
+      "phases.1.duration=10m",
+    ],
+    "--plugin",
+    PLUGIN,
   );
-  assert.match(read("report.html"), /Relist: 6 lists of all keys.*API servers/s);
+  t.after(async () => {
+    running.process.kill("SIGINT");
+    await running.ended;
+    workspace.remove();
+  });
+  for (let storms = 1; completedLists(running.progress) < 6; storms++)
+    await running.waitForStderr(new RegExp(`(relist ends: .*?\\n.*?){${storms}}`, "s"));
+  running.process.kill("SIGINT");
+  const { code, stdout, stderr } = await running.ended;
+  assert.equal(code, 130, stdout + stderr);
+  assert.match(stdout, /^relist +linearizable get .*\n +update .*\n +keepalive /m);
+  assert.match(stdout, /^relist +.*lists of all keys completed in .*\nmemory +a member had up to .* before it$/m);
+  const read = (file: string): string => readFileSync(join(workspace.runs()[0] as string, file), "utf8");
+  const { stretches = [], relists } = JSON.parse(read("samples.json")) as Samples;
+  assert.equal(relists?.completed, completedLists(stderr));
+  const names = stretches.map(({ name }) => name);
+  assert.deepEqual(names.slice(0, 2), ["steady", "partition"]);
+  assert.ok(names.includes("relist"), names.join());
+  const { checks } = JSON.parse(read("verdict.json")) as Verdict;
+  assert.equal(checks.find(({ check }) => check === "lists")?.verdict, "valid");
+  assert.match(read("report.html"), /Relist: [^<]*lists of all keys.*API servers/s);
 });
 
 test("a run without a cancelled watch says that no relist arose, and passes no threshold on one", async (t) => {
   const workspace = new Workspace();
   t.after(() => workspace.remove());
   const settings = ["members=1", "faults=[]", "phases.1.duration=500ms"];
-  const { stdout } = await run(workspace, settings, "--threshold", "update.relist.max < 1s");
+  const { stdout } = await run(workspace, settings, "--threshold", "update.relist.max < 1s").ended;
   assert.match(stdout, /No relist arose/);
   assert.match(stdout, /INCONCLUSIVE.*update\.relist\.max/s);
 });
 
-test("a plan that could have no relist, or not tell it from a fault, is refused", async () => {
+test("a plan that could have no relist, or not tell it from a fault or the first list, is refused", async () => {
   for (const [setting, message] of [
     ["clients.watchersPerMember=0", /watchersPerMember=0: must be at least 1 with `kubernetes.relistAfter`/],
+    ["phases.0.measured=true", /measured=true: must be false without `kubernetes.listEvery`/],
     ["faults.0.name=relist", /name=relist: is the name of the interval/],
   ] as const) {
     const { code, stdout, stderr } = await faultline("validate", "relist-storm", "--set", setting);

@@ -10,8 +10,8 @@ import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
+import { relistWarnings, unansweredListWarnings } from "./list-warnings.ts";
 import { missWarnings } from "./misses.ts";
-import { relistWarnings } from "./relists.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
 interface MeasuredRun {
@@ -39,6 +39,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
       ...(run.isUnfinished ? [] : relistWarnings(plan, samples)),
+      ...unansweredListWarnings(plan, samples),
       ...stabilityWarnings(stability),
     ]),
     results,

@@ -14,6 +14,24 @@ import { lastWrites } from "../../../../src/harness/run/observe/written-keys.ts"
 
 const NAMES = { members: ["n1"], clients: [0], watchers: [0], phases: ["load"], keyText: String };
 
+test("a list keeps the place and the epoch of its arrival while it is decoded", async () => {
+  const recorder = new Recorder(NAMES);
+  const cursor = new HistoryCursor(recorder);
+  const take = () => [[...cursor.take()].map(({ type }) => type), cursor.isAtEpochEnd];
+  const request = { from: "a", to: "b", limit: 0, revision: 0, countOnly: false, stream: false };
+  const outcome = { kind: "ok", revision: 1, count: 0, more: false, kvs: [] } as const;
+  recorder.watcher(0, 4, "progress", 1, "");
+  const arrived = { type: "list", member: "n1", request, startNs: 1, endNs: 5 } as const;
+  const listed = recorder.list(arrived, async () => ({ outcome, sharedKeys: 0 }));
+  recorder.fail(recorder.begin(0, 0, 0, 0, 6, 6), 7, "failed", "no");
+  recorder.custom("later", null, 8, 8);
+  cursor.endEpochAt(10);
+  assert.deepEqual(take(), [["watcher"], false]);
+  await listed;
+  assert.deepEqual(take(), [["list", "operation", "custom"], true]);
+  assert.deepEqual(recorder.lists().lists, [{ ...arrived, outcome }]);
+});
+
 test("an epoch waits for the requests that started in it, and holds back what came later", () => {
   const recorder = new Recorder(NAMES);
   const cursor = new HistoryCursor(recorder);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { GrpcError } from "../../../../src/grpc/status.ts";
 import { KEYS_PER_SLICE, ListDecoder } from "../../../../src/harness/load/kinds/kubernetes/list-decoder.ts";
-import { RELIST_PAUSE_MS, Relists } from "../../../../src/harness/load/kinds/kubernetes/relists.ts";
+import { RELIST_PAUSE_MS, type RelistResult, Relists } from "../../../../src/harness/load/kinds/kubernetes/relists.ts";
 import type { WatchEnd } from "../../../../src/harness/load/watch.ts";
 import { RangeResponse, RangeStreamResponse, ResponseHeader } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../../../src/proto/gen/mvccpb.ts";
@@ -14,19 +14,24 @@ const NO_LEADER = "unavailable: etcdserver: no leader";
 const STEP_MS = 20;
 const SETTLED_MS = 3 * RELIST_PAUSE_MS;
 
-/** One API server, whose lists end with `results` in turn and then succeed. */
-function apiServer(relistAfterMs: number, results: boolean[] = []) {
+/** One API server, whose lists end with `results` in turn and then succeed. A pause ends the phase. */
+function apiServer(relistAfterMs: number, results: RelistResult[] = []) {
   const clock = new ManualClock();
   const listeners: ((end: WatchEnd) => void)[] = [];
   const watcher = { open: true, listen: (listener: (end: WatchEnd) => void) => void listeners.push(listener) };
   const completed: number[] = [];
-  const relists = new Relists([{ watcher, relist: async () => results.shift() ?? true }], {
+  const firstPhase = new AbortController();
+  const relist = async (): Promise<RelistResult> => {
+    if (results[0] === "paused") firstPhase.abort();
+    return results.shift() ?? "completed";
+  };
+  const relists = new Relists([{ watcher, relist }], {
     relistAfterMs,
     clock,
     nowNs: () => clock.nowMs * 1e6,
     onEvent: (event) => void (event.kind === "relist-ended" && completed.push(event.completed)),
   });
-  void relists.run(new AbortController().signal);
+  void relists.run(firstPhase.signal);
   const pass = async (ms: number): Promise<void> => {
     for (let passedMs = 0; passedMs < ms; passedMs += STEP_MS) {
       clock.advance(STEP_MS);
@@ -41,7 +46,7 @@ function apiServer(relistAfterMs: number, results: boolean[] = []) {
     watcher.open = true;
     return pass(SETTLED_MS);
   };
-  return { completed, pass, end, reopen };
+  return { relists, completed, pass, end, reopen };
 }
 
 test("an API server lists once after a cancellation, and only when its member accepts the watch again", async () => {
@@ -77,10 +82,32 @@ test("only one period without a leader counts towards relistAfter", async () => 
 });
 
 test("a failed list is repeated", async () => {
-  const { completed, end, reopen } = apiServer(0, [false]);
+  const { completed, end, reopen } = apiServer(0, ["failed"]);
   end(NO_LEADER);
   await reopen();
   assert.deepEqual(completed, [0, 1]);
+});
+
+test("a relist goes on in the next phase at once, and is reported once", async () => {
+  const { relists, completed, pass, end, reopen } = apiServer(0, ["paused"]);
+  end(NO_LEADER);
+  await reopen();
+  assert.deepEqual(completed, []);
+  void relists.run(new AbortController().signal);
+  await nextTurn();
+  assert.deepEqual(completed, [1]);
+  await pass(SETTLED_MS);
+  relists.endStorm();
+  assert.deepEqual(completed, [1]);
+});
+
+test("a relist that the last phase leaves unfinished is reported once", async () => {
+  const { relists, completed, end, reopen } = apiServer(0, ["paused"]);
+  end(NO_LEADER);
+  await reopen();
+  relists.endStorm();
+  relists.endStorm();
+  assert.deepEqual(completed, [0]);
 });
 
 function page(keys: number, revision = 7): RangeResponse {

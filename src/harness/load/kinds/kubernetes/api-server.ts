@@ -30,6 +30,7 @@ import {
   UNDECODED_RANGE_STREAM,
 } from "./list-decoder.ts";
 import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
+import type { RelistResult } from "./relists.ts";
 
 /** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
 const LEASE_MARGIN_SECONDS = 24 * 3600;
@@ -58,6 +59,18 @@ export interface KubernetesPlan {
   /** The number of the mix's transactional puts that share one lease. The leases outlive the run. */
   readonly keysPerLease: number;
 }
+
+/** The next page of a paginated list. `revision` is 0 for the first one. */
+interface Page {
+  readonly from: string;
+  readonly revision: number;
+}
+
+/** How a paginated list ended. `compacted` means that its revision no longer exists. */
+type PagesResult =
+  | { readonly kind: "completed"; readonly revision: number }
+  | { readonly kind: "paused"; readonly next: Page }
+  | { readonly kind: "compacted" | "failed" };
 
 interface ApiServerOptions {
   readonly plan: KubernetesPlan;
@@ -101,6 +114,8 @@ export class ApiServer {
   #nextCompaction = 0;
   #newest = 0;
   #compacted = 0;
+  /** Set while a relist waits for the next phase. */
+  #pausedRelist: Page | undefined;
   #phase = 0;
   #running = false;
 
@@ -131,15 +146,18 @@ export class ApiServer {
 
   /**
    * Lists all keys as the watch cache does: in pages, or in one response if their revision is compacted meanwhile.
-   * Resolves with whether it got them all.
+   * The end of a phase pauses it between two pages, and the next call continues there.
    */
-  async relist(): Promise<boolean> {
+  async relist(): Promise<RelistResult> {
     const { connection } = this.#link;
-    if (connection === null) return false;
-    const listed = await this.#pages(connection, () => this.#running);
-    if (listed !== "compacted") return listed !== null;
+    const start = this.#pausedRelist;
+    this.#pausedRelist = undefined;
+    if (connection === null) return "failed";
+    const listed = await this.#pages(connection, () => this.#running, start);
+    if (listed.kind === "paused") this.#pausedRelist = listed.next;
+    if (listed.kind !== "compacted") return listed.kind;
     const whole = { from: this.#options.keys.text(0), limit: 0, revision: 0, countOnly: false, stream: false };
-    return (await this.#range(connection, whole)).kind === "ok";
+    return (await this.#range(connection, whole)).kind === "ok" ? "completed" : "failed";
   }
 
   /** Stands for the restart that an API server needs after a restore. */
@@ -147,6 +165,7 @@ export class ApiServer {
     this.#nextCompaction = 0;
     this.#newest = 0;
     this.#compacted = 0;
+    this.#pausedRelist = undefined;
   }
 
   close(): void {
@@ -175,7 +194,7 @@ export class ApiServer {
 
   /**
    * The first list of a run costs faultline the most, because later ones are recorded as their differences. One list
-   * in the first phase, which waits for it, keeps that cost out of a relist.
+   * in the first phase, which is not measured and waits for it, keeps that cost out of a relist.
    */
   async #listAtStart(): Promise<void> {
     const { index, signal } = this.#options;
@@ -188,8 +207,8 @@ export class ApiServer {
   async #list(connection: Connection): Promise<void> {
     const { plan, keys, watcher } = this.#options;
     const first = keys.text(0);
-    const revision = await this.#pages(connection, () => this.#running);
-    if (typeof revision === "number" && watcher !== null) await this.#catchUp(watcher, revision);
+    const listed = await this.#pages(connection, () => this.#running);
+    if (listed.kind === "completed" && watcher !== null) await this.#catchUp(watcher, listed.revision);
     await this.#range(connection, {
       from: first,
       limit: 0,
@@ -204,22 +223,20 @@ export class ApiServer {
       await this.#range(connection, { ...outOfRange, revision: this.#newest + FUTURE_REVISIONS, stream: false });
   }
 
-  /**
-   * Lists all keys in pages at the first page's revision. Returns that revision, "compacted" if it no longer exists, or
-   * null on another error or once `goesOn` is false.
-   */
-  async #pages(connection: Connection, goesOn: () => boolean): Promise<number | "compacted" | null> {
+  /** Lists the keys in pages at the first page's revision, for as long as `goesOn` is true. */
+  async #pages(connection: Connection, goesOn: () => boolean, start?: Page): Promise<PagesResult> {
     const limit = this.#options.plan.pageKeys;
-    let from = this.#options.keys.text(0);
-    let revision = 0;
+    let page = start ?? { from: this.#options.keys.text(0), revision: 0 };
     for (;;) {
-      const outcome = await this.#range(connection, { from, limit, revision, countOnly: false, stream: false });
-      if (!goesOn()) return null;
-      if (outcome.kind !== "ok") return isCompacted(outcome.reason) ? "compacted" : null;
-      if (revision === 0) revision = outcome.revision;
+      const { from } = page;
+      const query = { from, limit, revision: page.revision, countOnly: false, stream: false };
+      const outcome = await this.#range(connection, query);
+      if (outcome.kind !== "ok") return { kind: isCompacted(outcome.reason) ? "compacted" : "failed" };
+      const revision = page.revision === 0 ? outcome.revision : page.revision;
       const last = outcome.kvs.at(-1);
-      if (!outcome.more || last === undefined) return revision;
-      from = `${last.key}\0`;
+      if (!outcome.more || last === undefined) return { kind: "completed", revision };
+      page = { from: `${last.key}\0`, revision };
+      if (!goesOn()) return { kind: "paused", next: page };
       // Pause between pages, as a real consumer does, so that writes interleave.
       await this.#wait(1);
     }
@@ -249,20 +266,22 @@ export class ApiServer {
       countOnly: query.countOnly,
     });
     const encoded = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
-    const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
-    const result =
-      encoded instanceof GrpcError ? encoded : await listDecoder.decode(encoded, (kv) => listedKeys.add(listed, kv));
-    const outcome = listOutcome(result, listed);
-    if (!(result instanceof GrpcError) && result.header !== null)
-      recorder.identity(member, result.header, startNs, nowNs());
-    if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
-    if (result instanceof GrpcError && query.stream && result.code === StatusCode.UNIMPLEMENTED) {
+    const endNs = nowNs();
+    if (encoded instanceof GrpcError && query.stream && encoded.code === StatusCode.UNIMPLEMENTED) {
       if (!this.#lacksRangeStream)
         this.#options.note(`${member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
       this.#lacksRangeStream = true;
       return await this.#range(connection, { ...query, stream: false });
     }
-    recorder.list({ type: "list", member, request, startNs, endNs: nowNs(), outcome }, listed.sharedKeys);
+    const outcome = await recorder.list({ type: "list", member, request, startNs, endNs }, async () => {
+      const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
+      const result =
+        encoded instanceof GrpcError ? encoded : await listDecoder.decode(encoded, (kv) => listedKeys.add(listed, kv));
+      if (!(result instanceof GrpcError) && result.header !== null)
+        recorder.identity(member, result.header, startNs, nowNs());
+      return { outcome: listOutcome(result, listed), sharedKeys: listed.sharedKeys };
+    });
+    if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
     return outcome;
   }
 

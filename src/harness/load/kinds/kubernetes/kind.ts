@@ -5,7 +5,7 @@ import type { Amounts } from "../../../history/limits.ts";
 import { LISTED_KEY_BYTES, SHARED_KEY_BYTES } from "../../../history/record-lists.ts";
 import { meanValueBytes } from "../../../model/data-set.ts";
 import { RELIST } from "../../../model/metric.ts";
-import { MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
+import { FULL_LIST_KEYS_MAX, MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { ValidationError } from "../../../plan/text.ts";
@@ -16,8 +16,6 @@ import { ListDecoder } from "./list-decoder.ts";
 import { ListedKeys } from "./listed-keys.ts";
 import { Relists } from "./relists.ts";
 
-/** Up to this many keys, every list is recorded in full. Above it, a list is recorded as its difference. */
-const FULL_LIST_KEYS_MAX = 5000;
 /** Each epoch's file has every key once, and its check compares every key of every list. */
 const LISTED_KEYS_MAX = 500_000;
 const LIST_MIN_MS = 50;
@@ -57,7 +55,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases. " +
-    "They list all keys, so `keys.count` can be at most 500,000, and one list must end within `clients.deadline`.",
+    "They list all keys, so `keys.count` can be at most 500,000, and each page or unpaginated list must end within `clients.deadline`. Above 5,000 keys, a warning counts the unpaginated ones that do not.",
   settings,
   recordsPerSecond,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
@@ -85,12 +83,14 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   compacts: true,
   /** The last key serves as Kubernetes' `compact_rev_key`. */
   reservedKeys: 1,
-  validate({ relistAfterMs }, plan) {
+  validate({ relistAfterMs, listEveryMs }, plan) {
     const { count } = plan.keys;
     const message = `must be 2 to ${LISTED_KEYS_MAX} with \`kubernetes\`, which lists all keys and reserves the last one`;
     // The API servers begin operations of their own, and choose the lease that the mix's updates attach.
     const alone = "must be 1 with `kubernetes`, whose API servers write together with the operation mix";
     const tooLarge = `is too large for ${count} keys with \`kubernetes\`, whose list of all keys must fit a gRPC message of 2 GiB`;
+    const listsAtStart =
+      "must be false without `kubernetes.listEvery`, because an API server lists all keys in the first phase";
     return [
       ...((plan.clients.workers ?? 1) > 1 ? [{ path: ["clients", "workers"], message: alone }] : []),
       ...(count < 2 || count > LISTED_KEYS_MAX ? [{ path: ["keys", "count"], message }] : []),
@@ -98,6 +98,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         ? [{ path: ["keys", "valueBytes"], message: tooLarge }]
         : []),
       ...(relistAfterMs === undefined ? [] : relistErrors(plan)),
+      ...(listEveryMs === undefined && plan.phases[0]?.measured === true
+        ? [{ path: ["phases", 0, "measured"], message: listsAtStart }]
+        : []),
       ...(hasOperation(plan, "rewrite")
         ? [
             {
@@ -142,10 +145,12 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
       async during(phase, ended) {
         await Promise.all([...apiServers.map((one) => one.run(phase, ended)), relists?.run(ended)]);
       },
+      finish: async () => relists?.endStorm(),
       restartAt: () => {
         for (const apiServer of apiServers) apiServer.forgetRevisions();
       },
       close: () => {
+        relists?.endStorm();
         for (const apiServer of apiServers) apiServer.close();
       },
     };

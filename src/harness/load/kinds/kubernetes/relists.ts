@@ -14,10 +14,20 @@ import type { Watcher } from "../../watch.ts";
 export const RELIST_PAUSE_MS = 2000;
 const POLL_MS = 20;
 
+/** `paused` means that the phase ended before the last page. */
+export type RelistResult = "completed" | "failed" | "paused";
+
 interface Lister {
   readonly watcher: Pick<Watcher, "open" | "listen">;
-  /** Lists all keys. Resolves with whether it got them all. */
-  relist(): Promise<boolean>;
+  /** Lists all keys, or the rest of them after a pause. */
+  relist(): Promise<RelistResult>;
+}
+
+/** The lists that began together. They may span several phases. */
+interface Storm {
+  readonly apiServers: number;
+  readonly unfinished: Set<Lister>;
+  completed: number;
 }
 
 interface RelistsOptions {
@@ -32,6 +42,7 @@ export class Relists {
   readonly #options: RelistsOptions;
   /** The API servers that have given up their cache, and have not completed a list since. */
   readonly #stale = new Set<Lister>();
+  #storm: Storm | null = null;
 
   constructor(listers: readonly Lister[], options: RelistsOptions) {
     this.#options = options;
@@ -40,19 +51,37 @@ export class Relists {
 
   /** Runs until `ended` aborts, and resolves when its last request has finished. */
   async run(ended: AbortSignal): Promise<void> {
-    const { clock, nowNs, onEvent } = this.#options;
     while (!ended.aborted) {
-      const isDue = this.#ready().length > 0;
-      // The pause also lets the requests that waited for a leader finish, which keeps them out of the relist's metrics.
-      await pause(clock, isDue ? RELIST_PAUSE_MS : POLL_MS, ended);
-      const listers = this.#ready();
-      if (!isDue || ended.aborted || listers.length === 0) continue;
-      const apiServers = listers.length;
-      onEvent({ atNs: nowNs(), kind: "relist-started", apiServers });
-      const results = await Promise.all(listers.map((lister) => this.#relist(lister)));
-      const completed = results.filter((isComplete) => isComplete).length;
-      onEvent({ atNs: nowNs(), kind: "relist-ended", apiServers, completed });
+      this.#storm ??= await this.#startIfDue(ended);
+      if (this.#storm !== null) await this.#continue(this.#storm);
     }
+  }
+
+  /** Reports the end of the storm, if there is one. Call it after the last phase, which may leave lists unfinished. */
+  endStorm(): void {
+    if (this.#storm === null) return;
+    const { nowNs, onEvent } = this.#options;
+    const { apiServers, completed } = this.#storm;
+    this.#storm = null;
+    onEvent({ atNs: nowNs(), kind: "relist-ended", apiServers, completed });
+  }
+
+  async #startIfDue(ended: AbortSignal): Promise<Storm | null> {
+    const { clock, nowNs, onEvent } = this.#options;
+    const isDue = this.#ready().length > 0;
+    // The pause also lets the requests that waited for a leader finish, which keeps them out of the relist's metrics.
+    await pause(clock, isDue ? RELIST_PAUSE_MS : POLL_MS, ended);
+    const listers = this.#ready();
+    if (!isDue || ended.aborted || listers.length === 0) return null;
+    // A cancellation during the list calls for another.
+    for (const lister of listers) this.#stale.delete(lister);
+    onEvent({ atNs: nowNs(), kind: "relist-started", apiServers: listers.length });
+    return { apiServers: listers.length, unfinished: new Set(listers), completed: 0 };
+  }
+
+  async #continue(storm: Storm): Promise<void> {
+    await Promise.all([...storm.unfinished].map((lister) => this.#relist(lister, storm)));
+    if (storm.unfinished.size === 0) this.endStorm();
   }
 
   /** A member without a leader can serve no list. That it has accepted the watch again shows that it has one. */
@@ -60,12 +89,12 @@ export class Relists {
     return [...this.#stale].filter(({ watcher }) => watcher.open);
   }
 
-  async #relist(lister: Lister): Promise<boolean> {
-    // A cancellation during the list calls for another.
-    this.#stale.delete(lister);
-    const isComplete = await lister.relist();
-    if (!isComplete) this.#stale.add(lister);
-    return isComplete;
+  async #relist(lister: Lister, storm: Storm): Promise<void> {
+    const result = await lister.relist();
+    if (result === "paused") return;
+    storm.unfinished.delete(lister);
+    if (result === "completed") storm.completed++;
+    else this.#stale.add(lister);
   }
 
   #follow(lister: Lister): void {
