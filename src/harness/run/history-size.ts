@@ -31,8 +31,9 @@ const LONG_CLOSED_LOOP_MS = 30 * 60_000;
 const LONG_WORKLOAD_SECONDS = 300;
 /** The harness's memory in a run in epochs, as measured with 200,000 and 1,000,000 preloaded keys. */
 const EPOCH_MEMORY = { baseBytes: 400e6, bytesPerKey: 500 } as const;
-/** With this many keys, that memory reaches 1 GB. */
-const MANY_KEYS = 1_200_000;
+/** A plan that needs this much memory draws a warning, which suggests a number of keys that needs the lesser amount. */
+const MUCH_MEMORY_BYTES = 1e9;
+const SUGGESTED_MEMORY_BYTES = 900e6;
 /** The share of a history that a suggested duration fills. */
 const SUGGESTED_SHARE = 0.9;
 
@@ -62,7 +63,7 @@ export function lengthWarnings(plan: Plan, registry: Registry): readonly string[
   return [...limitWarnings(plan, registry), ...keyWarnings(plan, registry), ...growthWarnings(plan)];
 }
 
-/** The checker's base and the recorder's names have every key that has been written. */
+/** The checker's base and the recorder's names have every key that has been written, and so do a workload's lists. */
 function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
   const { count, preload = false } = plan.keys;
   const writes = sumOver(plan.phases, (phase) => {
@@ -70,10 +71,16 @@ function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
     return share > 0 && phase.loop.kind === "closed" ? count : share * requestsOf(phase);
   });
   const keys = preload ? count : Math.min(count, Math.round(writes));
-  if (keys < MANY_KEYS || epochsOf(plan, registry) === null) return [];
-  const gigabytes = (EPOCH_MEMORY.baseBytes + keys * EPOCH_MEMORY.bytesPerKey) / 1e9;
+  const ofWorkloads = sumOver(registry.workloads, (kind) => {
+    const settings = settingsOf(plan, kind);
+    return settings === null ? 0 : (kind.bytesPerKey?.(settings, plan) ?? 0);
+  });
+  const bytesPerKey = EPOCH_MEMORY.bytesPerKey + ofWorkloads;
+  const bytes = EPOCH_MEMORY.baseBytes + keys * bytesPerKey;
+  if (bytes < MUCH_MEMORY_BYTES || epochsOf(plan, registry) === null) return [];
+  const fewer = Number(Math.floor((SUGGESTED_MEMORY_BYTES - EPOCH_MEMORY.baseBytes) / bytesPerKey).toPrecision(2));
   return [
-    `checking ${formatCount(keys)} keys in epochs takes about ${gigabytes.toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=1000000`,
+    `checking ${formatCount(keys)} keys in epochs takes about ${(bytes / 1e9).toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=${fewer}`,
   ];
 }
 

@@ -83,6 +83,14 @@ test("many keys draw a warning only if they are written and checked in epochs", 
   assert.equal(await said(...many, "epochs={}"), "");
 });
 
+test("the warning of many keys counts the lists of `kubernetes`, and their values", async () => {
+  const kubernetes = "kubernetes={ apiServers: 3, pageKeys: 500, listEvery: 30s, compactEvery: 30s, keysPerLease: 9 }";
+  const listed = [kubernetes, "epochs={}", "keys.preload=true", "keys.valueBytes=256"];
+  assert.match(await said(...listed, "keys.count=500000"), /500,000 keys .* about 1\.8 GB.* keys\.count=170000$/);
+  assert.equal(await said(...listed, "keys.count=200000"), "");
+  assert.match(await said(...listed, "keys.count=150000", "keys.valueBytes=2048"), /about 1\.6 GB/);
+});
+
 test("no shipped plan has a warning", async () => {
   for (const { name } of shippedPlans()) {
     const { plan, registry } = await loadPlanFile(name, { trust: true });

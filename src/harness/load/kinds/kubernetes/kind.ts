@@ -21,6 +21,8 @@ const LISTED_KEYS_MAX = 500_000;
 const LIST_MIN_MS = 50;
 /** The most that a key takes in a response besides its prefix and its value: its digits, revisions, lease and tags. */
 const KEY_OVERHEAD_BYTES = 50;
+/** What recording and checking a listed key takes besides its value, as measured with 150,000 keys. */
+const LISTED_KEY_MEMORY_BYTES = 1600;
 
 const settings: z.ZodType<KubernetesPlan> = z
   .strictObject({
@@ -58,6 +60,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     "They list all keys, so `keys.count` can be at most 500,000, and each page or unpaginated list must end within `clients.deadline`. Above 5,000 keys, a warning counts the unpaginated ones that do not.",
   settings,
   recordsPerSecond,
+  // Each API server may hold a response with all values.
+  bytesPerKey: ({ apiServers }, { keys }) => LISTED_KEY_MEMORY_BYTES + apiServers * meanValueBytes(keys),
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {
     settings: (draw) => ({
