@@ -88,13 +88,25 @@ export class ListEncoder {
   }
 }
 
-/** Reads the lists of one file. It must get every `list-keys` line in order, but `list` lines may be left out. */
+/** Reads the lists of one file. It must get every `list-keys` line in order. */
 export class ListDecoder {
   readonly #followers = new Map<string, RecordedKeyValue>();
-  /** The keys of the list whose `list` line is yet to come. */
+  readonly #isFiltered: boolean;
+  /** The keys of the list whose `list` line is yet to come, and how many of them an earlier list has. */
   #kvs: RecordedKeyValue[] = [];
-  /** The number of pairs so far that a list shares with an earlier one. */
+  #repeated = 0;
+  /** The number of pairs that the lists returned so far share with earlier ones. */
   sharedKeys = 0;
+
+  /** `isFiltered` says that the caller leaves out some `list` lines. */
+  constructor({ isFiltered = false }: { readonly isFiltered?: boolean } = {}) {
+    this.#isFiltered = isFiltered;
+  }
+
+  /** Whether keys have been read whose `list` line must still come. */
+  get isWithinList(): boolean {
+    return this.#kvs.length > 0 && !this.#isFiltered;
+  }
 
   /** Validates a line for which `isListLine` holds. Returns null unless it ends a list. Throws `RecordError`. */
   read(input: unknown): ListRecord | null {
@@ -106,7 +118,7 @@ export class ListDecoder {
 
   #addKeys(fields: Fields): void {
     const offset = nonNegative(fields, "offset");
-    if (offset === 0) this.#kvs = [];
+    if (offset === 0) this.#startList();
     const kvs = this.#kvs;
     if (offset !== kvs.length) throw invalidField(fields, "offset", `${kvs.length}, the number of keys so far`);
     const items: unknown = fields["kvs"];
@@ -118,16 +130,27 @@ export class ListDecoder {
         continue;
       }
       const kv = readPair(item);
+      this.#requireRoom(1);
       this.#followers.set(previous, kv);
       kvs.push(kv);
       previous = kv.key;
     }
   }
 
-  /** Appends the `count` pairs that last followed the key `after`, and returns the key of the last. */
-  #repeat(after: string, count: number): string {
+  #startList(): void {
+    if (this.isWithinList) throw new RecordError("the list-keys lines before this line lack their list record");
+    this.#kvs = [];
+    this.#repeated = 0;
+  }
+
+  #requireRoom(count: number): void {
     if (this.#kvs.length + count > LIST_KEYS_MAX)
       throw new RecordError(`kvs: a list has at most ${LIST_KEYS_MAX} keys`);
+  }
+
+  /** Appends the `count` pairs that last followed the key `after`, and returns the key of the last. */
+  #repeat(after: string, count: number): string {
+    this.#requireRoom(count);
     let previous = after;
     for (let i = 0; i < count; i++) {
       const kv = this.#followers.get(previous);
@@ -135,16 +158,21 @@ export class ListDecoder {
       this.#kvs.push(kv);
       previous = kv.key;
     }
-    this.sharedKeys += count;
+    this.#repeated += count;
     return previous;
   }
 
   #endList(fields: Fields): ListRecord {
     const stored = object(fields["outcome"], "outcome");
-    if (stored["keys"] === undefined) return readList(fields);
+    if (stored["keys"] === undefined) {
+      this.#startList();
+      return readList(fields);
+    }
     // A copy has no spare capacity.
     const kvs = this.#kvs.slice();
+    this.sharedKeys += this.#repeated;
     this.#kvs = [];
+    this.#repeated = 0;
     if (nonNegative(stored, "keys") !== kvs.length)
       throw invalidField(stored, "keys", `${kvs.length}, the number of keys in the list-keys lines before it`);
     const list = readList({ ...fields, outcome: { ...stored, kvs: [] } });

@@ -43,7 +43,7 @@ interface HistoryFile<Item = HistoryRecord> {
 export function openHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
-  isWanted: (line: string) => boolean = () => true,
+  isWanted?: (line: string) => boolean,
 ): Promise<HistoryFile> {
   return open(file, bytes, { isWanted, unpacks: true }) as Promise<HistoryFile>;
 }
@@ -53,7 +53,7 @@ export function openPackedHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
 ): Promise<HistoryFile<HistoryRecord | DeliveriesRecord>> {
-  return open(file, bytes, { isWanted: () => true, unpacks: false });
+  return open(file, bytes, { isWanted: undefined, unpacks: false });
 }
 
 /** A filter for readers that need no watch events, which can be nearly all of a history. */
@@ -62,7 +62,7 @@ export function hasNoDeliveries(line: string): boolean {
 }
 
 interface Reading {
-  readonly isWanted: (line: string) => boolean;
+  readonly isWanted: ((line: string) => boolean) | undefined;
   readonly unpacks: boolean;
 }
 
@@ -83,7 +83,7 @@ async function open(
       if (at < 0) number += lines.length;
       else {
         const header = parseLine(name, number + at, lines[at] as string, readHeader);
-        const lists = header.version === 3 ? new ListDecoder() : null;
+        const lists = header.version === 3 ? new ListDecoder({ isFiltered: reading.isWanted !== undefined }) : null;
         const records = recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, reading, lists);
         return { header, records, sharedKeys: () => lists?.sharedKeys ?? 0 };
       }
@@ -100,7 +100,7 @@ async function* recordsOf(
   number: number,
   first: readonly string[],
   pieces: AsyncGenerator<readonly string[]>,
-  { isWanted, unpacks }: Reading,
+  { isWanted = () => true, unpacks }: Reading,
   lists: ListDecoder | null,
 ): AsyncGenerator<HistoryRecord | DeliveriesRecord> {
   const read = (input: unknown, line: number): HistoryRecord | DeliveriesRecord | null =>
@@ -117,9 +117,10 @@ async function* recordsOf(
         number++;
       }
       const next = await pieces.next();
-      if (next.done === true) return;
+      if (next.done === true) break;
       lines = next.value;
     }
+    if (lists?.isWithinList) throw truncatedError(name, number - 1);
   } finally {
     await pieces.return(undefined);
   }

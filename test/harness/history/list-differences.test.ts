@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { ListDecoder, ListEncoder } from "../../../src/harness/history/list-differences.ts";
 import type { RecordedKeyValue } from "../../../src/harness/model/calls.ts";
 import type { HistoryHeader, HistoryRecord, ListRecord } from "../../../src/harness/model/history.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
@@ -124,9 +125,30 @@ test("version 1 has each list in full", async () => {
 });
 
 test("a file that breaks off within a list has the lists before it", async () => {
-  writeFileSync(file, FIXTURE.slice(0, -20));
-  const { lists, isTruncated } = await readTables(file, []);
-  assert.deepEqual([lists?.length, isTruncated], [2, true]);
+  for (const end of [-20, FIXTURE.lastIndexOf('{"type":"list",')]) {
+    writeFileSync(file, FIXTURE.slice(0, end));
+    const { lists, isTruncated } = await readTables(file, []);
+    assert.deepEqual([lists?.length, isTruncated], [2, true]);
+  }
+});
+
+test("keys without their list record are refused", async () => {
+  const lines = FIXTURE.split("\n");
+  for (const damaged of [lines.with(5, ""), lines.with(7, JSON.stringify(listOf([]))).with(5, "")]) {
+    writeFileSync(file, damaged.join("\n"));
+    await assert.rejects(readBack(), /:8: the list-keys lines before this line lack their list record$/);
+  }
+});
+
+test("pairs count as shared only when their list is returned", () => {
+  const encoder = new ListEncoder();
+  const decoder = new ListDecoder({ isFiltered: true });
+  const lines = [1, 2, 3].flatMap(() => [...encoder.lines(listOf(pairs(3)))]);
+  const counts = lines.toSpliced(3, 1).map((line) => {
+    decoder.read(line);
+    return decoder.sharedKeys;
+  });
+  assert.deepEqual(counts, [0, 0, 0, 0, 3]);
 });
 
 test("a damaged difference is refused with its line", async () => {
@@ -138,6 +160,7 @@ test("a damaged difference is refused with its line", async () => {
     ['"kvs":[1]', '"kvs":[0]', /:10: kvs: expected a positive count/],
     ['"kvs":[1]', '"kvs":[2]', /:10: kvs: no earlier list has a key after "k3"$/],
     ['"kvs":[1]', '"kvs":[["k2","3",3,5,2],99999999999]', /:10: kvs: a list has at most 16777216 keys$/],
+    ['"kvs":[1]', '"kvs":[["k2","3",3,5,2],16777215,["k3","2",4,4,1]]', /:10: kvs: a list has at most 16777216 keys$/],
   ] as const;
   for (const [right, wrong, message] of cases) {
     writeFileSync(file, FIXTURE.replace(right, wrong));
