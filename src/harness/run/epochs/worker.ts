@@ -1,8 +1,8 @@
 /** The entry point of the thread that checks epochs. It answers each job in turn, and ends at the first error. */
 import { on } from "node:events";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { getHeapStatistics } from "node:v8";
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
+import { assert } from "../../../base/assert.ts";
 import { EpochChecker } from "./checker.ts";
 
 /** An epoch that leaves this much more memory in use is worth a full collection. */
@@ -18,8 +18,8 @@ function bytesInUse(): number {
  * epochs almost nothing is, so a collection is cheap then. It does not pause the other threads.
  */
 function collectGarbage(): void {
-  setFlagsFromString("--expose-gc");
-  runInNewContext("gc")();
+  assert(globalThis.gc !== undefined, "the thread's creator exposes gc");
+  globalThis.gc();
 }
 
 const port = parentPort as MessagePort;
