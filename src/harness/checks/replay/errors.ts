@@ -167,8 +167,9 @@ function refuteError(
   for (let revision = first; revision <= limit; revision++) {
     if (revision > gaps.clock.lastRevision)
       return failsLater(replay, revision, endNs, failsAt) ? null : { isProven: false };
+    // The changes up to the initial revision have no writer, and finding them would scan the base.
     if (
-      revision > first &&
+      revision > Math.max(first, history.initialRevision) &&
       history.startNs(history.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
     )
       return { isProven: isProven && !history.isGap(revision) };

@@ -80,9 +80,12 @@ export class Prover {
     const ranges = difference.kind === "branch" ? difference.txn.compare : rangesOf(call);
     return ranges.every((range) => {
       const at = ("revision" in range && (range.revision as number)) || revision;
+      if (!range.rangeEnd) return this.isCertain(this.#gaps.history.store.key(range.key), at);
       // A key is certain unless it has a timeline or a guess.
       if (this.timelineKeys.someIn(range, (key) => !this.isCertain(key, at))) return false;
-      return [...this.#gaps.guessedFrom.keys()].every((key) => !inRange(key.name, range) || this.isCertain(key, at));
+      for (const key of this.#gaps.guessedFrom.keys())
+        if (inRange(key.name, range) && !this.isCertain(key, at)) return false;
+      return true;
     });
   }
 
