@@ -15,7 +15,7 @@ export interface Continuation {
   readonly counted: { readonly operations: number; readonly events: number; readonly records: ReadonlySet<object> };
 }
 
-export interface PastKeys {
+interface PastKeys {
   /** The base: the keys that exist at the floor, and the log from there up to the cut. */
   readonly layers: readonly Layer[];
   /** The number of keys that exist at the cut. */

@@ -26,7 +26,7 @@ export class Snapshots {
 
   constructor(store: ModelStore) {
     this.#store = store;
-    store.onChange = (revision) => this.#dropFrom(revision);
+    store.onChange((revision) => this.#dropFrom(revision));
   }
 
   /** The first `length` keys of `range` that exist at `revision`, and the number of all that do. */

@@ -169,6 +169,7 @@ export class ModelStore {
   readonly #ranges = new Map<string, { readonly from: string; readonly keys: readonly Key[] }>();
   /** `log` has every change above this revision. */
   #loggedAbove = Number.NEGATIVE_INFINITY;
+  #listener: ((revision: number) => void) | null = null;
 
   constructor(earlier: EarlierLog | null = null) {
     this.#earlier = earlier;
@@ -234,18 +235,21 @@ export class ModelStore {
     }
   }
 
-  /** Called when the state from `revision` on changes. */
-  onChange: (revision: number) => void = () => {};
+  /** Calls `listener` whenever the state from `revision` on changes. */
+  onChange(listener: (revision: number) => void): void {
+    assert(this.#listener === null, "a store has one listener");
+    this.#listener = listener;
+  }
 
   append(change: KeyChange): void {
-    this.onChange(change.modRevision);
+    this.#listener?.(change.modRevision);
     change.index = this.log.push(change) - 1;
     change.key.changes.push(change);
   }
 
   /** Removes the changes from `revision` on. */
   truncate(revision: number): void {
-    this.onChange(revision);
+    this.#listener?.(revision);
     while ((this.log.at(-1)?.modRevision ?? -1) >= revision) this.log.pop()?.key.changes.pop();
   }
 

@@ -1,7 +1,7 @@
 /** Stores the carries of a run. The layers of the base have files of their own, which consecutive carries share. */
 import type { Carry } from "../../checks/epochs/step.ts";
 import { Layer } from "../../checks/index/layer.ts";
-import { type PastKeys, pastKeysOf } from "../../checks/index/past.ts";
+import { type Past, pastKeysOf } from "../../checks/index/past.ts";
 import type { Value } from "../../checks/model/store.ts";
 import { NameSet } from "../../checks/name-set.ts";
 import {
@@ -73,8 +73,9 @@ export function loadCarry(folder: string, epoch: number): Carry | null {
   const carry = stored.carry as Carry;
   try {
     if (stored.version === 1) return fromVersion1(carry);
-    const names = (carry.model.past?.layers ?? []) as unknown as readonly string[];
-    return withKeys(carry, { layers: names.map((name) => Layer.decode(readLayer(folder, name))) });
+    const { past } = carry.model;
+    const names = (past?.layers ?? []) as unknown as readonly string[];
+    return withPast(carry, past && { ...past, layers: names.map((name) => Layer.decode(readLayer(folder, name))) });
   } catch (error) {
     if (error instanceof RunFileError || "code" in (error as Error)) throw error;
     throw new HistoryError(`${epochFolder(folder, epoch)}: its carry is damaged (${(error as Error).message})`);
@@ -83,11 +84,11 @@ export function loadCarry(folder: string, epoch: number): Carry | null {
 
 /** Version 1 listed every key, both in the past and in the state of the check `converged`. */
 function fromVersion1(carry: Carry): Carry {
-  const { keys = [], changes = [] } = (carry.model.past ?? {}) as Partial<PastKeysV1>;
+  const { keys = [], changes = [], ...rest } = (carry.model.past ?? {}) as Past & Partial<PastKeysV1>;
   const log = changes.map(([key, value, createRevision, modRevision, version, lease]) => {
     return { key: { name: keys[key] as string }, value, createRevision, modRevision, version, lease };
   });
-  const upgraded = withKeys(carry, pastKeysOf(log));
+  const upgraded = withPast(carry, carry.model.past && { ...rest, ...pastKeysOf(log) });
   const { converged } = carry.checks as { readonly converged?: { readonly unread: readonly string[] } };
   if (converged === undefined) return upgraded;
   const unread = new NameSet();
@@ -95,7 +96,6 @@ function fromVersion1(carry: Carry): Carry {
   return { ...upgraded, checks: { ...carry.checks, converged: { ...converged, unread: unread.pack() } } };
 }
 
-function withKeys(carry: Carry, keys: Partial<PastKeys>): Carry {
-  const { past } = carry.model;
-  return { ...carry, model: { ...carry.model, past: past && { ...past, ...keys } } };
+function withPast(carry: Carry, past: Past | null): Carry {
+  return { ...carry, model: { ...carry.model, past } };
 }
