@@ -17,6 +17,7 @@ import { Values } from "../../../src/harness/load/values.ts";
 import type { HistoryHeader, ListRecord } from "../../../src/harness/model/history.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { KeyValue } from "../../../src/proto/gen/mvccpb.ts";
+import { runs } from "../../support/effort.ts";
 import { writeHistory } from "../history/write-history.ts";
 import { HistoryBuilder } from "./builder.ts";
 import { compare, describe } from "./epochs/equivalence.ts";
@@ -175,9 +176,11 @@ test("the lists of a correct store pass, and share their unchanged pairs", async
   assert.ok(run.sharedKeys > (2 * ROUNDS - 1) * (KEYS.count - 400));
 });
 
-for (const [name, key, fault] of FAULTS)
+// The faults take the scopes in turn. With three times as many runs, each has all of them.
+for (const [index, [name, key, fault]] of FAULTS.entries())
   test(`${name} is found and named, whole and in epochs`, async () => {
-    for (const [scope, isFaulty] of SCOPES) {
+    for (let turn = 0; turn < Math.min(runs(1), SCOPES.length); turn++) {
+      const [scope, isFaulty] = SCOPES[(index + turn) % SCOPES.length] ?? assert.fail();
       const { wholeResults, results } = await checkStored(runOf(fault, isFaulty));
       for (const checks of [wholeResults, results]) {
         const findings = checks.flatMap(({ check, findings }) => (check === "lists" ? findings : []));
