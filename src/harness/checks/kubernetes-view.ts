@@ -44,18 +44,30 @@ export function asKubernetesReads(history: RunHistory): RunHistory {
  * `asKubernetesReads`, this needs an epoch's whole window, because an earlier segment may have the writes that decide.
  */
 export function withComparisonsAsReads(history: IndexedHistory): IndexedHistory {
+  const writes = writesByKey(history.operations);
+  const changes = changesByKey(history.recorded);
+  const writesOf = ({ request }: OperationRecord): readonly Write[] => writes.get(request.key) ?? [];
+  const read = withFailedComparisons(history, (record) =>
+    withRacingChange(atRevisionOfRead(record, writesOf(record)), changes.get(record.request.key) ?? []),
+  );
+  // The first step can show that a revision was known earlier.
+  const clock = new RevisionClock(read);
+  return withFailedComparisons(read, (record) =>
+    withCurrentHeader(record, writesOf(record), clock.revisionBefore(record.startNs)),
+  );
+}
+
+function withFailedComparisons(
+  history: IndexedHistory,
+  move: (record: OperationRecord) => OperationRecord,
+): IndexedHistory {
   const { operations, recorded, continuation } = history;
-  const clock = new RevisionClock(history);
-  const writes = writesByKey(operations);
-  const changes = changesByKey(recorded);
   const moved = new Map<number, OperationRecord>();
   for (let row = 0; row < operations.length; row++) {
     if (!operations.isOk(row) || !operations.isGet(row) || !operations.isConditional(row)) continue;
     const record = operations.record(row);
-    const ownWrites = writes.get(record.request.key) ?? [];
-    const read = withRacingChange(atRevisionOfRead(record, ownWrites), changes.get(record.request.key) ?? []);
-    const current = withCurrentHeader(read, ownWrites, clock.revisionBefore(history.startNs(row)));
-    if (current !== record) moved.set(row, current);
+    const changed = move(record);
+    if (changed !== record) moved.set(row, changed);
   }
   if (moved.size === 0) return history;
   const changed = new Operations(operations.texts);
@@ -69,9 +81,9 @@ export function withComparisonsAsReads(history: IndexedHistory): IndexedHistory 
  * moved to the revision that was `known` when it started, at which the checks still require the state that it returned.
  */
 function withCurrentHeader(record: OperationRecord, writes: readonly Write[], known: number): OperationRecord {
-  const { request, outcome } = record;
+  const { outcome } = record;
   assert(outcome.kind === "ok", "only a response has a header", { id: record.id });
-  if (request.condition === undefined || outcome.response.revision >= known) return record;
+  if (outcome.response.revision >= known) return record;
   const next = writeAfter(outcome.response.revision, writes);
   if (next !== undefined && next.revision <= known) return record;
   return { ...record, outcome: { ...outcome, response: { ...outcome.response, revision: known } } };
