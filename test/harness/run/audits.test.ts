@@ -141,16 +141,20 @@ test("slow hashes keep to their share of the time, postpone no read, and are on 
   );
 });
 
-test("neither the pauses between attempts nor the wait for a new fault count as the audits' time", async () => {
+test("neither the pauses between attempts nor a single wait for a new fault count as the audits' time", async () => {
   const overtaken = await paced(4.5, 0, { ...EQUAL, n2: "b, compacted at 7" });
   equal(overtaken.hashes.length, 4 * 5);
-  let rounds = 0;
-  const held = await paced(4.5, 0, EQUAL, (availability) => {
-    if (rounds++ > 0) return 250;
-    availability.advance({ atNs: 0, kind: "fault-injected", fault: "f", members: [], description: "" });
-    return 3000;
-  });
-  deepEqual(held.reads, [3, 0.25, 0.25, 0.25]);
+  const readsWith = async (faults: number) => {
+    let rounds = 0;
+    const { reads } = await paced(4.5, 0, EQUAL, (availability) => {
+      if (rounds++ >= faults) return 250;
+      availability.advance({ atNs: 0, kind: "fault-injected", fault: "f", members: [], description: "" });
+      return 3000;
+    });
+    return reads;
+  };
+  deepEqual(await readsWith(1), [3, 0.25, 0.25, 0.25]);
+  deepEqual(await readsWith(4), [3, 3]);
 });
 
 test("a divergence is recorded once", async () => {

@@ -47,7 +47,8 @@ class Pace {
   readonly #options: AuditOptions;
   readonly #sinceNs: number;
   #spentNs = 0;
-  #lastNs = 0;
+  /** The time that the last requests took, and how much of it counted. */
+  #last = { tookNs: 0, countedNs: 0 };
 
   constructor(part: AuditPart, options: AuditOptions) {
     this.#part = part;
@@ -58,10 +59,10 @@ class Pace {
   /** Whether there is time for the requests to take as long as they last did. */
   get hasTime(): boolean {
     const budgetNs = Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (this.#options.nowNs() - this.#sinceNs));
-    return this.#spentNs + this.#lastNs <= budgetNs;
+    return this.#spentNs + this.#last.countedNs <= budgetNs;
   }
 
-  /** Puts the requests on the timeline, and counts their time unless a new fault may have held them up. */
+  /** Puts the requests on the timeline, and counts their time. */
   async timed<Result>(requests: () => Promise<Result>): Promise<Result> {
     const { availability, record, nowNs } = this.#options;
     const startNs = nowNs();
@@ -69,9 +70,11 @@ class Pace {
     const result = await requests();
     const atNs = nowNs();
     record({ atNs, kind: "audited", part: this.#part, startNs });
-    if (wasUndisturbed && !availability.isUndisturbed) return result;
-    this.#lastNs = atNs - startNs;
-    this.#spentNs += this.#lastNs;
+    const tookNs = atNs - startNs;
+    // A new fault may have held them up, so they count only as far as the last ones were as slow.
+    const countedNs = wasUndisturbed && !availability.isUndisturbed ? Math.min(tookNs, this.#last.tookNs) : tookNs;
+    this.#last = { tookNs, countedNs };
+    this.#spentNs += countedNs;
     return result;
   }
 }
