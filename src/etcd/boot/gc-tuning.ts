@@ -62,8 +62,9 @@ export interface Collected {
 }
 
 /**
- * How much the heap may grow until the next major collection, or 0 to let V8 decide. The garbage that this admits is at
- * most `BUFFER_GROWTH_BYTES`, and never more than the buffers that the member holds anyway.
+ * How much the heap may grow until the next major collection, or 0 to let V8 decide. That admits `BUFFER_GROWTH_BYTES`
+ * of garbage, no more than the buffers that the member holds anyway. V8 applies it at the next collection, so a heap
+ * that has grown by then gets more room in proportion, once.
  */
 export function heapGrowingPercent({ isFrequent, heapBytes, bufferBytes }: Collected): number {
   const isMostlyBuffers = bufferBytes >= BUFFER_GROWTH_BYTES && heapBytes <= BUFFER_GROWTH_BYTES / 2;

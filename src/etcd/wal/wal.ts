@@ -231,6 +231,7 @@ export class Wal {
     const length = batchBytesOf(batch, offset);
     const end = offset + length;
     const zeros = end > this.#fileBytes && length < EXTENDS_FROM_BYTES ? this.#zerosAfter(end) : 0;
+    // Below its smallest capacity, the pool would return a `Buffer`, whose `slice` does not copy.
     const buffer = this.#buffers.take(capacityFor(length + zeros));
     const encoded = encodeBatch(batch, this.#position, buffer.subarray(0, length));
     await this.#file.write(buffer.subarray(0, length + zeros).fill(0, length), offset);
