@@ -9,7 +9,7 @@ import {
   type LeaseRecord,
   type ListRecord,
   type LockRecord,
-  sharesEvents,
+  packsEvents,
   type WatcherRecord,
 } from "../model/history.ts";
 import { DELIVERIES_MAX, packDeliveries } from "./deliveries.ts";
@@ -70,7 +70,7 @@ export class HistoryCursor {
   /** `header` is that of the file to which `appendTo` writes. It tells whether events become `deliveries` records. */
   constructor(tables: RecordedTables, header?: HistoryHeader) {
     this.#tables = tables;
-    this.#packsEvents = header?.version === 3 && sharesEvents(header.watchers);
+    this.#packsEvents = header !== undefined && packsEvents(header);
   }
 
   /** Whether every operation and every reserved request has been yielded. */

@@ -1,6 +1,6 @@
 /** Packs the rows of `WatchEvents` into `deliveries` records, which have each event once, and unpacks them. */
-import type { DeliveriesRecord, WatchEventRecord } from "../model/history.ts";
-import { eventRecord, type WatchEvents } from "./watch-events.ts";
+import type { DeliveriesRecord, EventContent, WatchEventRecord } from "../model/history.ts";
+import { eventRecord, forEachDelivery, type WatchEvents } from "./watch-events.ts";
 
 /** These keep a record's line far below the limit of the reader, and the time to write it near a millisecond. */
 export const DELIVERIES_MAX = 4096;
@@ -68,12 +68,11 @@ class Positions {
 }
 
 /** The `event` records that `record` stands for. */
-export function* unpackDeliveries(record: DeliveriesRecord): Generator<WatchEventRecord> {
-  let atNs = record.startNs;
-  for (const [at, event] of record.event.entries()) {
-    atNs += record.afterNs[at] as number;
-    const content = record.events[event] as DeliveriesRecord["events"][number];
-    const member = record.members[record.member[at] as number] as string;
-    yield eventRecord(content, record.watcher[at] as number, member, atNs, record.response[at] ?? undefined);
-  }
+export function unpackDeliveries(record: DeliveriesRecord): WatchEventRecord[] {
+  const events: WatchEventRecord[] = [];
+  forEachDelivery(record, (event, watcher, member, atNs, response) => {
+    const content = record.events[event] as EventContent;
+    events.push(eventRecord(content, watcher, record.members[member] as string, atNs, response));
+  });
+  return events;
 }

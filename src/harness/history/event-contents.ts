@@ -111,6 +111,12 @@ export class EventContents {
     return row;
   }
 
+  /** Appends a copy of a row, and returns the copy's row. */
+  duplicate(row: number): number {
+    this.#columns.copyRow(row, this.#length);
+    return this.#length++;
+  }
+
   /** Like `write`, for a content with texts. */
   add(content: EventContent): number {
     const { keys, values } = this.#texts;

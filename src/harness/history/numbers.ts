@@ -88,6 +88,11 @@ export class Columns {
     return column;
   }
 
+  /** @internal */
+  copyRow(from: number, to: number): void {
+    for (const column of this.#all) column.set(to, column.get(from));
+  }
+
   release(row: number): void {
     for (const column of this.#all) column.release(row);
   }

@@ -57,9 +57,9 @@ const PART_BYTES = 150;
 /** What a listed key takes if the list shares its pair with an earlier one. */
 export const SHARED_KEY_BYTES = 10;
 
-/** By how much `bytesOf` overestimates lists that share this many pairs with earlier ones. */
-export function bytesSavedBy(sharedKeys: number): number {
-  return sharedKeys * (LISTED_KEY_BYTES - SHARED_KEY_BYTES);
+/** By how much `bytesOf` overestimates records that share this many listed pairs and events with earlier ones. */
+export function bytesSavedBy(sharedKeys: number, sharedEvents = 0): number {
+  return sharedKeys * (LISTED_KEY_BYTES - SHARED_KEY_BYTES) + sharedEvents * ROW_BYTES;
 }
 
 /** The estimated heap use of a record, in bytes. */

@@ -104,7 +104,7 @@ function readTraits(input: unknown): StoreTraits {
   return { profile: profile as Profile, deviations, lacks };
 }
 
-/** Like `readRecord`, for a line of a history file, which may stand for many records. */
+/** Like `readRecord`, for a line of a history of version 3, which may stand for many records. */
 export function readLine(input: unknown, line: number): HistoryRecord | DeliveriesRecord {
   const fields = object(input, "a record");
   return fields["type"] === "deliveries" ? readDeliveries(fields) : readRecord(fields, line);

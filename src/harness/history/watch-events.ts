@@ -1,7 +1,7 @@
 /** Columnar in-memory storage for the watch events of a history. */
 import type { DeliveriesRecord, EventContent, WatchEventRecord } from "../model/history.ts";
 import { type CodedContent, EventContents } from "./event-contents.ts";
-import { Columns, type IntColumn } from "./numbers.ts";
+import { Columns, IntColumn } from "./numbers.ts";
 import { newTexts, type OperationTexts } from "./operations.ts";
 
 /** An event that a watcher received, with its key and values as numeric codes. */
@@ -15,19 +15,35 @@ export interface Delivery {
 }
 
 const NO_RESPONSE = -1;
+/**
+ * A table forgets which contents it has read at this size, which is several times what a run's decoder remembers. Each
+ * counts with its JSON and an estimate for its entry.
+ */
+const KNOWN_MAX_BYTES = 32 * 2 ** 20;
+const ENTRY_BYTES = 100;
 
-/** A column of the contents, read by the row of a delivery. */
-class ContentColumn {
-  readonly #contents: IntColumn;
+/** A column of the contents, addressed by the row of a delivery. */
+class ContentColumn extends IntColumn {
+  readonly #table: WatchEvents;
+  readonly #content: IntColumn;
   readonly #values: IntColumn;
 
-  constructor(contents: IntColumn, values: IntColumn) {
-    this.#contents = contents;
+  constructor(table: WatchEvents, values: IntColumn) {
+    super();
+    this.#table = table;
+    this.#content = table.content;
     this.#values = values;
   }
 
-  get(row: number): number {
-    return this.#values.get(this.#contents.get(row));
+  override get(row: number): number {
+    return this.#values.get(this.#content.get(row));
+  }
+
+  /** Other deliveries may share the row's content, so the row gets a copy of it. */
+  override set(row: number, value: number): void {
+    const copy = this.#table.contents.duplicate(this.#content.get(row));
+    this.#content.set(row, copy);
+    this.#values.set(copy, value);
   }
 }
 
@@ -45,22 +61,26 @@ export class WatchEvents {
   readonly atNs: IntColumn = this.#columns.add();
   readonly watcher: IntColumn = this.#columns.add();
   readonly member: IntColumn = this.#columns.add();
-  readonly key: ContentColumn;
+  readonly key: IntColumn;
   /** The code of the value that was written. Set only for puts. */
-  readonly value: ContentColumn;
-  readonly revision: ContentColumn;
-  readonly version: ContentColumn;
+  readonly value: IntColumn;
+  readonly revision: IntColumn;
+  readonly version: IntColumn;
   readonly #response = this.#columns.add();
+  /** The rows of the contents that `deliveries` records had, by their JSON. */
+  readonly #known = new Map<string, number>();
+  #knownBytes = 0;
+  #sharedContents = 0;
   #length = 0;
   #firstRow = 0;
 
   constructor(texts: OperationTexts = newTexts()) {
     this.texts = texts;
     this.contents = new EventContents(texts);
-    this.key = new ContentColumn(this.content, this.contents.key);
-    this.value = new ContentColumn(this.content, this.contents.value);
-    this.revision = new ContentColumn(this.content, this.contents.revision);
-    this.version = new ContentColumn(this.content, this.contents.version);
+    this.key = new ContentColumn(this, this.contents.key);
+    this.value = new ContentColumn(this, this.contents.value);
+    this.revision = new ContentColumn(this, this.contents.revision);
+    this.version = new ContentColumn(this, this.contents.version);
   }
 
   /**
@@ -86,6 +106,11 @@ export class WatchEvents {
     return this.#firstRow;
   }
 
+  /** @internal How many events of `deliveries` records took no row of `contents`, since an earlier record had them. */
+  get sharedContents(): number {
+    return this.#sharedContents;
+  }
+
   /** @internal Frees the rows before `row`, and the contents that only they use. The others keep their numbers. */
   release(row: number): void {
     this.#firstRow = Math.max(this.#firstRow, row);
@@ -94,6 +119,7 @@ export class WatchEvents {
     for (let kept = this.#firstRow; kept < this.#length; kept++)
       firstContent = Math.min(firstContent, this.content.get(kept));
     this.contents.release(firstContent);
+    this.#forgetContents();
   }
 
   isDelete(row: number): boolean {
@@ -145,26 +171,43 @@ export class WatchEvents {
   }
 
   add(record: WatchEventRecord | DeliveriesRecord): void {
-    const { members } = this.texts;
-    if (record.type !== "deliveries") {
-      this.deliver(
-        this.contents.add(record),
-        record.watcher,
-        members.code(record.member),
-        record.atNs,
-        record.response,
-      );
+    if (record.type === "deliveries") {
+      this.addDeliveries(record);
       return;
     }
-    const contents = record.events.map((content) => this.contents.add(content));
-    const codes = record.members.map((name) => members.code(name));
-    let atNs = record.startNs;
-    for (let at = 0; at < record.event.length; at++) {
-      const content = contents[record.event[at] as number] as number;
-      const member = codes[record.member[at] as number] as number;
-      atNs += record.afterNs[at] as number;
-      this.deliver(content, record.watcher[at] as number, member, atNs, record.response[at] ?? undefined);
+    const member = this.texts.members.code(record.member);
+    this.deliver(this.contents.add(record), record.watcher, member, record.atNs, record.response);
+  }
+
+  /** @internal Appends the record's deliveries that arrived before `untilNs`. */
+  addDeliveries(record: DeliveriesRecord, untilNs: number = Number.POSITIVE_INFINITY): void {
+    const contents: number[] = [];
+    const members = record.members.map((name) => this.texts.members.code(name));
+    forEachDelivery(record, (event, watcher, member, atNs, response) => {
+      if (atNs >= untilNs) return;
+      contents[event] ??= this.#contentRow(record.events[event] as EventContent);
+      this.deliver(contents[event], watcher, members[member] as number, atNs, response);
+    });
+  }
+
+  /** A large response fills a record with distinct events, so the next watcher's deliveries are in another record. */
+  #contentRow(content: EventContent): number {
+    const json = JSON.stringify(content);
+    const known = this.#known.get(json);
+    if (known !== undefined) {
+      this.#sharedContents++;
+      return known;
     }
+    if (this.#knownBytes >= KNOWN_MAX_BYTES) this.#forgetContents();
+    const row = this.contents.add(content);
+    this.#known.set(json, row);
+    this.#knownBytes += json.length + ENTRY_BYTES;
+    return row;
+  }
+
+  #forgetContents(): void {
+    this.#known.clear();
+    this.#knownBytes = 0;
   }
 
   /** @internal Appends rows of another table. `change` is applied once to each of their contents. */
@@ -189,6 +232,19 @@ export class WatchEvents {
     const content = this.contents.record(this.content.get(row));
     const member = this.texts.members.text(this.member.get(row));
     return eventRecord(content, this.watcher.get(row), member, this.atNs.get(row), this.response(row));
+  }
+}
+
+/** Visits the record's deliveries in order. `event` and `member` are positions in its `events` and `members`. */
+export function forEachDelivery(
+  record: DeliveriesRecord,
+  visit: (event: number, watcher: number, member: number, atNs: number, response: number | undefined) => void,
+): void {
+  const { event, watcher, member, response, afterNs } = record;
+  let atNs = record.startNs;
+  for (let at = 0; at < event.length; at++) {
+    atNs += afterNs[at] as number;
+    visit(event[at] as number, watcher[at] as number, member[at] as number, atNs, response[at] ?? undefined);
   }
 }
 

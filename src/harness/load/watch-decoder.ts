@@ -49,6 +49,7 @@ export class WatchDecoder {
 
   #response(received: Uint8Array): WatchResponse {
     if (this.#latest === null || Buffer.compare(this.#latest.bytes, received) !== 0) {
+      // The connection reuses its buffer.
       const bytes = Buffer.from(received);
       this.#latest = { bytes, response: this.#decode(bytes) };
     }
@@ -77,7 +78,7 @@ export class WatchDecoder {
     const hash = this.#hashOf(received);
     const known = this.#known.get(hash);
     if (known !== undefined && Buffer.compare(known.bytes, received) === 0) return known.event;
-    // A decoded event has views of its bytes, which must outlast the connection's buffer.
+    // A view would keep the whole response in memory, which `#knownBytes` does not count.
     const bytes = received.slice();
     const event = Event.decode(bytes);
     if (this.#knownBytes >= KNOWN_MAX_BYTES) {

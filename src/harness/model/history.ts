@@ -236,6 +236,11 @@ export function sharesEvents(watchers: number): boolean {
   return watchers > FEW_WATCHERS_MAX;
 }
 
+/** Whether the history of a run has its watch events as `deliveries` records. */
+export function packsEvents({ version, watchers }: HistoryHeader): boolean {
+  return version === 3 && sharesEvents(watchers);
+}
+
 /** The key range and event filter of a watch. */
 export interface WatchSelection {
   /** Start of the range, inclusive. */

@@ -39,7 +39,10 @@ const SUGGESTED_SHARE = 0.9;
 
 /** The epochs of the plan's run, or null if it keeps one whole history. */
 export function epochsOf(plan: Plan, registry: Registry): EpochPlan | null {
-  const isTooLong = excessOf(expectedAmounts(plan, registry)) !== null;
+  const scheduled = scheduledAmounts(plan);
+  // One history can hold more deliveries than events, but in gigabytes of memory, so epochs start at the lower limit.
+  const unshared = { ...scheduled, events: scheduled.deliveries };
+  const isTooLong = excessOf(expectedAmounts(plan, registry, unshared)) !== null;
   const isWanted = asksForEpochs(plan) || (isTooLong && whyStateGrows(plan, registry) === null);
   return isWanted && whyWhole(plan, registry) === null ? (plan.epochs ?? DEFAULT_EPOCHS) : null;
 }
@@ -175,10 +178,10 @@ function scheduledAmounts(plan: Plan): Pick<Amounts, "operations" | "events" | "
 }
 
 /** Adds the workloads' records. Most of their clients wait for each response, so a slow store gets fewer. */
-function expectedAmounts(plan: Plan, registry: Registry): Partial<Amounts> {
+function expectedAmounts(plan: Plan, registry: Registry, ofPhases = scheduledAmounts(plan)): Partial<Amounts> {
   const isLong = loadDurationMs(plan) >= LONG_WORKLOAD_SECONDS * 1000;
   const workloads = registry.workloads.filter(({ isScheduled }) => isLong || isScheduled);
-  return withWorkloads(scheduledAmounts(plan), plan, workloads);
+  return withWorkloads(ofPhases, plan, workloads);
 }
 
 function withWorkloads(ofPhases: Partial<Amounts>, plan: Plan, workloads: readonly WorkloadKind[]): Partial<Amounts> {

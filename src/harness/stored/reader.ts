@@ -5,7 +5,7 @@ import { displayName, readBytes } from "../../env/node/text-files.ts";
 import { unpackDeliveries } from "../history/deliveries.ts";
 import { RecordError } from "../history/fields.ts";
 import { isListLine, ListDecoder } from "../history/list-differences.ts";
-import { readHeader, readLine } from "../history/records.ts";
+import { readHeader, readLine, readRecord } from "../history/records.ts";
 import type { DeliveriesRecord, HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RunFileError } from "./run-file-error.ts";
 
@@ -103,8 +103,11 @@ async function* recordsOf(
   { isWanted = () => true, unpacks }: Reading,
   lists: ListDecoder | null,
 ): AsyncGenerator<HistoryRecord | DeliveriesRecord> {
-  const read = (input: unknown, line: number): HistoryRecord | DeliveriesRecord | null =>
-    lists !== null && isListLine(input) ? lists.read(input) : readLine(input, line);
+  const read = (input: unknown, line: number): HistoryRecord | DeliveriesRecord | null => {
+    // Only version 3 has a decoder of lists, and compact records.
+    if (lists === null) return readRecord(input, line);
+    return isListLine(input) ? lists.read(input) : readLine(input, line);
+  };
   // A later list may repeat the keys of one that is not wanted.
   const isNeeded = (line: string): boolean => isWanted(line) || line.startsWith('{"type":"list-keys"');
   // The `finally` also closes the file when the consumer stops early.

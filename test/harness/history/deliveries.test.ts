@@ -1,15 +1,22 @@
 /** `deliveries` records stand for exactly the `event` records that they replace. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
 import { HistoryCursor } from "../../../src/harness/history/cursor.ts";
 import { DELIVERIES_MAX } from "../../../src/harness/history/deliveries.ts";
 import { Lines } from "../../../src/harness/history/lines.ts";
+import type { IntColumn } from "../../../src/harness/history/numbers.ts";
 import { Recorder } from "../../../src/harness/history/recorder.ts";
 import type { HistoryHeader, HistoryRecord } from "../../../src/harness/model/history.ts";
+import { readSurroundings } from "../../../src/harness/report/run/incidents/surroundings.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
+import { RUN_FILES } from "../../../src/harness/stored/run-files.ts";
+import { removeOnExit } from "../../support/resources.ts";
 
 const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
 const NAMES = { members: ["n1", "n2"], clients: [0], watchers: [0, 1], phases: ["load"], keyText: String };
@@ -55,6 +62,11 @@ test("an invalid record is rejected with its line and field", async () => {
     await assert.rejects(recordsIn(FIXTURE.replace(right, wrong)), { message: `file:3: ${message}` });
 });
 
+test("only version 3 has the record", async () => {
+  for (const version of [1, 2])
+    await assert.rejects(recordsIn(FIXTURE.replace('"version":3', `"version":${version}`)), /file:3: type: expected/);
+});
+
 test("packing keeps every field, time and order, and starts above 100 watchers", async () => {
   const recorder = new Recorder(NAMES);
   const previous = { value: recorder.foreign("old"), createRevision: 1, modRevision: 1, version: 1, lease: "a" };
@@ -77,6 +89,62 @@ test("a file that breaks off within a response has none of its events", async ()
   for (let key = 0; key < 2 * DELIVERIES_MAX; key++) recorder.event(0, 3, { ...PUT, key, revision: 3 });
   const tables = await readTables("file", [], { content: bytesOf(textOf(recorder).slice(0, -10)) });
   assert.deepEqual([tables.isTruncated, tables.watchEvents.length], [true, 1]);
+});
+
+test("a file that breaks off keeps the responses before the last one in its last line", async () => {
+  const recorder = new Recorder(NAMES);
+  for (const atNs of [1, 2, 3]) recorder.event(0, atNs, { ...PUT, revision: 1 + atNs });
+  for (let key = 0; key < DELIVERIES_MAX; key++) recorder.event(0, 4, { ...PUT, key, revision: 5 });
+  const { watchEvents } = await readTables("file", [], { content: bytesOf(textOf(recorder).slice(0, -10)) });
+  assert.deepEqual([watchEvents.length, watchEvents.contents.length, watchEvents.atNs.get(2)], [3, 3, 3]);
+});
+
+test("responses of more events than a line holds share them after reading, and count so against the heap", async () => {
+  const recorder = new Recorder(NAMES);
+  const contents = Array.from({ length: 1000 }, (_, at) => recorder.event(0, 1, { ...PUT, revision: 2 + at }));
+  for (let atNs = 2; atNs <= 20; atNs++) for (const content of contents) recorder.repeatEvent(1, atNs, atNs, content);
+  recorder.event(0, 21, { ...PUT, lease: "a" });
+  const text = textOf(recorder);
+  const { watchEvents } = await readTables("file", [], { content: bytesOf(text), bytesMax: 1e6 });
+  assert.equal(watchEvents.contents.length, 1001);
+  const records = Array.from({ length: watchEvents.length }, (_, row) => watchEvents.record(row));
+  assert.deepEqual(records, [...recorder.records()]);
+  await assert.rejects(readTables("file", [], { content: bytesOf(text), bytesMax: 7e5 }), /too many records/);
+});
+
+test("setting a column changes one delivery, and not those that share its event", () => {
+  const recorder = new Recorder(NAMES);
+  const content = recorder.event(0, 1, { ...PUT, createRevision: 2, lease: "a", previous: null });
+  recorder.repeatEvent(1, 2, 1, content);
+  const events = recorder.watchEvents;
+  const first = events.record(0);
+  const second = events.record(1);
+  const changes: [IntColumn, number][] = [
+    [events.key, events.texts.keys.code("other")],
+    [events.value, 7],
+    [events.revision, 8],
+    [events.version, 9],
+  ];
+  for (const [column, value] of changes) column.set(0, value);
+  for (const [column, value] of changes) assert.equal(column.get(0), value);
+  assert.deepEqual(events.record(0), { ...first, key: "other", value: "7", revision: 8, version: 9 });
+  assert.deepEqual(events.record(1), second);
+});
+
+test("an incident shows a delivery from the middle of a line that follows much later requests", async (t) => {
+  const recorder = new Recorder(NAMES);
+  for (const seconds of [1, 20, 26]) recorder.event(0, seconds * 1e9, { ...PUT, revision: 1 + seconds });
+  const [header, deliveries] = textOf(recorder).split("\n");
+  const late = { ...JSON.parse(FIXTURE.split("\n")[1] as string), intendedNs: 40e9, startNs: 40e9, endNs: 41e9 };
+  const times = { startNs: 20e9 - 2, endNs: 20e9 - 1 };
+  const step = { actor: "client 0", member: "n1", ...times, outcome: "ok", request: "", response: "" } as const;
+  for (const lines of [[deliveries], [JSON.stringify(late), deliveries]]) {
+    const folder = mkdtempSync(join(tmpdir(), "faultline-test-"));
+    t.after(removeOnExit(folder));
+    writeFileSync(join(folder, RUN_FILES.history), gzipSync(`${[header, ...lines].join("\n")}\n`));
+    const [found] = await readSurroundings(folder, [{ steps: [step], keys: ["0"] }]);
+    assert.deepEqual(found?.related.take().items, [recorder.watchEvents.record(1)]);
+  }
 });
 
 test("an event is not repeated after its epoch, and a delivery that was held back keeps its content", () => {

@@ -1,4 +1,4 @@
-/** One bad delivery to one of 10,000 watchers is found: in memory, in the stored file, and in epochs. */
+/** One bad delivery to one of 1,000 watchers is found: in memory, in the stored file, and in epochs. */
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,6 +8,7 @@ import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { type Carry, checkEpoch } from "../../../src/harness/checks/epochs/step.ts";
+import { DELIVERIES_MAX } from "../../../src/harness/history/deliveries.ts";
 import { LoadDriver } from "../../../src/harness/load/driver.ts";
 import type { EpochSpan } from "../../../src/harness/model/epochs.ts";
 import type { HistoryHeader } from "../../../src/harness/model/history.ts";
@@ -23,10 +24,12 @@ import type { Event } from "../../../src/proto/gen/mvccpb.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import { checkOne } from "../checks/check-one.ts";
+import { TINY_MARGINS } from "../checks/epochs/cases.ts";
 import { asStored, MODEL_OPTIONS } from "../checks/epochs/equivalence.ts";
 import { TinyServer } from "./tiny-server.ts";
 
-const WATCHERS = 10_000;
+/** Enough that the deliveries fill more than one line of the history. */
+const WATCHERS = 1000;
 const KEYS = 8;
 const LONG_MS = 60_000;
 const ONE_PUT: Phase = {
@@ -149,7 +152,7 @@ test("a wrong, a missing, a duplicated and a reordered event are found in a whol
   await putThrough(scene, LAST);
   await log.end();
   const { operations, watchEvents } = recorder;
-  assert.ok(watchEvents.length > 4 * WATCHERS);
+  assert.ok(watchEvents.length > DELIVERIES_MAX);
   // The wrong event may displace the right one from the decoder, which is then recorded again.
   assert.ok(watchEvents.contents.length <= 2 * operations.length + 2, "each event is recorded once");
   assertFound(scene, [checkOne("watch", { operations, watchEvents, ...recorder.lists() })]);
@@ -179,13 +182,17 @@ test("they are found in epochs, of which each put ends one", async (t) => {
   spans.push(await log.end(nowNs()));
   assert.ok(spans.length > 4);
   const results: CheckResult[] = [];
+  const options = { ...MODEL_OPTIONS, checks: ["watch"], margins: { ...TINY_MARGINS, inFlightNs: 0 } };
+  const cuts: number[] = [];
   let carry: Carry | null = null;
   for (const span of spans) {
     const tables = await readTables(historyOf(epochFolder(folder, span.epoch)), []);
-    const result = checkEpoch(carry, { ...tables, ...span }, { ...MODEL_OPTIONS, checks: ["watch"] });
+    const result = checkEpoch(carry, { ...tables, ...span }, options);
     carry = asStored(result.carry).carry;
     results.push(...result.checks);
+    if (!span.isLast) cuts.push(carry.model.past?.cut ?? 0);
   }
+  assert.ok(Math.max(...cuts) >= WRONG, `the log is cut after a spoiled delivery: ${cuts}`);
   assertFound(scene, results);
   assert.equal(results.at(-1)?.judged, driver.recorder.watchEvents.length);
 });

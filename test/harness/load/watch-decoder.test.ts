@@ -27,6 +27,13 @@ test("an event is shared between responses, and outlasts the buffer in which it 
   assert.deepEqual(Buffer.from(second?.kv?.value ?? []), kv.value);
 });
 
+test("a known event does not keep the rest of its response in memory", () => {
+  const { response } = new WatchDecoder(2).method;
+  const [event] = response.decode(WatchResponse.encode(RESPONSE)).events;
+  assert.ok(event?.kv != null);
+  assert.ok(event.kv.value.buffer.byteLength <= Event.encode(event).length);
+});
+
 test("a response that differs from a known one in any bit is decoded as itself", () => {
   const { response } = new WatchDecoder(2).method;
   const right = Uint8Array.from(WatchResponse.encode(RESPONSE));

@@ -29,6 +29,12 @@ test("a plan has epochs only if it asks for them or does not fit one history", (
     assert.deepEqual(modeOf(open(10), "1m", { ...COMPACTING, ...asked }), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
+test("a plan with many watchers gets epochs above 25,000,000 deliveries, although one history holds more", () => {
+  const more = { ...COMPACTING, clients: { watchersPerMember: 100 } };
+  assert.deepEqual(modeOf(open(1000), "27m", more), { epochs: null, said: "" });
+  assert.deepEqual(modeOf(open(1000), "28m", more), { epochs: DEFAULT_EPOCHS, said: "" });
+});
+
 test("keepalives that would fill a history get epochs, or a refusal if nothing compacts", () => {
   const more = { ...COMPACTING, leases: { count: 100, ttl: "5s", keepAliveEvery: "1s" } };
   assert.match(

@@ -62,11 +62,13 @@ export async function readTables(
     for await (const record of records) {
       if (++count % RECORDS_PER_STATUS === 0) onProgress?.(`reading the history: ${plural(count, "record")}`);
       bytes += bytesOf(record);
-      if (bytes - bytesSavedBy(sharedKeys()) > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
+      const savedBytes = bytesSavedBy(sharedKeys(), watchEvents.sharedContents);
+      if (bytes - savedBytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
       if (record.type === "event" || record.type === "deliveries") {
-        if ((record.type === "event" ? record.atNs : record.startNs) !== responseNs) endResponse();
+        const endNs = record.type === "event" ? record.atNs : record.endNs;
+        if (endNs !== responseNs) endResponse();
         response.push(record);
-        responseNs = record.type === "event" ? record.atNs : record.endNs;
+        responseNs = endNs;
         continue;
       }
       endResponse();
@@ -78,6 +80,8 @@ export async function readTables(
   } catch (error) {
     // Only a history recorded by faultline is known to be complete up to the start of its last request.
     if (!(error instanceof HistoryError && error.truncated) || header.run === "") throw error;
+    // A `deliveries` record also holds the responses before its last one, which are complete.
+    for (const record of response) if (record.type === "deliveries") watchEvents.addDeliveries(record, responseNs);
     operations.endAt(lastNs);
     others = others.map((record) => endedAt(record, lastNs));
     doubts.push(error.message);

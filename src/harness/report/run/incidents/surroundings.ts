@@ -1,7 +1,7 @@
 /** Reads the operations of a finding, and those around them, from the history. Memory does not grow with its size. */
 
-import type { OperationRecord } from "../../../model/history.ts";
-import { openRunHistory } from "../../../stored/open-run.ts";
+import { type OperationRecord, packsEvents } from "../../../model/history.ts";
+import { openRunHistory, readRunHeader } from "../../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../../stored/reader.ts";
 import { type DrawnRecord, type DrawnStep, isDrawnRecord, touches } from "../step-records.ts";
 import { Nearest } from "./nearest.ts";
@@ -57,17 +57,23 @@ export async function readSurroundings(
   if (times.length === 0) return all;
   // Operations are stored in order of their call, but other records in order of their return: hence twice the reach.
   const untilNs = Math.max(...times) + 2 * REACH_NS;
+  // A `deliveries` line may follow much later requests, so only a later delivery shows that nothing near is to come.
+  const isPacked = packsEvents(await readRunHeader(folder));
+  const lastType = isPacked ? "event" : "operation";
   // Parsing is most of the cost of reading, so lines that are far from every step are skipped by their text.
-  const isFar = (ns: number): boolean => ns <= untilNs && times.every((time) => Math.abs(ns - time) >= REACH_NS);
   const isWanted = (line: string): boolean => {
     const [, start, end = start] = /"startNs":(\d+),"endNs":(\d+),/.exec(line) ?? /"atNs":(\d+),/.exec(line) ?? [];
-    return start === undefined || !isFar(Number(start)) || !isFar(Number(end));
+    if (start === undefined) return true;
+    const fromNs = Number(start) - REACH_NS;
+    const toNs = Number(end) + REACH_NS;
+    const mayBeLast = Number(end) > untilNs && !(isPacked && hasNoDeliveries(line));
+    return mayBeLast || times.some((ns) => ns > fromNs && ns < toNs);
   };
   const { records } = await openRunHistory(folder, isWanted);
   for await (const record of records) {
     if (!isDrawnRecord(record)) continue;
     const [startNs, endNs] = record.type === "event" ? [record.atNs, record.atNs] : [record.startNs, record.endNs];
-    if (record.type === "operation" && startNs > untilNs) break;
+    if (record.type === lastType && startNs > untilNs) break;
     for (const { steps, keys, times, related, others } of all) {
       let distance = Number.POSITIVE_INFINITY;
       for (const ns of times) distance = Math.min(distance, Math.abs(startNs - ns), Math.abs(endNs - ns));
