@@ -28,6 +28,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   readonly appRanges?: FaultKind["ranges"];
   /** The fault exists only for a plan's applications, so a nemesis never chooses it. */
   readonly needsApp?: true;
+  /** @internal The cluster loses the fault's members, in the sense of a target file's promise. */
+  readonly losesMembers?: true;
   /**
    * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
    * be empty when a nemesis chooses them later.

@@ -15,6 +15,7 @@ export const KILL: BuiltInFault<TakeDownSettings> = {
   description:
     "Kills a member, or all members, with SIGKILL, and restarts it on its data directory when the fault ends.",
   explains: EXPLAINS.absence,
+  losesMembers: true,
   settings: z.strictObject({
     app: optionalApp,
     member: wordMemberOrSite([...MEMBER_ROLES, "all"], true).describe(someMembers.description ?? ""),

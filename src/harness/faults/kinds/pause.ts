@@ -18,6 +18,7 @@ export const PAUSE: BuiltInFault<{ readonly member: MemberChoice }> = {
   name: "pause",
   description: "Freezes a member's process (SIGSTOP). Its connections stay open and its clock keeps running.",
   explains: EXPLAINS.absence,
+  losesMembers: true,
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["pause"],
   endsLeases: true,

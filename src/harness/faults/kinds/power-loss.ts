@@ -13,6 +13,7 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
   description:
     "Kills a member, or all members, and discards everything that its file system had not synced. It restarts on the remaining data when the fault ends.",
   explains: EXPLAINS.absence,
+  losesMembers: true,
   settings: takeDownSettings,
   ranges: {
     takesDown: true,

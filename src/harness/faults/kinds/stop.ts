@@ -15,6 +15,7 @@ export const STOP: BuiltInFault<{ readonly member: MemberChoice }> = {
   description:
     "Stops a member gracefully (SIGTERM), as for host maintenance, and restarts it on its data directory when the fault ends.",
   explains: EXPLAINS.absence,
+  losesMembers: true,
   settings: z.strictObject({ app: optionalApp, member: oneMemberOrInstance }),
   targetCommands: ["stop"],
   endsLeases: true,

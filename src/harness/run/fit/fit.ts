@@ -50,8 +50,6 @@ const CLIENTS_WITHOUT: Readonly<Record<string, object>> = {
   "clients.rewatchEvery": { watchAgainEveryMs: undefined },
   "clients.watchFrom": { watchFrom: undefined },
 };
-/** The faults by which a process is lost, in the sense of a target file's promise. */
-const LOSSES: readonly string[] = ["kill", "stop", "pause", "partition", "power-loss"];
 
 /** A fault's `role`. Undefined stands for the role that serves the clients. */
 type RoleName = PlannedFault["role"];
@@ -299,7 +297,8 @@ class Fitter {
    * never fails over.
    */
   #variantsOf(planned: PlannedFault, kept: readonly PlannedFault[]): readonly PlannedFault[] {
-    const [first = [], ...others] = LOSSES.includes(planned.fault.kind) ? this.#plans.map(redundantRoles) : [];
+    const isLoss = kindOf(planned.fault.kind, this.#registry)?.losesMembers === true;
+    const [first = [], ...others] = isLoss ? this.#plans.map(redundantRoles) : [];
     const redundant = first.filter((role) => others.every((roles) => roles.includes(role)));
     const onElecting = this.#targets
       .flatMap((target) => (isFileTarget(target) ? target.roles : []))
