@@ -39,7 +39,9 @@ test("all API servers list again after the partition, in an interval of their ow
     PLUGIN,
   );
   t.after(async () => {
+    // After a failure, the plugin's fault may never end, and only a second signal stops the run.
     running.process.kill("SIGINT");
+    running.process.kill("SIGTERM");
     await running.ended;
     workspace.remove();
   });

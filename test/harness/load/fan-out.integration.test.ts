@@ -1,4 +1,4 @@
-/** One bad delivery to one of 1,000 watchers is found: in memory, in the stored file, and in epochs. */
+/** One bad delivery to one of many watchers is found: in memory, in the stored file, and in epochs. */
 import assert from "node:assert/strict";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,6 +21,7 @@ import { epochFolder } from "../../../src/harness/stored/epochs/files.ts";
 import { historyOf } from "../../../src/harness/stored/run-files.ts";
 import { WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import type { Event } from "../../../src/proto/gen/mvccpb.ts";
+import { runs } from "../../support/effort.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 import { removeOnExit } from "../../support/resources.ts";
 import { checkOne } from "../checks/check-one.ts";
@@ -28,8 +29,8 @@ import { TINY_MARGINS } from "../checks/epochs/cases.ts";
 import { asStored, MODEL_OPTIONS } from "../checks/epochs/equivalence.ts";
 import { TinyServer } from "./tiny-server.ts";
 
-/** Enough that the deliveries fill more than one line of the history. */
-const WATCHERS = 1000;
+/** Enough that the deliveries fill more than one line of the history, and ten times as many at night. */
+const WATCHERS = runs(1) > 1 ? 10_000 : 1000;
 const KEYS = 8;
 const LONG_MS = 60_000;
 const ONE_PUT: Phase = {

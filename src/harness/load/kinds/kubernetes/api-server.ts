@@ -156,6 +156,7 @@ export class ApiServer {
     const listed = await this.#pages(connection, () => this.#running, start);
     if (listed.kind === "paused") this.#pausedRelist = listed.next;
     if (listed.kind !== "compacted") return listed.kind;
+    if (!this.#running) return "paused";
     const whole = { from: this.#options.keys.text(0), limit: 0, revision: 0, countOnly: false, stream: false };
     return (await this.#range(connection, whole)).kind === "ok" ? "completed" : "failed";
   }
