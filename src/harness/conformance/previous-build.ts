@@ -1,6 +1,6 @@
 /** `conformance --against`: a store is held to the rows that its previous build passes. */
 import { statusText } from "./result.ts";
-import { isHarmful, type RowResult } from "./verdict.ts";
+import { hasOtherError, isHarmful, type RowResult } from "./verdict.ts";
 
 /** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
 export function needsPreviousBuild({ status, cause }: RowResult): boolean {
@@ -29,5 +29,6 @@ function isNoWorse(now: RowResult, before: RowResult): boolean {
   if (isHarmful(before)) return true;
   // What was harmless to Kubernetes excuses nothing that harms it.
   if (before.unread) return now.unread === true;
+  if (hasOtherError(before)) return hasOtherError(now);
   return !isHarmful(now) && now.status === before.status && now.cause === before.cause;
 }

@@ -91,10 +91,15 @@ export function byHarm(results: readonly RowResult[]): readonly RowResult[] {
   return results.toSorted((a, b) => harmRank(a) - harmRank(b));
 }
 
+/** Whether the row's request was rightly rejected, but with another text or code. */
+export function hasOtherError({ status, detail }: RowResult): boolean {
+  return status === "wrong" && OTHER_ERROR.test(detail);
+}
+
 /** Whether the row is wrong in more than an error's wording, a maintenance call or a field that Kubernetes ignores. */
 export function isHarmful(result: RowResult): boolean {
-  const { status, unread, detail } = result;
-  return status === "wrong" && unread !== true && groupOf(result) !== "maintenance" && !OTHER_ERROR.test(detail);
+  const { status, unread } = result;
+  return status === "wrong" && unread !== true && groupOf(result) !== "maintenance" && !hasOtherError(result);
 }
 
 function harmRank(result: RowResult): number {

@@ -222,14 +222,14 @@ test("a row that was harmless in the previous build does not excuse a harmful di
 });
 
 test("a row that only worded its error differently excuses neither a success nor a refusal or silence", () => {
-  const rowsOf = (status: RowStatus, text?: string) =>
-    targetWith({ "txn.update": status }, text === undefined ? {} : { text }).target.rows.filter(
-      ({ id }) => id === "txn.update",
-    );
-  const worded = rowsOf("wrong", "UNKNOWN 'oops', expected 'etcdserver: key is not provided'");
-  const later = [worded, rowsOf("wrong"), rowsOf("unsupported"), rowsOf("not-tested")];
-  const kinds = later.map((rows) => exemptUnchanged(rows, worded, "old")[0].exemption?.kind);
-  assert.deepEqual(kinds, ["previous-build", undefined, undefined, undefined]);
+  for (const row of ["txn.update", "maintenance.status"]) {
+    const rowsOf = (status: RowStatus, text?: string) =>
+      targetWith({ [row]: status }, text === undefined ? {} : { text }).target.rows.filter(({ id }) => id === row);
+    const worded = rowsOf("wrong", "UNKNOWN 'oops', expected 'etcdserver: key is not provided'");
+    const later = [worded, rowsOf("wrong"), rowsOf("unsupported"), rowsOf("not-tested")];
+    const kinds = later.map((rows) => exemptUnchanged(rows, worded, "old")[0].exemption?.kind);
+    assert.deepEqual(kinds, ["previous-build", undefined, undefined, undefined], row);
+  }
 });
 
 test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
