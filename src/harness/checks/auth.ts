@@ -98,7 +98,7 @@ export const AUTH: CheckKind = {
     const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
     const checked = served + permissions.served + permissions.denied;
     if (permissions.unanswered !== undefined && violations === 0) {
-      const untested = `No member responded to these requests, so their rights are untested: ${permissions.unanswered.join(", ")}.`;
+      const untested = `No member responded to these requests, so their rights are untested: ${permissions.unanswered.join(", ")}.${gaps}`;
       return findings.result(AUTH, checked, "missing-data", untested);
     }
     return findings.result(AUTH, checked, lacksData ? "missing-data" : "valid", summary);

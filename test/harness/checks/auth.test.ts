@@ -67,6 +67,8 @@ test("the summary names a request that the store refused for another reason than
   const { verdict, summary } = await resultOf(LATE, { n1: false }, [entry]);
   assert.equal(verdict, "valid");
   assert.match(summary, /their rights are untested: downgrade\.$/);
+  const unanswered = { ...entry, data: { kind: "unanswered", requests: ["auth-disable"] } };
+  assert.match((await resultOf(LATE, { n1: false }, [unanswered, entry])).summary, /auth-disable\..*downgrade\.$/);
 });
 
 test("a member that does not respond makes the check inconclusive", async () => {
