@@ -2,7 +2,8 @@
  * Translates positions in a bundle to positions in the source, for log lines, stack traces and CPU profiles. It
  * searches a table next to the bundle, because parsing a source map of that size blocks the event loop for over 100 ms.
  *
- * The table is a row count, the rows in the bundle's order, and the source files as JSON, relative to the bundle.
+ * The table has the number of the bundle's lines; the index of each line's first row, and then the number of rows; the
+ * rows in the bundle's order; and the source files as JSON, relative to the bundle.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -25,28 +26,34 @@ export interface Mapping {
 
 const BUNDLE_SUFFIX = ".bundle.js";
 const COUNT_BYTES = 4;
-/** The offsets of a row's fields. `line` has 32 bits, the others 16. */
-const AT = { line: 0, column: 4, source: 6, sourceLine: 8, sourceColumn: 10 } as const;
-const ROW_BYTES = 12;
+/** The offsets of a row's fields, which have 16 bits each. */
+const AT = { column: 0, source: 2, sourceLine: 4, sourceColumn: 6 } as const;
+const ROW_BYTES = 8;
 
 export function positionsFile(bundle: string): string {
   return `${bundle}.positions`;
 }
 
-/** Throws RangeError if a number does not fit its field. */
+/** `mappings` are in the bundle's order. Throws RangeError if a number does not fit its field. */
 export function encodePositions(sources: readonly string[], mappings: readonly Mapping[]): Uint8Array {
-  const bytes = Buffer.alloc(COUNT_BYTES + mappings.length * ROW_BYTES);
-  bytes.writeUInt32LE(mappings.length);
-  for (const [row, mapping] of mappings.entries()) {
-    const at = COUNT_BYTES + row * ROW_BYTES;
-    bytes.writeUInt32LE(mapping.line, at + AT.line);
-    for (const field of ["column", "source", "sourceLine", "sourceColumn"] as const)
-      bytes.writeUInt16LE(mapping[field], at + AT[field]);
+  const lines = (mappings.at(-1)?.line ?? -1) + 1;
+  const head = Buffer.alloc(COUNT_BYTES * (lines + 2));
+  head.writeUInt32LE(lines);
+  let first = 0;
+  for (let line = 0; line <= lines; line++) {
+    while ((mappings[first]?.line ?? lines) < line) first++;
+    head.writeUInt32LE(first, COUNT_BYTES * (line + 1));
   }
-  return Buffer.concat([bytes, Buffer.from(JSON.stringify(sources))]);
+  const rows = Buffer.alloc(mappings.length * ROW_BYTES);
+  for (const [row, mapping] of mappings.entries())
+    for (const field of ["column", "source", "sourceLine", "sourceColumn"] as const)
+      rows.writeUInt16LE(mapping[field], row * ROW_BYTES + AT[field]);
+  return Buffer.concat([head, rows, Buffer.from(JSON.stringify(sources))]);
 }
 
 interface Table {
+  readonly lines: number;
+  readonly firstRows: Buffer;
   readonly rows: Buffer;
   readonly sources: readonly string[];
 }
@@ -60,17 +67,13 @@ export function sourcePosition(position: Position): Position {
   if (!file.endsWith(BUNDLE_SUFFIX)) return position;
   if (!tables.has(file)) tables.set(file, readTable(file));
   const table = tables.get(file);
-  if (!table) return position;
-  const { rows, sources } = table;
-  let after = 0;
-  for (let end = rows.length / ROW_BYTES; after < end; ) {
-    const middle = (after + end) >>> 1;
-    const at = middle * ROW_BYTES;
-    if ((rows.readUInt32LE(at + AT.line) - line || rows.readUInt16LE(at + AT.column) - column) <= 0) after = middle + 1;
-    else end = middle;
-  }
+  if (!table || line < 0 || line >= table.lines) return position;
+  const { firstRows, rows, sources } = table;
+  const first = firstRows.readUInt32LE(COUNT_BYTES * line);
+  let after = firstRows.readUInt32LE(COUNT_BYTES * (line + 1));
+  while (after > first && rows.readUInt16LE((after - 1) * ROW_BYTES + AT.column) > column) after--;
+  if (after === first) return position;
   const at = (after - 1) * ROW_BYTES;
-  if (after === 0 || rows.readUInt32LE(at + AT.line) !== line) return position;
   return {
     file: join(dirname(file), sources[rows.readUInt16LE(at + AT.source)] ?? ""),
     line: rows.readUInt16LE(at + AT.sourceLine),
@@ -81,8 +84,15 @@ export function sourcePosition(position: Position): Position {
 function readTable(bundle: string): Table | null {
   try {
     const bytes = readFileSync(positionsFile(bundle));
-    const end = COUNT_BYTES + bytes.readUInt32LE() * ROW_BYTES;
-    return { rows: bytes.subarray(COUNT_BYTES, end), sources: JSON.parse(bytes.toString("utf8", end)) };
+    const lines = bytes.readUInt32LE();
+    const rowsAt = COUNT_BYTES * (lines + 2);
+    const sourcesAt = rowsAt + bytes.readUInt32LE(rowsAt - COUNT_BYTES) * ROW_BYTES;
+    return {
+      lines,
+      firstRows: bytes.subarray(COUNT_BYTES, rowsAt),
+      rows: bytes.subarray(rowsAt, sourcesAt),
+      sources: JSON.parse(bytes.toString("utf8", sourcesAt)),
+    };
   } catch {
     return null;
   }
