@@ -7,6 +7,9 @@
 /** The environment variable that gives the server the file's path. */
 export const CONTROL_VARIABLE = "FAULTLINE_CONTROL";
 
+/** The environment variable with which a plan sets the size of WAL segments, on servers that read the control file. */
+export const WAL_SEGMENT_VARIABLE = "FAULTLINE_WAL_SEGMENT_BYTES";
+
 /** How a member's clocks differ from the host's. Times are nanoseconds of the host's CLOCK_MONOTONIC. */
 export interface ClockSetting {
   readonly sinceNs: number;
@@ -24,17 +27,30 @@ export interface ClockSetting {
  */
 export const CLOCK = { version: 0, seen: 4, slots: 8, slotBytes: 32, bytes: 72 } as const;
 
-/** The most lock sites that a member tracks, a power of two. A run of etcd 3.7 reaches about 500. */
-export const SITES_MAX = 2048;
+/** The most sites that a member tracks, a power of two. A run of etcd 3.7 reaches about 1,000. */
+export const SITES_MAX = 4096;
 /** The most faults that can act on one member's sites at a time. */
 export const RULES_MAX = 16;
 
 /** A hash table of the sites, which the member fills: the name's hash, the number of visits, and the name. */
-export const SITE = { hash: 0, visits: 4, name: 8, bytes: 128 } as const;
+export const SITE = { hash: 0, visits: 4, name: 8, bytes: 1024 } as const;
+
+/** The name of a file site begins with a moment and a call, and continues like that of a lock site. */
+export const FILE_MOMENTS = ["before", "after"] as const;
+export const FILE_CALLS = [
+  "create",
+  "mkdir",
+  "rename",
+  "remove",
+  "truncate",
+  "fallocate",
+  "fsync",
+  "fdatasync",
+] as const;
 
 /**
- * What one fault does at lock sites; every field has 32 bits. The harness writes the fields before `stoppedAt`, and
- * the hashes in `listed`. The member counts its sleeps or visits at each site in `hits`.
+ * What one fault does at sites; every field has 32 bits. The harness writes the fields before `stoppedAt`, and the
+ * hashes in `listed`. The member counts its sleeps or visits at each site in `hits`.
  */
 export const RULE = {
   seed: 0,
@@ -45,15 +61,19 @@ export const RULE = {
   sleepUs: 12,
   /** The visit at which the rule stops the member, once. 0 for a rule that sleeps. */
   stopAtVisit: 16,
-  /** The number of hashes in `listed`. 0 stands for all sites. */
+  /** The number of hashes in `listed`, each of some consecutive words of a name. 0 stands for all sites. */
   listedCount: 20,
   /** 1 if stopping kills the process. 0 if it pauses the visiting goroutine until the rule is disarmed. */
   kills: 24,
+  /** Differs from that of each earlier rule in this slot, and from 0. */
+  serial: 28,
   /** The index of the site at which the rule stopped the member, plus 1. */
-  stoppedAt: 28,
-  listed: 32,
-  hits: (32 + 4 * SITES_MAX) as number,
-  bytes: (32 + 8 * SITES_MAX) as number,
+  stoppedAt: 32,
+  /** If `listed` has one hash: the visits of all sites that match it. */
+  visits: 36,
+  listed: 40,
+  hits: (40 + 4 * SITES_MAX) as number,
+  bytes: (40 + 8 * SITES_MAX) as number,
 } as const;
 export const CERTAIN = 0x10000;
 

@@ -4,13 +4,14 @@
  * FAULTLINE_DISK is set, it names the file through which the harness controls disk faults (faulty-disk.ts). If
  * GOFAIL_HTTP is set, the server has failpoints (failpoints.ts), which GOFAIL_FAILPOINTS can arm at the start. If
  * FAULTLINE_CONTROL is set, it names the file through which the harness controls the clocks (controlled-clock.ts).
+ * FAULTLINE_WAL_SEGMENT_BYTES sets the size of WAL segments.
  */
 
 import { openSync, readFileSync, readSync, writeSync } from "node:fs";
-import { CLOCK, CONTROL_VARIABLE } from "../base/control-file.ts";
+import { CLOCK, CONTROL_VARIABLE, WAL_SEGMENT_VARIABLE } from "../base/control-file.ts";
 import { namedPrng } from "../base/named-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
-import { tinyKnobs } from "../etcd/knobs.ts";
+import { KNOBS, tinyKnobs } from "../etcd/knobs.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { agingOf } from "./aging.ts";
@@ -35,7 +36,7 @@ const controlFile = process.env[CONTROL_VARIABLE];
 // The whole server takes its time from `nodeClock`, so replacing the methods reaches every user.
 if (controlFile !== undefined) Object.assign(nodeClock, controlledClock({ ...nodeClock }, clockControl(controlFile)));
 const own = hooksOf(name);
-const started = typeof own === "string" ? own : withFaultHooks(own);
+const started = typeof own === "string" ? own : withFaultHooks(withSegmentSize(own));
 if (typeof started === "string") {
   process.stderr.write(`${started}\n`);
   process.exitCode = EXIT_USAGE;
@@ -63,6 +64,11 @@ function withTinyKnobs(seed: string): MutationHooks | string {
   if (!/^\d{1,15}$/.test(seed)) return `FAULTLINE_KNOBS: expected a seed (a whole number), found "${seed}"`;
   const member = /--name[= ](\S+)/.exec(flags.join(" "))?.[1] ?? "";
   return { knobs: tinyKnobs(namedPrng(Number(seed), `knobs of ${member}`)) };
+}
+
+function withSegmentSize(hooks: MutationHooks): MutationHooks {
+  const walSegmentBytes = Number(process.env[WAL_SEGMENT_VARIABLE]);
+  return walSegmentBytes > 0 ? { ...hooks, knobs: { ...(hooks.knobs ?? KNOBS), walSegmentBytes } } : hooks;
 }
 
 /** Adds the disk hooks and failpoints that the environment asks for. Returns the reason if a variable is invalid. */

@@ -1,4 +1,4 @@
-/** Controls the clocks and lock sites of instrumented members, through one file each (base/control-file.ts). */
+/** Controls the clocks and sites of instrumented members, through one file each (base/control-file.ts). */
 import { closeSync, mkdirSync, openSync, readSync, writeFileSync, writeSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
@@ -37,14 +37,17 @@ export interface SiteSelection {
 /** What a rule stops: it kills the process, or holds the visiting goroutine until the rule is disarmed. */
 export type SiteStop = "process" | "goroutine";
 
-/** What a member does at a selected site, among `sites` if given: it sleeps for up to `sleepMs`, or is stopped once. */
+/**
+ * What a member does at a selected site: it sleeps for up to `sleepMs`, or is stopped once. If `sites` is given, the
+ * site's name must contain one of them as consecutive words.
+ */
 type SiteAction = { readonly sites?: readonly string[] | undefined } & (
   | { readonly sleepMs: number }
   | { readonly stop: SiteStop; readonly visit: number }
 );
 
 /** An action that one fault has armed on one member. It selects no site at first, and outlasts restarts. */
-interface SiteRule {
+export interface SiteRule {
   select(selection: SiteSelection): void;
   /** The number of sleeps so far, by site. */
   sleeps(): ReadonlyMap<string, number>;
@@ -83,6 +86,7 @@ export class ControlFile {
   readonly #changes = new Set<ClockChange>();
   #clock: ClockSetting = { sinceNs: 0, skewNs: 0, drift: 0, jumpNs: 0 };
   #version = 0;
+  #rulesSoFar = 0;
   /** For each rule in force, by its index: the site of its kill, or null. */
   readonly #armed = new Map<number, string | null>();
 
@@ -131,6 +135,7 @@ export class ControlFile {
     else rule.writeUInt32LE(action.visit, RULE.stopAtVisit);
     const kills = "stop" in action && action.stop === "process";
     rule.writeUInt32LE(Number(kills), RULE.kills);
+    rule.writeUInt32LE(++this.#rulesSoFar, RULE.serial);
     rule.writeUInt32LE(hashes.length, RULE.listedCount);
     rule.set(words(hashes), RULE.listed);
     this.#write(at, rule);
@@ -142,8 +147,10 @@ export class ControlFile {
         this.#write(at + RULE.seed, words([seed, Math.ceil(chance * CERTAIN), visitsMax])),
       sleeps: () => {
         const hits = this.#read(at + RULE.hits, 4 * SITES_MAX);
-        const counts = this.#siteNames().map((name, site) => [name, hits.readUInt32LE(4 * site)] as const);
-        return new Map(counts.filter(([, count]) => count > 0));
+        const slept = Array.from({ length: SITES_MAX }, (_, site) => site).filter(
+          (site) => hits.readUInt32LE(4 * site) > 0,
+        );
+        return new Map(slept.map((site) => [this.#nameOf(site), hits.readUInt32LE(4 * site)]));
       },
       allowAllSites: () => this.#write(at + RULE.listedCount, words([0])),
       hasFired: () => this.#stopSiteOf(index) !== null,
@@ -170,15 +177,12 @@ export class ControlFile {
 
   #stopSiteOf(rule: number): string | null {
     const site = this.#read(ruleOffset(rule) + RULE.stoppedAt, 4).readUInt32LE() - 1;
-    return site < 0 ? null : (this.#siteNames()[site] as string);
+    return site < 0 ? null : this.#nameOf(site);
   }
 
-  /** The name of each entry of the table of sites; "" for a free one. */
-  #siteNames(): readonly string[] {
-    const table = this.#read(CONTROL.sites, SITES_MAX * SITE.bytes);
-    return Array.from({ length: SITES_MAX }, (_, i) =>
-      table.toString("latin1", i * SITE.bytes + SITE.name, (i + 1) * SITE.bytes).replace(/\0.*/s, ""),
-    );
+  #nameOf(site: number): string {
+    const name = this.#read(CONTROL.sites + site * SITE.bytes + SITE.name, SITE.bytes - SITE.name);
+    return name.toString("latin1", 0, name.indexOf(0));
   }
 
   #writeArmed(): void {

@@ -3,11 +3,14 @@
  * these warnings, and so does each command at its start. A run does not, because its plan may be a generated one.
  */
 import { isDeepStrictEqual } from "node:util";
+import { WAL_SEGMENT_VARIABLE } from "../../base/control-file.ts";
 import { placeholderWarnings } from "../apps/runtimes/role.ts";
 import { nemesisWarnings } from "../faults/kinds/nemesis.ts";
 import { isExternal, type Plan } from "../model/plan.ts";
 import { idleChecks } from "../plan/checks.ts";
+import { setsWalSegments } from "../plan/member-env.ts";
 import type { Registry } from "../registry.ts";
+import { describeTarget } from "../targets/resolve.ts";
 import { lengthWarnings } from "./history-size.ts";
 import { thresholdWarnings } from "./threshold-warnings.ts";
 
@@ -18,6 +21,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...checkWarnings(plan, registry),
     ...triggerWarnings(plan),
     ...startWarnings(plan),
+    ...segmentWarnings(plan, registry),
     ...lengthWarnings(plan, registry),
     ...nemesisWarnings(plan, registry.faults),
     ...appWarnings(plan),
@@ -46,6 +50,12 @@ function startWarnings({ target, flags = {}, env = {}, peerTls = false }: Plan):
   return Object.entries(isSet).flatMap(([key, set]) =>
     set ? [`\`${key}\` does not change a cluster that is already running`] : [],
   );
+}
+
+function segmentWarnings(plan: Plan, { targets }: Registry): readonly string[] {
+  if (!setsWalSegments(plan) || isExternal(plan.target)) return [];
+  if (describeTarget(plan.target, targets).capabilities.includes("wal-segments")) return [];
+  return [`this target ignores ${WAL_SEGMENT_VARIABLE}: only ts and instrumented builds of etcd take it`];
 }
 
 /** Braces may belong to a script, so a placeholder that looks misspelt is no error. */

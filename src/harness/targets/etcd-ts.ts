@@ -36,8 +36,8 @@ import { ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
 const VERSION_TIMEOUT_MS = 20_000;
 const MUTANT_PREFIX = "mutant:";
 /**
- * The mutant without a bug. Only the mutants' program has disk hooks, failpoints and a controlled clock, so `ts` runs
- * as this one when it needs them.
+ * The mutant without a bug. Only the mutants' program has disk hooks, failpoints, a controlled clock and small WAL
+ * segments, so `ts` runs as this one when it needs them.
  */
 export const HEALTHY = "healthy";
 
@@ -61,7 +61,15 @@ const ANY_PACKAGE = {
 /** A build that has the mutants' program too. */
 const WITH_HOOKS = {
   ...ANY_PACKAGE,
-  capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "peer-tls"],
+  capabilities: [
+    ...ANY_PACKAGE.capabilities,
+    "disk-hooks",
+    "catch-up-entries",
+    "failpoints",
+    "clock",
+    "wal-segments",
+    "peer-tls",
+  ],
   variations: { flags: variedFlags(7, 0), features: ETCD_TS_FEATURES },
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */

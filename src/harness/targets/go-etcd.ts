@@ -120,7 +120,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (version === undefined || canBumpRevision(minor, patch)) capabilities.push("revision-bump");
     if (minor >= 6) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
-    if (instrumented) capabilities.push("clock", "lock-sites");
+    if (instrumented) capabilities.push("clock", "lock-sites", "wal-segments");
     return {
       dataFormat: GO_ETCD_FORMAT,
       ...(version === undefined ? {} : { version }),

@@ -1,11 +1,13 @@
 /**
  * Instruments a Go program without changing it or the Go installation: `go build -overlay` compiles patched copies of a
- * few files of the standard library, and the hooks of go-hooks.ts.
+ * few files of the standard library, and the hooks of go-hooks.ts and go-site-hooks.ts.
  */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLOCK_HOOKS, LOCK_HOOKS, SITE_HOOKS } from "./go-hooks.ts";
+import type { FILE_CALLS } from "../../base/control-file.ts";
+import { CLOCK_HOOKS, SEGMENT_HOOKS } from "./go-hooks.ts";
+import { FILE_HOOKS, LOCK_HOOKS, RULE_HOOKS, SITE_HOOKS } from "./go-site-hooks.ts";
 import { TargetError } from "./target.ts";
 
 /** The hooks use the runtime's internals, so an anchor that still matches does not show that a release works. */
@@ -20,20 +22,60 @@ type Patch = readonly [anchor: string, replacement: string];
 const renamed = (type: string, ...methods: readonly string[]): readonly Patch[] =>
   methods.map((method) => [`*${type}) ${method}()`, `*${type}) fl${method}()`]);
 
+/** What a system call does to a file. For "open", its flags decide. */
+type FileCall = (typeof FILE_CALLS)[number] | "open";
+
+/** The statement that visits the sites before and after a system call. `scope` qualifies the names of the hooks. */
+function visits(call: FileCall, scope = ""): string {
+  const name = call === "open" ? `${scope}FlOpenCall(flags)` : `"${call}"`;
+  return `defer ${scope}FlAfter(${scope}FlBefore(${name}), &err);`;
+}
+
+/** For a function of package `syscall`, whose results have names. */
+function systemCall(call: FileCall, signature: string): Patch {
+  return [`func ${signature} {`, `$& ${visits(call)}`];
+}
+
+/** For a function of package `unix`, through which os.RemoveAll and os.Root bypass those. */
+function unixCall(call: FileCall, head: string): Patch {
+  const [unnamed, named] = call === "open" ? ["(int, error)", "(_ int, err error)"] : ["error", "(err error)"];
+  return [`func ${head} ${unnamed} {`, `func ${head} ${named} { ${visits(call, "syscall.")}`];
+}
+
 export const PATCHES: Readonly<Record<string, readonly Patch[]>> = {
-  "runtime/proc.go": [["\tcheckfds()\n", "$&\tflOpen()\n"]],
+  "runtime/proc.go": [["\tcheckfds()\n", "$&\tflOpen()\n\tflSizeSegments()\n"]],
   "runtime/time_nofake.go": [["return nanotime1()", "return flMonotonic(nanotime1())"]],
   "runtime/time.go": [["return time_now()", "return flNow(time_now())"]],
   "runtime/netpoll_epoll.go": [["\tvar waitms ", "\tdelay = flTimeout(delay)\n$&"]],
   "runtime/os_linux.go": [["setNsec(ns)", "setNsec(flTimeout(ns))"]],
   "sync/mutex.go": renamed("Mutex", "Lock", "Unlock"),
   "sync/rwmutex.go": renamed("RWMutex", "Lock", "Unlock", "RLock", "RUnlock"),
+  "syscall/zsyscall_linux_amd64.go": [
+    systemCall("open", "openat(dirfd int, path string, flags int, mode uint32) (fd int, err error)"),
+    systemCall("mkdir", "Mkdirat(dirfd int, path string, mode uint32) (err error)"),
+    systemCall("rename", "Renameat(olddirfd int, oldpath string, newdirfd int, newpath string) (err error)"),
+    systemCall("remove", "unlinkat(dirfd int, path string, flags int) (err error)"),
+    systemCall("truncate", "Truncate(path string, length int64) (err error)"),
+    systemCall("truncate", "Ftruncate(fd int, length int64) (err error)"),
+    systemCall("fallocate", "Fallocate(fd int, mode uint32, off int64, len int64) (err error)"),
+    systemCall("fsync", "Fsync(fd int) (err error)"),
+    systemCall("fdatasync", "Fdatasync(fd int) (err error)"),
+  ],
+  "internal/syscall/unix/at.go": [
+    unixCall("open", "Openat(dirfd int, path string, flags int, perm uint32)"),
+    unixCall("mkdir", "Mkdirat(dirfd int, path string, mode uint32)"),
+    unixCall("rename", "Renameat(olddirfd int, oldpath string, newdirfd int, newpath string)"),
+    unixCall("remove", "Unlinkat(dirfd int, path string, flags int)"),
+  ],
 };
 
 const ADDED = {
   "runtime/faultline_clock.go": CLOCK_HOOKS,
+  "runtime/faultline_rules.go": RULE_HOOKS,
+  "runtime/faultline_segments.go": SEGMENT_HOOKS,
   "runtime/faultline_sites.go": SITE_HOOKS,
   "sync/faultline.go": LOCK_HOOKS,
+  "syscall/faultline.go": FILE_HOOKS,
 };
 
 /** Identifies the instrumentation in the cache, so that a build with other hooks is never used. */

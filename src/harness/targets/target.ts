@@ -98,8 +98,10 @@ export type ServerCapability =
   | "failpoints"
   /** The server takes its clocks from the file in FAULTLINE_CONTROL (base/control-file.ts). */
   | "clock"
-  /** The server sleeps or dies at its lock sites, as that file says. */
+  /** The server sleeps or dies at its lock sites and file sites, as that file says. */
   | "lock-sites"
+  /** The server takes the size of its WAL segments from FAULTLINE_WAL_SEGMENT_BYTES. */
+  | "wal-segments"
   /** The server accepts `--peer-auto-tls`. */
   | "peer-tls"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */

@@ -36,3 +36,11 @@ test("variables that faultline controls, and those that no process can have, are
   await assert.rejects(load(`${PLAN}env: { "GOGC=1 PATH": x }`, true), /must be the name of an environment variable/);
   await assert.rejects(load(`${PLAN}env: { GOGC: "1\\0" }`, true), /must not contain a NUL character/);
 });
+
+test("the size of WAL segments needs no consent, and must be one that etcd can work with", async () => {
+  const sized = (size: string): Promise<Plan> => load(`${PLAN}env: { FAULTLINE_WAL_SEGMENT_BYTES: ${size} }`);
+  for (const size of [4096, 64_000_000])
+    assert.equal((await sized(`${size}`)).env?.["FAULTLINE_WAL_SEGMENT_BYTES"], size);
+  for (const size of ["4095", "64000001", "64kB", "5000.5", "true"])
+    await assert.rejects(sized(size), /FAULTLINE_WAL_SEGMENT_BYTES.*must be a number of bytes from 4096 to 64000000/);
+});

@@ -108,3 +108,9 @@ test("a command says a warning once, and how a long one outlives its connection"
   assert.match(announced([], 8 * HOUR_MS).join(), /even under nohup.*setsid or in tmux/);
   assert.deepEqual(announced([], 8 * HOUR_MS, { TMUX: "session" }), []);
 });
+
+test("a build that cannot change the size of its WAL segments says so", async () => {
+  const on = (target: string): Promise<string> => said("env.FAULTLINE_WAL_SEGMENT_BYTES=4096", `target=${target}`);
+  assert.match(await on("etcd@3.7.5"), /^this target ignores FAULTLINE_WAL_SEGMENT_BYTES: only ts and instrumented/);
+  assert.deepEqual([await on("etcd@3.4.23+instrumented"), await on("ts")], ["", ""]);
+});

@@ -14,10 +14,10 @@ const anchorsOf = (path: string): string =>
 test("each anchor is replaced in place, and the added files define what the patches call", () => {
   const files = overlayFiles(GO, anchorsOf);
   assert.equal(files.get("/go/src/sync/mutex.go"), "<*Mutex) flLock()><*Mutex) flUnlock()>");
-  assert.equal(files.get("/go/src/runtime/proc.go"), "<\tcheckfds()\n\tflOpen()\n>");
+  assert.equal(files.get("/go/src/runtime/proc.go"), "<\tcheckfds()\n\tflOpen()\n\tflSizeSegments()\n>");
   const hooks = [...files].flatMap(([path, text]) => (path.includes("faultline") ? text : [])).join("");
   for (const [, replacement] of Object.values(PATCHES).flat())
-    assert.ok(hooks.includes(/\bfl[A-Z]\w+\(/.exec(replacement)?.[0] ?? "no hook"), replacement);
+    assert.ok(hooks.includes(/\b[fF]l[A-Z]\w+\(/.exec(replacement)?.[0] ?? "no hook"), replacement);
 });
 
 test("a toolchain that the hooks were not written for is refused, and the message says why", () => {

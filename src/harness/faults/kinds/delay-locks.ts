@@ -1,12 +1,24 @@
-/** The fault `delay-locks`: widens the windows of races, by sleeping where the server locks and unlocks its mutexes. */
+/** The fault `delay-locks`: widens the windows of races, by sleeping at the server's lock sites and file sites. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { plural } from "../../model/format.ts";
+import { MEMBER_ROLES } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
-import { chooseInstrumented, lockSites, recordedSites, whyNotInstrumented } from "../members/instrumented.ts";
+import { wordMemberOrSite } from "../members/choose.ts";
+import {
+  armOn,
+  chooseInstrumented,
+  FILE_SITES,
+  lockSites,
+  recordedSites,
+  restartSetting,
+  type SiteOwner,
+  SPARE,
+  validateOwner,
+  whyNotInstrumented,
+} from "../members/instrumented.ts";
 
 const SLEEP_MAX_MS = 2000;
 /** How long one random selection of sites lasts. */
@@ -14,15 +26,19 @@ const TURN_MS = 150;
 /** At least this many listed sites sleep in a turn, so a race shows more often as shrinking shortens the list. */
 const LISTED_PER_TURN = 32;
 
-interface Settings {
-  readonly member: MembersChoice;
+interface Settings extends SiteOwner {
   readonly sleep: number;
   readonly percent: number;
   readonly sites?: readonly string[] | undefined;
 }
 
 const settings: z.ZodType<Settings> = z.strictObject({
-  member: someMembers.default("all"),
+  member: wordMemberOrSite([...MEMBER_ROLES, "all", SPARE])
+    .meta({ examples: [...MEMBER_ROLES, "all"] })
+    .describe(
+      "The affected member: its role when the fault starts, its name, `all`, all in `{ site: NAME }`, or the next `spare` that joins.",
+    )
+    .default("all"),
   sleep: duration
     .refine((ms) => ms <= SLEEP_MAX_MS, "must be at most 2s")
     .prefault("30ms")
@@ -34,11 +50,13 @@ const settings: z.ZodType<Settings> = z.strictObject({
     .default(10)
     .describe(`The share of the sites that sleep, drawn anew every ${TURN_MS} ms.`),
   sites: lockSites.describe(`Only these sites sleep, at least ${LISTED_PER_TURN} at a time. Default: all.`).optional(),
+  restart: restartSetting,
 });
 
 export const DELAY_LOCKS: BuiltInFault<Settings> = {
   name: "delay-locks",
-  description: "Makes goroutines sleep at random [lock sites](#clocks-and-lock-sites), which exposes races.",
+  description:
+    "Makes goroutines sleep at random [lock sites and file sites](#clocks-and-lock-sites), which exposes races.",
   explains: EXPLAINS.impairment,
   settings,
   ranges: {
@@ -48,33 +66,36 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
   },
   usesInstruments: () => true,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
-  validate: validateMember,
+  validate: validateOwner,
   refuse: (_, builds) => whyNotInstrumented("lock-sites", builds),
   pinned(fault, events) {
     const sites = recordedSites(events);
     return sites.length === 0 ? null : { ...fault, sites };
   },
-  async inject({ member: choice, sleep: sleepMs, percent, sites }, context) {
+  async inject(fault, context) {
+    const { member: choice, sleep: sleepMs, percent, sites, restart = false } = fault;
     const { prng, undo, metric, recordSites } = context;
     const { members, who, files } = await chooseInstrumented(choice, context);
-    const rules = [...files.values()].map((file) => {
-      const rule = file.arm({ sleepMs, sites });
-      undo(async () => rule.disarm());
-      return rule;
-    });
     const chance = Math.min(1, Math.max(percent / 100, sites === undefined ? 0 : LISTED_PER_TURN / sites.length));
-    const where = sites === undefined ? "random lock sites" : plural(sites.length, "lock site");
+    const rules = await armOn(members, fault, context, () =>
+      [...files.values()].map((file) => {
+        const rule = file.arm({ sleepMs, sites });
+        undo(async () => rule.disarm());
+        rule.select({ seed: prng.uint32(), chance });
+        return rule;
+      }),
+    );
     return {
       members,
-      consequence: { demands: "floor", impaired: members },
-      description: `sleeps of up to ${sleepMs} ms at ${where} of ${who}`,
+      consequence: { demands: "floor", impaired: members, ...(restart && { members }) },
+      description: `sleeps of up to ${sleepMs} ms at ${sitesText(sites)} of ${who}${restart ? ", from a restart on" : ""}`,
       async sustain(ended) {
         while (!ended.aborted) {
-          for (const rule of rules) rule.select({ seed: prng.uint32(), chance });
           await delay(TURN_MS, undefined, { signal: ended }).catch(() => undefined);
+          for (const rule of rules) rule.select({ seed: prng.uint32(), chance });
         }
         const sleeps = rules.flatMap((rule) => [...rule.sleeps()]);
-        if (sleeps.length === 0) throw new Error(`none of the selected lock sites was reached on ${who}`);
+        if (sleeps.length === 0) throw new Error(`none of the selected sites was reached on ${who}`);
         metric({ name: "sleeps", value: sleeps.reduce((sum, [, count]) => sum + count, 0), unit: "count" });
         // Sorted, so that a half of the list is a few packages.
         recordSites([...new Set(sleeps.map(([site]) => site))].sort());
@@ -82,3 +103,8 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
     };
   },
 };
+
+function sitesText(sites: Settings["sites"]): string {
+  if (sites === undefined) return "random sites";
+  return FILE_SITES.every((all) => sites.includes(all)) ? "every file site" : plural(sites.length, "listed site");
+}

@@ -1,5 +1,6 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 
+import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import { LOST_POWER } from "../../model/events.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
@@ -22,10 +23,7 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ powerLoss: true }),
-  refuse(_, { whyNoDiskFault }) {
-    const why = whyNoDiskFault?.("power-loss") ?? null;
-    return why === null ? null : `cannot simulate power loss: ${why}`;
-  },
+  refuse: (_, builds) => whyNoPowerLoss(builds),
   validate: validateMember,
   async inject(settings, context) {
     let noData: Error | null = null;
@@ -42,3 +40,9 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
     return { ...fault, verifyAtEnd };
   },
 };
+
+/** Returns why these builds cannot lose power here, or null if they can. */
+export function whyNoPowerLoss({ whyNoDiskFault }: ClusterBuilds): string | null {
+  const why = whyNoDiskFault?.("power-loss") ?? null;
+  return why === null ? null : `cannot simulate power loss: ${why}`;
+}

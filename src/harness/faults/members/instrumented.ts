@@ -1,12 +1,35 @@
 /** What the faults that need an instrumented build share. */
 import { z } from "zod";
-import { SITE, SITES_MAX } from "../../../base/control-file.ts";
-import { allMemberNames, type ClusterBuilds } from "../../cluster/cluster.ts";
+import { FILE_CALLS, FILE_MOMENTS, SITE, SITES_MAX } from "../../../base/control-file.ts";
+import { allMemberNames, type ClusterBuilds, isMember } from "../../cluster/cluster.ts";
 import type { ControlFile } from "../../cluster/instruments.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { ValidationError } from "../../plan/text.ts";
 import type { FaultContext } from "../fault.ts";
-import { chooseMembers, type MembersChoice, membersText } from "./choose.ts";
+import { chooseMembers, type MembersChoice, membersText, validateMember } from "./choose.ts";
+import { keepDown } from "./down.ts";
+
+/** As a `member`: the next one that another fault adds to the cluster. */
+export const SPARE = "spare";
+
+/** Whose sites a fault acts at, and from when. */
+export interface SiteOwner {
+  readonly member: MembersChoice | typeof SPARE;
+  readonly restart?: boolean | undefined;
+}
+
+export const restartSetting: z.ZodType<boolean | undefined> = z
+  .boolean()
+  .describe("Kills the member first and starts it again, so that the sites of its start are reached. Default: false.")
+  .optional()
+  .meta({ "x-random": false });
+
+export function validateOwner(owner: SiteOwner, plan: Plan): readonly ValidationError[] {
+  if (owner.member !== SPARE || owner.restart !== true) return validateMember(owner, plan);
+  return [{ path: ["restart"], message: "a spare has not started yet, so it needs no restart" }];
+}
 
 const BUILDS: Readonly<Record<"clock" | "lock-sites", string>> = {
   clock: `a clock that faultline controls, such as ts or etcd@${NEWEST_ETCD}+instrumented`,
@@ -28,11 +51,11 @@ interface Chosen {
 }
 
 /** Resolves a `member` setting. Rejects as `chooseMember` does. */
-export async function chooseInstrumented(choice: MembersChoice, context: FaultContext): Promise<Chosen> {
+export async function chooseInstrumented(choice: SiteOwner["member"], context: FaultContext): Promise<Chosen> {
   const { cluster } = context;
   const { instruments } = cluster;
   if (instruments === undefined) throw new Error("the cluster was launched without instruments");
-  const members = await chooseMembers(choice, context);
+  const members = choice === SPARE ? [nextSpare(context)] : await chooseMembers(choice, context);
   const names = choice === "all" ? allMemberNames(cluster) : members;
   return {
     members,
@@ -41,21 +64,55 @@ export async function chooseInstrumented(choice: MembersChoice, context: FaultCo
   };
 }
 
+function nextSpare({ cluster }: FaultContext): string {
+  const spare = cluster.spares.find(({ name }) => !isMember(cluster, name));
+  if (spare === undefined)
+    throw new Error("no spare is left to join: it needs a fault that adds a member, such as grow");
+  return spare.name;
+}
+
+/** Calls `arm`. With `restart`, the members are killed before, and start again unless another fault holds them down. */
+export async function armOn<Armed>(
+  members: readonly string[],
+  { restart = false }: SiteOwner,
+  { cluster, undo }: FaultContext,
+  arm: () => Armed,
+): Promise<Armed> {
+  if (!restart) return arm();
+  const start = await keepDown(cluster, members);
+  undo(start);
+  await Promise.all(members.map((member) => cluster.kill(member)));
+  const armed = arm();
+  await start();
+  return armed;
+}
+
 /** The sites at which a fault acted, from its events. */
 export function recordedSites(events: readonly RunEvent[]): readonly string[] {
   return events.flatMap((event) => (event.kind === "lock-sites" ? event.sites : []));
 }
 
-const SITE_EXAMPLE = "mvcc.(*store).Read:42";
+/** As a list of sites, this stands for all file sites. */
+export const FILE_SITES: readonly string[] = FILE_MOMENTS;
 
+const SITE_EXAMPLE = "mvcc.(*store).Read:42";
+const MOMENT = `(${FILE_MOMENTS.join("|")})`;
+const CALL = `(${FILE_CALLS.join("|")})`;
+/** Functions with their lines, each called by the next. The last may lack its line. */
+const CALLERS = String.raw`([!-~]+:\d+ < )*([!-~]+:\d+|[\w-]+\.[!-9;-~]+)`;
+
+/** The name of a lock site or a file site, or some consecutive words of it. */
 export const lockSite: z.ZodType<string> = z
   .string()
   .max(SITE.bytes - SITE.name)
-  .regex(/^[!-~]+:\d+$/, `expected a function and a line, such as ${SITE_EXAMPLE}`)
-  .meta({ title: "a lock site", examples: [SITE_EXAMPLE] });
+  .regex(
+    new RegExp(`^(${MOMENT}|(${MOMENT} )?${CALL}( ${CALLERS})?|${CALLERS})$`),
+    `expected a site or a part of its name, such as "${SITE_EXAMPLE}" or "after rename wal.(*WAL).cut"`,
+  )
+  .meta({ title: "a site", examples: [SITE_EXAMPLE] });
 
 export const lockSites: z.ZodType<readonly string[]> = z
   .array(lockSite)
   .min(1)
   .max(SITES_MAX)
-  .meta({ title: "a list of lock sites", examples: [[SITE_EXAMPLE]] });
+  .meta({ title: "a list of sites", examples: [[SITE_EXAMPLE]] });

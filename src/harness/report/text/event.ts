@@ -8,10 +8,12 @@ import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
 import { faultMetricLabel } from "./fault-metric-labels.ts";
 
-const NAMED_SITES_MAX = 4;
+/** Several sites are named only if that takes at most this many characters. */
+const NAMED_SITES_MAX_LENGTH = 200;
 
 function sitesText(sites: readonly string[]): string {
-  return sites.length > NAMED_SITES_MAX ? plural(sites.length, "lock site") : sites.join(", ");
+  const names = sites.join(", ");
+  return sites.length > 1 && names.length > NAMED_SITES_MAX_LENGTH ? plural(sites.length, "site") : names;
 }
 
 /** A one-line description of an event. */

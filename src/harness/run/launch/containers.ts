@@ -8,6 +8,7 @@ import { whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
 import { type FileTarget, isFileTarget, type LaunchedTarget } from "../../model/plan.ts";
+import { setsWalSegments } from "../../plan/member-env.ts";
 import type { Registry } from "../../registry.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
@@ -30,7 +31,8 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const engine = await connectEngine(options.environment);
   for (const line of await sweepEngine(engine)) log(line);
   const { dockerode, environment } = engine;
-  const imageOptions = { dockerode, environment, log, signal, restoresBackup, diskHooks: disks?.injectable === true };
+  const diskHooks = disks?.injectable === true || setsWalSegments(options);
+  const imageOptions = { dockerode, environment, log, signal, restoresBackup, diskHooks };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
   const launchOptions = {
     ...options,

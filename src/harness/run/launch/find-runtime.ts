@@ -6,6 +6,7 @@ import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, storageEnvironment } from "../../host/environment.ts";
 import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
+import { setsWalSegments } from "../../plan/member-env.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type FoundRole, findRoles } from "../../targets/file/programs.ts";
@@ -30,7 +31,9 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
-  const diskHooks = [needs.injectable, options.failpoints, options.instruments].includes(true);
+  const diskHooks = [needs.injectable, options.failpoints, options.instruments, setsWalSegments(options)].includes(
+    true,
+  );
   const context = {
     environment,
     log,

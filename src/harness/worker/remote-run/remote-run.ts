@@ -7,6 +7,7 @@ import { rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedTarget } from "../../model/plan.ts";
+import { setsWalSegments } from "../../plan/member-env.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -81,7 +82,8 @@ export class RemoteRun {
     if (profile === true) requireProfiledPhase(plan.phases);
     const wanted = runtimeOptionsOf({ ...options, target: this.#target, log, signal });
     const settings = kubernetesSettings(options.kubernetes ?? {}, environment);
-    const context = { environment, log, signal, diskHooks: wanted.disks?.injectable === true };
+    const diskHooks = wanted.disks?.injectable === true || setsWalSegments(wanted);
+    const context = { environment, log, signal, diskHooks };
     const servers = await findImageServers(wanted, settings.image, context);
     refuseImpossible({ plan, registry, found: buildsOf(wanted, servers) });
     const inputs = await inputsOf(registry);

@@ -1,5 +1,6 @@
 # Every fault that needs an instrumented Go etcd. `.ci/nightly` runs it on each minor release, where it must pass.
 name: instrumented
+env: { FAULTLINE_WAL_SEGMENT_BYTES: 32768 }
 keys: { count: 16 }
 leases: { count: 20, ttl: 4s, keepAliveEvery: 1s }
 
@@ -7,6 +8,10 @@ phases:
   - name: steady
     open: { ratePerSecond: 200 }
     duration: 10s
+    mix: { get-linearizable: 1, put: 1 }
+  - name: files
+    open: { ratePerSecond: 200 }
+    duration: 16s
     mix: { get-linearizable: 1, put: 1 }
 
 faults:
@@ -16,3 +21,7 @@ faults:
   - { kill-at-lock: { member: follower, visit: 2 }, phase: steady, at: 3s, duration: 2s }
   - { pause-at-lock: { member: follower }, phase: steady, at: 9s, duration: 800ms }
   - { clock: { member: all, rate: 3 }, phase: steady, at: 6s, duration: 3s }
+  - { kill-at-lock: { member: leader, site: "after rename wal.(*WAL).cut" }, phase: files, duration: 3s }
+  - { kill-at-lock: { member: follower, site: before fallocate, restart: true }, phase: files, at: 5s, duration: 2s }
+  - { kill-at-lock: { member: spare, site: before rename }, phase: files, at: 9s, duration: 6s }
+  - { grow: { by: 1 }, phase: files, at: 9100ms, duration: 6s }

@@ -1,4 +1,4 @@
-/** Tests the faults at lock sites, with the test in the member's place. `.ci/nightly` runs them on Go etcd. */
+/** Tests the faults at sites, with the test in the member's place. `.ci/nightly` runs them on Go etcd. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
@@ -7,6 +7,7 @@ import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../
 import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
 import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
 import { KILL_AT_LOCK, randomSelection } from "../../../../src/harness/faults/kinds/stop-at-lock.ts";
+import { lockSite } from "../../../../src/harness/faults/members/instrumented.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
@@ -70,6 +71,72 @@ test("kill-at-lock waits for an exit that is under way when it ends", async (t) 
   await fault.heal();
 });
 
+test("with restart, a rule selects its sites after the kill and before the start", async (t) => {
+  for (const settings of [
+    { kind: "delay-locks", sleep: 5, percent: 100 },
+    { kind: "kill-at-lock", visit: 1, site: "after rename" },
+    { kind: "pause-at-lock", visit: 1, site: "after rename" },
+  ]) {
+    const { cluster, word } = await setup(t);
+    const steps: string[] = [];
+    const noting = (step: "kill" | "restart") => ({
+      async value(member: string) {
+        steps.push(`${step} ${member}: ${word(CONTROL.armed)} ${word(CONTROL.rules + RULE.chance)}`);
+        await cluster[step](member);
+      },
+    });
+    const watched = Object.create(cluster, { kill: noting("kill"), restart: noting("restart") });
+    const fault = begin({ ...settings, member: "n1", restart: true }, watched);
+    const { consequence } = await fault.effect;
+    assert.deepEqual(consequence !== "everything" && consequence?.members, ["n1"]);
+    await fault.heal();
+    assert.deepEqual(steps, ["kill n1: 0 0", `restart n1: 1 ${CERTAIN}`]);
+  }
+});
+
+test("with powerLoss, the disk is cut while the killed member is down", async (t) => {
+  const { cluster, file, act } = await setup(t);
+  const cutPower = t.mock.fn(async (_members: readonly string[]) => (cluster.members[0]?.pid === null ? 8192 : null));
+  Object.assign(cluster, { disks: { cutPower } });
+  const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 1, powerLoss: true }, cluster);
+  const effect = await fault.effect;
+  assert.match(effect.description, /n1 lost power at/);
+  const sustained = effect.sustain?.(new AbortController().signal);
+  assert.equal(cutPower.mock.callCount(), 0);
+  act(RULE.stoppedAt, 1);
+  await cluster.kill("n1");
+  file.acceptKill();
+  await sustained;
+  assert.deepEqual([cutPower.mock.calls[0]?.arguments, fault.metrics.get("lost")], [[["n1"]], 8192]);
+  await fault.heal();
+  assert.notEqual(cluster.members[0]?.pid, null);
+});
+
+test("spare is the next member to join, and a cluster without one says what it lacks", async (t) => {
+  const { cluster } = await setup(t);
+  const settings = { kind: "kill-at-lock", member: "spare", visit: 1 };
+  await assert.rejects(begin(settings, cluster).effect, /needs a fault that adds a member/);
+  const fault = begin(settings, Object.assign(cluster, { spares: [{ name: "n3" }, { name: "n4" }] }));
+  assert.deepEqual((await fault.effect).members, ["n4"]);
+  await fault.heal();
+});
+
+test("a plan names a site by any whole words of its name", () => {
+  const chain = "wal.(*WAL).cut:812 < wal.(*WAL).Save:1030";
+  const valid = [
+    ...SITES,
+    `after rename ${chain}`,
+    chain,
+    "before",
+    "before fsync",
+    "rename wal.(*WAL).cut",
+    "wal.Create",
+  ];
+  for (const name of valid) assert.ok(lockSite.safeParse(name).success, name);
+  const invalid = ["", "cut", "after wal.Create", "after move", "wal.Create:", `${chain} <`, "wal.Create < wal.Open:1"];
+  for (const name of invalid) assert.ok(!lockSite.safeParse(name).success, name);
+});
+
 test("pause-at-lock names its site, explains no exit, and releases the goroutine when it heals", async (t) => {
   const { cluster, file, word, act } = await setup(t);
   const fault = begin({ kind: "pause-at-lock", member: "n1", visit: 1 }, cluster);
@@ -96,6 +163,7 @@ test("for shrinking, the faults pin the sites of their events", () => {
   const [delays, kill] = [{ member: "all", sleep: 5, percent: 10 } as const, { member: "n1", visit: 2 } as const];
   assert.deepEqual(DELAY_LOCKS.pinned?.(delays, events), { ...delays, sites: SITES });
   assert.deepEqual(KILL_AT_LOCK.pinned?.({ ...kill, prefer: SITES }, events), { ...kill, site: SITES[0] });
+  assert.equal(KILL_AT_LOCK.pinned?.({ ...kill, site: "after rename" }, events), null);
   assert.deepEqual([DELAY_LOCKS.pinned?.(delays, []), KILL_AT_LOCK.pinned?.(kill, [])], [null, null]);
 });
 

@@ -35,6 +35,21 @@ test("the stock plan keeps what an unmodified build can take, and a kill at a lo
   assert.equal(stockPlan(planOn("ts"), BUILT_IN), null);
 });
 
+test("a power loss at a site becomes a power loss, and a stop of a spare is left out", () => {
+  const plan = planOn("etcd@3.7.5+instrumented", [
+    "kill-at-lock: { member: n1, powerLoss: true }",
+    "pause-at-lock: { member: n2, restart: true }",
+    "kill-at-lock: { member: spare }",
+  ]);
+  assert.deepEqual(
+    stockPlan(plan, BUILT_IN)?.faults.map(({ fault }) => fault),
+    [
+      { kind: "power-loss", member: "n1" },
+      { kind: "kill", member: "n2" },
+    ],
+  );
+});
+
 test("a fault that followed one that the stock build cannot take keeps its time", () => {
   const plan = planOn("etcd@3.7.5+instrumented", [
     "clock: { member: all, rate: 2 }, name: fast, duration: 300ms",
