@@ -33,6 +33,11 @@ export class ProgressDeadline {
     this.#reached = Math.max(reached, this.#reached ?? 0);
   }
 
+  /** When the deadline expires, unless there is more progress. */
+  get untilMs(): number {
+    return this.#untilMs;
+  }
+
   isExpired(nowMs: number): boolean {
     return nowMs > this.#untilMs;
   }

@@ -2,6 +2,7 @@
 
 import { assert } from "../../../../base/assert.ts";
 import type { Prng } from "../../../../base/prng.ts";
+import { ProgressDeadline } from "../../../../base/progress-deadline.ts";
 import { Queue } from "../../../../base/queue.ts";
 import type { Login } from "../../../../client/login.ts";
 import type { Clock, Timer } from "../../../../env/clock.ts";
@@ -200,20 +201,20 @@ export class Leases {
   async revoke(): Promise<number> {
     this.#stopKeeping();
     const { clock } = this.#options;
-    let untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
+    const deadline = this.#idleDeadline();
     await Promise.all([...this.#replacing, this.#abandoning]);
     const left = [...this.#unrevoked, ...this.#abandoned];
-    let kept = 0;
+    const total = left.length;
+    let revoked = 0;
     const lane = async (): Promise<void> => {
-      while (clock.monotonicMs() < untilMs) {
+      while (!deadline.isExpired(clock.monotonicMs())) {
         const lease = left.pop();
         if (lease === undefined) return;
-        if (await this.#revokeOne(lease, untilMs)) untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
-        else kept++;
+        if (await this.#revokeOne(lease, deadline.untilMs)) deadline.observe(++revoked, clock.monotonicMs());
       }
     };
     await Promise.all(Array.from({ length: LANES }, lane));
-    return kept + left.length;
+    return total - revoked;
   }
 
   /** Closes streams and connections; requests in flight get an unknown outcome. May be called more than once. */
@@ -224,6 +225,14 @@ export class Leases {
   }
 
   #nowNs = (): number => Math.round((this.#options.clock.monotonicMs() - this.#options.originMs) * 1e6);
+
+  /** The deadline for a count of leases, which starts at 0. The count has an end, so the time needs no other limit. */
+  #idleDeadline(): ProgressDeadline {
+    const startMs = this.#options.clock.monotonicMs();
+    const deadline = new ProgressDeadline({ startMs, idleMs: IDLE_TIMEOUT_MS, maxMs: Number.POSITIVE_INFINITY });
+    deadline.observe(0, startMs);
+    return deadline;
+  }
 
   #stopKeeping(): void {
     this.#stopped.abort();
@@ -317,7 +326,7 @@ export class Leases {
 
   async #grantAll(): Promise<void> {
     const { plan, clock, signal } = this.#options;
-    let untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
+    const deadline = this.#idleDeadline();
     let next = 0;
     let reason = "no connection";
     await this.#lanes(async () => {
@@ -326,7 +335,7 @@ export class Leases {
       for (;;) {
         const failure = await this.#grant(index % this.#members.length, IDLE_TIMEOUT_MS);
         if (failure === null) {
-          untilMs = clock.monotonicMs() + IDLE_TIMEOUT_MS;
+          deadline.observe(this.#grantCount, clock.monotonicMs());
           return true;
         }
         if (failure !== "not connected" && failure.code === StatusCode.UNIMPLEMENTED)
@@ -334,7 +343,7 @@ export class Leases {
             `the target does not grant leases (${reasonOf(failure)}): remove \`leases\` from the plan, or use another target`,
           );
         reason = failure === "not connected" ? failure : reasonOf(failure);
-        if (clock.monotonicMs() >= untilMs || signal.aborted || this.#closed) return false;
+        if (deadline.isExpired(clock.monotonicMs()) || signal.aborted || this.#closed) return false;
         await new Promise<void>((resolve) => clock.after(RETRY_MS, resolve));
       }
     });
