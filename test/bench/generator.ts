@@ -98,7 +98,7 @@ async function benchWatches(folder: string): Promise<void> {
   const target = flags.etcd === undefined ? "ts" : `etcd@${flags.etcd}`;
   const seconds = positive("seconds", flags.seconds ?? (flags.smoke ? "2" : "60"));
   if (seconds === 1) throw new Error("--seconds: expected at least 2");
-  const watchers = flags.smoke ? 200 : 10_000;
+  const watchers = flags.smoke ? 1001 : 10_000;
   const measurements = await measureFanOut({ target, watchers, seconds, folder });
   const facts = { target, node: process.version, watchers, seconds };
   if (flags.json) console.log(JSON.stringify({ ...facts, figures: measurementsJson(measurements) }, null, 2));

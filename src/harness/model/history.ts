@@ -228,8 +228,11 @@ export interface DeliveriesRecord {
   readonly afterNs: readonly number[];
 }
 
-/** Up to this many watchers, each delivery is decoded on its own, and stored as an `event` record. */
-const FEW_WATCHERS_MAX = 100;
+/**
+ * Up to this many watchers, each delivery is decoded on its own, and stored as an `event` record, which users' scripts
+ * read. With more, that would keep a core busy at 60 writes a second, and fill a history in seven minutes.
+ */
+const FEW_WATCHERS_MAX = 1000;
 
 /** Whether a run with this many watchers decodes and records each event once, and stores `deliveries` records. */
 export function sharesEvents(watchers: number): boolean {

@@ -20,7 +20,7 @@ import { removeOnExit } from "../../support/resources.ts";
 
 const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
 const NAMES = { members: ["n1", "n2"], clients: [0], watchers: [0, 1], phases: ["load"], keyText: String };
-const HEADER: HistoryHeader = { ...JSON.parse(FIXTURE.split("\n")[0] as string), watchers: 101 };
+const HEADER: HistoryHeader = { ...JSON.parse(FIXTURE.split("\n")[0] as string), watchers: 1001 };
 const PUT = { kind: "put", key: 0, value: 1, revision: 2, version: 1, response: 1 } as const;
 
 const bytesOf = (text: string): Readable => Readable.from([Buffer.from(text)]);
@@ -67,7 +67,7 @@ test("only version 3 has the record", async () => {
     await assert.rejects(recordsIn(FIXTURE.replace('"version":3', `"version":${version}`)), /file:3: type: expected/);
 });
 
-test("packing keeps every field, time and order, and starts above 100 watchers", async () => {
+test("packing keeps every field, time and order, and starts above 1,000 watchers", async () => {
   const recorder = new Recorder(NAMES);
   const previous = { value: recorder.foreign("old"), createRevision: 1, modRevision: 1, version: 1, lease: "a" };
   for (let i = 0; i < 2 * DELIVERIES_MAX; i++) {
@@ -79,7 +79,17 @@ test("packing keeps every field, time and order, and starts above 100 watchers",
   const packed = textOf(recorder);
   assert.doesNotMatch(packed, /"type":"event"/);
   assert.deepEqual(await recordsIn(packed), [...recorder.records()]);
-  assert.doesNotMatch(textOf(recorder, { ...HEADER, watchers: 100 }), /"type":"deliveries"/);
+  assert.doesNotMatch(textOf(recorder, { ...HEADER, watchers: 1000 }), /"type":"deliveries"/);
+});
+
+test("a line is the JSON of its record, whatever its numbers", () => {
+  const numbers = [0, 9, 10, 999_999_999, 1e9, 2 ** 32, Number.MAX_SAFE_INTEGER];
+  const columns = { event: numbers, watcher: [7], member: [], response: [null, ...numbers] };
+  const afterNs = Array(DELIVERIES_MAX).fill(Number.MAX_SAFE_INTEGER);
+  const record = { type: "deliveries", startNs: 1, endNs: 2, events: [], members: ["é"], ...columns, afterNs } as const;
+  const lines = new Lines();
+  lines.record(record);
+  assert.equal(lines.take().toString(), `${JSON.stringify(record)}\n`);
 });
 
 test("a file that breaks off within a response has none of its events", async () => {

@@ -29,8 +29,8 @@ import { TINY_MARGINS } from "../checks/epochs/cases.ts";
 import { asStored, MODEL_OPTIONS } from "../checks/epochs/equivalence.ts";
 import { TinyServer } from "./tiny-server.ts";
 
-/** Enough that the deliveries fill more than one line of the history, and ten times as many at night. */
-const WATCHERS = runs(1) > 1 ? 10_000 : 1000;
+/** The fewest that share their events, and ten times as many at night. */
+const WATCHERS = runs(1) > 1 ? 10_000 : 1001;
 const KEYS = 8;
 const LONG_MS = 60_000;
 const ONE_PUT: Phase = {

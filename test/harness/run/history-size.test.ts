@@ -30,9 +30,9 @@ test("a plan has epochs only if it asks for them or does not fit one history", (
 });
 
 test("a plan with many watchers gets epochs above 25,000,000 deliveries, although one history holds more", () => {
-  const more = { ...COMPACTING, clients: { watchersPerMember: 100 } };
-  assert.deepEqual(modeOf(open(1000), "27m", more), { epochs: null, said: "" });
-  assert.deepEqual(modeOf(open(1000), "28m", more), { epochs: DEFAULT_EPOCHS, said: "" });
+  const more = { ...COMPACTING, clients: { watchersPerMember: 1000 } };
+  assert.deepEqual(modeOf(open(100), "27m", more), { epochs: null, said: "" });
+  assert.deepEqual(modeOf(open(100), "28m", more), { epochs: DEFAULT_EPOCHS, said: "" });
 });
 
 test("keepalives that would fill a history get epochs, or a refusal if nothing compacts", () => {
@@ -49,9 +49,9 @@ test("a plan that is sure to end at a limit is refused", () => {
   assert.match(modeOf(open(5000), "8h").said, /^plan long records about 144,000,000 operations.*no workload compacts/);
   const watched = (watchersPerMember: number, duration: string): string =>
     modeOf(open(1000), duration, { clients: { watchersPerMember } }).said;
-  assert.match(watched(32, "2h"), /^plan.*34,560,000 watch events/);
-  assert.equal(watched(100, "1h"), "");
-  assert.match(watched(100, "2h"), /^plan.*108,000,000 deliveries of watch events, but one history holds 75,000,000/);
+  assert.match(watched(100, "1h"), /^plan.*54,000,000 watch events/);
+  assert.equal(watched(1000, "6m"), "");
+  assert.match(watched(1000, "12m"), /^plan.*108,000,000 deliveries of watch events, but one history holds 75,000,000/);
   assert.match(modeOf(open(50_000), "24h", COMPACTING).said, /at most 2,000,000,000 operations/);
 });
 
