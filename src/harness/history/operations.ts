@@ -1,5 +1,7 @@
 /** Columnar in-memory storage for the key-value operations of a history. */
+
 import { assert } from "../../base/assert.ts";
+import type { DigestFields } from "../model/calls.ts";
 import type {
   Condition,
   ObservedKeyValue,
@@ -88,6 +90,7 @@ export class Operations {
   readonly #rangeTo = this.#columns.add({ sparse: true });
   readonly #rangeCount = this.#columns.add();
   readonly #rangeDigest = this.#columns.add({ sparse: true });
+  readonly #rangeSums = Array.from({ length: 4 }, () => this.#columns.add({ sparse: true }));
   /** The number of keys that a `rewrite` deleted, plus one; 0 if it was not recorded. */
   readonly #replaced = this.#columns.add({ sparse: true });
   readonly #unexpected = new Map<number, readonly UnexpectedField[]>();
@@ -235,7 +238,9 @@ export class Operations {
     if (to === 0) return replaced === -1 ? details : { ...details, replaced };
     const { keys } = this.texts;
     const [count, digest] = [this.#rangeCount.get(row), this.#rangeDigest.get(row)];
-    return { ...details, range: { from: keys.text(this.#rangeFrom.get(row)), to: keys.text(to), count, digest } };
+    const range = { from: keys.text(this.#rangeFrom.get(row)), to: keys.text(to), count, digest };
+    const sums = this.#rangeSums.map((column) => column.get(row)) as [number, number, number, number];
+    return { ...details, range: sums.some((sum) => sum !== 0) ? Object.assign(range, { sums }) : range };
   }
 
   /** Sets the summary of a `range` response. `from` and `to` are key codes. */
@@ -244,6 +249,11 @@ export class Operations {
     this.#rangeTo.set(row, to);
     this.#rangeCount.set(row, count);
     this.#rangeDigest.set(row, digest);
+  }
+
+  /** @internal */
+  setRangeSums(row: number, sums: DigestFields): void {
+    for (const [at, column] of this.#rangeSums.entries()) column.set(row, sums[at] as number);
   }
 
   setReplaced(row: number, keys: number): void {
@@ -357,6 +367,7 @@ export class Operations {
     this.complete(row, endNs, revision);
     if (unexpected !== undefined) this.setUnexpected(row, unexpected);
     if (range !== undefined) this.setRange(row, keys.code(range.from), keys.code(range.to), range.count, range.digest);
+    if (range?.sums !== undefined) this.setRangeSums(row, range.sums);
     if (replaced !== undefined) this.setReplaced(row, replaced);
     if (response.kind === "delete") this.deleted.set(row, response.deleted);
     if (response.kind !== "get" || response.kv === null) return;

@@ -2,6 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
+import type { DigestFields } from "../model/calls.ts";
 import type {
   CallRecord,
   CompactionRecord,
@@ -70,6 +71,7 @@ export type OperationLog = Pick<
   | "setKey"
   | "setLease"
   | "range"
+  | "rangeSums"
   | "unexpected"
   | "completeGet"
   | "completePut"
@@ -271,6 +273,11 @@ export class Recorder {
   /** Sets the summary of the range read `id`. `from` and `to` are key codes. */
   range(id: number, from: number, to: number, count: number, digest: number): void {
     this.operations.setRange(id, this.#key(from), this.#key(to), count, digest);
+  }
+
+  /** @internal Adds the sums of its keys' fields to that summary. */
+  rangeSums(id: number, sums: DigestFields): void {
+    this.operations.setRangeSums(id, sums);
   }
 
   /** Records the fields of the response to operation `id` that no correct store sends. */

@@ -242,7 +242,12 @@ function readUnexpected(fields: Fields): UnexpectedField {
 
 function readRangeSummary(fields: Fields): NonNullable<ResponseDetails["range"]> {
   const [from, to] = [text(fields, "from"), text(fields, "to")];
-  return { from, to, count: integer(fields, "count"), digest: integer(fields, "digest") };
+  const summary = { from, to, count: integer(fields, "count"), digest: integer(fields, "digest") };
+  const { sums } = fields;
+  if (sums === undefined) return summary;
+  if (!Array.isArray(sums) || sums.length !== 4 || !sums.every(Number.isSafeInteger))
+    throw invalidField(fields, "sums", "a list of four integers");
+  return { ...summary, sums: sums as [number, number, number, number] };
 }
 
 function readIdentity(fields: Fields): IdentityRecord {

@@ -334,12 +334,13 @@ export class KvWorkload {
 
   #recordRange(firstKey: number, id: number, endNs: number, revision: number, response: RangeResponse): void {
     const from = this.#ranges.from(firstKey);
-    const { key, kv, digest, stray } = this.#ranges.summaryOf(from, response, this.#isKubernetes);
+    const { key, kv, digest, sums, stray } = this.#ranges.summaryOf(from, response, this.#isKubernetes);
     const end = this.#ranges.end(from);
     this.#unexpected.range(response, stray);
     const to = end === this.#keys.count ? this.#recorder.foreign(this.#prefixEnd) : end;
     const count = this.#isKubernetes ? Math.max(response.count, response.kvs.length) : response.count;
     this.#recorder.range(id, from, to, count, digest);
+    this.#recorder.rangeSums(id, sums);
     this.#recorder.setKey(id, key);
     this.#recordRead(key, id, endNs, revision, kv ?? undefined);
   }

@@ -1,7 +1,7 @@
 /** Reduces the response of a `range` operation to a digest and the key most likely to reveal an anomaly. */
 import type { RangeResponse } from "../../proto/gen/etcdserverpb.ts";
 import type { KeyValue } from "../../proto/gen/mvccpb.ts";
-import { addToDigest } from "../model/calls.ts";
+import { addToDigest, type DigestFields } from "../model/calls.ts";
 import type { Keys } from "./keys.ts";
 import type { Values } from "./values.ts";
 
@@ -13,6 +13,8 @@ interface RangeSummary {
   readonly kv: KeyValue | null;
   /** The digest of all keys before `stray`. */
   readonly digest: number;
+  /** The sums of their fields, with which the checker can tell which key has made the digest wrong. */
+  readonly sums: DigestFields;
   /** The first key that is out of order or out of range, or null if there is none. */
   readonly stray: KeyValue | null;
 }
@@ -89,6 +91,7 @@ export class Ranges {
     let chosen = from;
     let chosenKv: KeyValue | null = null;
     let digest = 0;
+    const sums: [number, number, number, number] = [0, 0, 0, 0];
     let next = 0;
     for (let key = from; key < from + this.#perRange; key++) {
       const kv = kvs[next] ?? null;
@@ -97,9 +100,13 @@ export class Ranges {
       if (shown !== null) {
         next++;
         const value = this.#values.read(shown.value);
-        digest = isBare
-          ? addToDigest(digest, value, 0, shown.modRevision, 0)
-          : addToDigest(digest, value, shown.createRevision, shown.modRevision, shown.version);
+        const create = isBare ? 0 : shown.createRevision;
+        const version = isBare ? 0 : shown.version;
+        digest = addToDigest(digest, value, create, shown.modRevision, version);
+        sums[0] = (sums[0] + value) | 0;
+        sums[1] = (sums[1] + create) | 0;
+        sums[2] = (sums[2] + shown.modRevision) | 0;
+        sums[3] = (sums[3] + version) | 0;
         // A foreign value or a revision above the header's is certainly wrong, so it outranks every missing change.
         if (value < 0 || shown.modRevision > (header?.revision ?? 0)) missed = 0;
       }
@@ -111,7 +118,7 @@ export class Ranges {
       oldest = Math.min(oldest, missed);
       latest = Math.max(latest, sent);
     }
-    return { key: chosen, kv: chosenKv, digest, stray: kvs[next] ?? null };
+    return { key: chosen, kv: chosenKv, digest, sums, stray: kvs[next] ?? null };
   }
 
   /** The revision of an observed change that the response lacks, or infinity if it lacks none. */

@@ -96,7 +96,24 @@ export function addToDigest(digest: number, value: number, create: number, mod: 
   return mix(mix(mix(mix(digest, value), create), mod), version);
 }
 
+/** What a digest covers of a key-value pair. */
+export type DigestFields = readonly [value: number, create: number, mod: number, version: number];
+
+/** The inverse of `addToDigest`: the digest before its last pair. */
+export function removeFromDigest(digest: number, fields: DigestFields): number {
+  return fields.reduceRight(unmix, digest);
+}
+
+const MULTIPLIER = 0x9e3779b1;
+/** Its inverse modulo 2^32. */
+const INVERSE = 0x0e8b2f51;
+
 function mix(digest: number, field: number): number {
-  const mixed = Math.imul(digest ^ field, 0x9e3779b1) + 1;
+  const mixed = Math.imul(digest ^ field, MULTIPLIER) + 1;
   return mixed ^ (mixed >>> 15);
+}
+
+function unmix(digest: number, field: number): number {
+  const mixed = digest ^ (digest >>> 15) ^ (digest >>> 30);
+  return Math.imul(mixed - 1, INVERSE) ^ field;
 }

@@ -2,7 +2,7 @@
  * The records of a run's history (history.jsonl.gz): the requests that clients sent and the responses they received.
  */
 
-import type { Call, CallResult } from "./calls.ts";
+import type { Call, CallResult, DigestFields } from "./calls.ts";
 import type { GetForm, PutForm } from "./operations.ts";
 import type { HasTraits, Implementation } from "./store-traits.ts";
 
@@ -93,7 +93,14 @@ export interface ResponseDetails {
    */
   readonly unexpected?: readonly UnexpectedField[];
   /** For the form `range`, whose `kv` is one sample: the whole response. `digest` is from `addToDigest`. */
-  readonly range?: { readonly from: string; readonly to: string; readonly count: number; readonly digest: number };
+  readonly range?: {
+    readonly from: string;
+    readonly to: string;
+    readonly count: number;
+    readonly digest: number;
+    /** The sums of what the digest covers, modulo 2^32. Absent if all are 0, and up to 0.4.0. */
+    readonly sums?: DigestFields;
+  };
   /** For the form `rewrite`: the number of keys that its delete removed. Absent in older histories. */
   readonly replaced?: number;
 }

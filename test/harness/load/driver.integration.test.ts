@@ -778,6 +778,12 @@ test("the final ranges cover a large preloaded data set, and expose one lost key
       server.omitted = "k/04321";
       await driver.finalReads(LONG_MS, ["n1"]);
       assert.equal(verdict(), "invalid");
+      const { findings } = checkOne("linearizable", {
+        operations: ofType(driver, "operation"),
+        ...driver.recorder.lists(),
+      });
+      const reasons = findings.map(({ counterexample }) => counterexample?.conflict.reason);
+      assert.match(reasons.join("\n"), /^it lacks k\/04321 /m, "the finding about the range's summary names the key");
     },
     { plan: { ...plan, keys } },
   );

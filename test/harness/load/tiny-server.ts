@@ -50,6 +50,8 @@ export class TinyServer {
   brokenWatches = 0;
   /** Injected bug: range responses omit this key. */
   omitted: string | null = null;
+  /** Sees each range request and its response, and may change that or throw. */
+  onRange: (request: RangeRequest, response: RangeResponse) => RangeResponse = (_, response) => response;
   /** The most puts in one transaction. */
   maxTxnOps = 128;
   /** Every watch stream that is open. */
@@ -74,7 +76,12 @@ export class TinyServer {
           : [...this.#store.values()].filter((kv) => this.#within(kv, key, end)).sort(byKey);
       const shown = kvs.filter((kv) => kv !== undefined);
       const found = shown.filter((kv) => end === "" || text(kv.key) !== this.omitted);
-      return RangeResponse.create({ header: this.#header(), kvs: request.countOnly ? [] : found, count: found.length });
+      const page = request.countOnly ? [] : found.slice(0, request.limit || found.length);
+      const more = !request.countOnly && page.length < found.length;
+      return this.onRange(
+        request,
+        RangeResponse.create({ header: this.#header(), kvs: page, count: found.length, more }),
+      );
     });
     this.#grpc.unary(KV.Put, (request) => {
       if (this.gate === null) return this.#put(request.key, request.value);

@@ -10,6 +10,7 @@ import { type Key, type KeyChange, live } from "../model/store.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation, ModelCheck } from "./anomaly.ts";
 import { type Replay, SHARED } from "./replay.ts";
+import { explainWrongKey } from "./wrong-key.ts";
 
 /** The check that a request belongs to. */
 export function checkOf(history: IndexedHistory, i: number): ModelCheck {
@@ -143,9 +144,9 @@ function checkDetails(
   { unexpected = [], range, replaced }: ResponseDetails,
 ): void {
   const revision = replay.history.revision(row);
-  const add = (difference: Difference, isProven = true): void => {
+  const add = (difference: Difference, isProven = true, exact: Explanation | null = null): void => {
     if (difference.kind !== "field") return;
-    const explain = (): Explanation => explainField(difference, null);
+    const explain = (): Explanation => exact ?? explainField(difference, null);
     replay.anomalies.add({
       check,
       rule: `Field ${difference.field}`,
@@ -191,8 +192,11 @@ function checkDetails(
     return;
   }
   const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
-  if (total !== range.count) add(wrongField("count", range.count, total, false), isProven);
-  else if (isProven) add(wrongField("the digest of its keys", range.digest, bare, false));
+  const lacksVersions = mayLackVersions && !range.sums?.[3];
+  const omissions = { lacksCreateRevisions: isKubernetes, lacksVersions };
+  const exact = isProven ? explainWrongKey(range, keys, revision, omissions) : null;
+  if (total !== range.count) add(wrongField("count", range.count, total, false), isProven, exact);
+  else if (isProven) add(wrongField("the digest of its keys", range.digest, bare, false), true, exact);
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
   else replay.skip(check, row, "unobserved writes of unknown outcome may matter");
 }

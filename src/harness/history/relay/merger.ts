@@ -131,6 +131,7 @@ export class Merger {
     else if (type === Entry.FAIL_COMPARISON) recorder.failComparison(id);
     else if (type === Entry.LOOK_BACK) recorder.lookBack(id, a);
     else if (type === Entry.SET_KEY) recorder.setKey(id, this.#codeOf(source, a));
+    else if (type === Entry.RANGE_SUMS) recorder.rangeSums(id, [a, b, c, d]);
     else recorder.range(id, this.#codeOf(source, a), this.#codeOf(source, b), c, d);
   }
 

@@ -1,4 +1,5 @@
 /** Records a worker thread's operations by passing them to the main thread, where `Merger` receives them. */
+import type { DigestFields } from "../../model/calls.ts";
 import type { Condition, ObservedKeyValue, UnexpectedField } from "../../model/history.ts";
 import { HISTORY_LIMITS } from "../limits.ts";
 import type { OperationLog, Responder } from "../recorder.ts";
@@ -80,6 +81,10 @@ export class RelayedLog implements OperationLog {
 
   range(id: number, from: number, to: number, count: number, digest: number): void {
     this.#add(Entry.RANGE, id, from, to, count, digest);
+  }
+
+  rangeSums(id: number, sums: DigestFields): void {
+    this.#add(Entry.RANGE_SUMS, id, ...sums);
   }
 
   unexpected(id: number, fields: readonly UnexpectedField[]): void {
