@@ -91,10 +91,10 @@ export function measuredIntervals(
 
 /** Each relist from its start to its end, or to `runNs`. */
 export function relistSpans(events: readonly RunEvent[], runNs: number): readonly Span[] {
-  const ends = events.filter(({ kind }) => kind === "relist-ended");
+  const ends = events.filter((event) => event.kind === "relist-ended");
   return events
     .filter(({ kind }) => kind === "relist-started")
-    .map(({ atNs }, i) => ({ startNs: atNs, endNs: ends[i]?.atNs ?? runNs }));
+    .map(({ atNs }, i) => ({ startNs: atNs, endNs: ends[i]?.stoppedNs ?? ends[i]?.atNs ?? runNs }));
 }
 
 /** How much of the span lies between phases, when there is no load. `phases` must be sorted by time. */

@@ -166,6 +166,8 @@ export type RunEvent = { readonly atNs: number } & (
     }
   /** A part of an audit, which began at `startNs`, has ended. Absent up to 0.4.0. */
   | { readonly kind: "audited"; readonly part: AuditPart; readonly startNs: number }
+  /** A part of an audit was due, but would have exceeded its share of the load's time. Absent up to 0.4.0. */
+  | { readonly kind: "audit-skipped"; readonly part: AuditPart }
   /** The members' metadata was compared, in an audit or, if `isFinal`, after the load. Absent up to 0.3.0. */
   | ({
       readonly kind: "metadata-compared";
@@ -189,7 +191,15 @@ export type RunEvent = { readonly atNs: number } & (
   /** Simulated API servers whose watches were cancelled begin to list all keys again, at the same time. */
   | { readonly kind: "relist-started"; readonly apiServers: number }
   /** The last of them has stopped. `completed` of them got all keys, and the others will try again. */
-  | { readonly kind: "relist-ended"; readonly apiServers: number; readonly completed: number }
+  | {
+      readonly kind: "relist-ended";
+      readonly apiServers: number;
+      readonly completed: number;
+      /** When the lists stopped, if the end of the load cut them short. The event follows after the recovery. */
+      readonly stoppedNs?: number;
+    }
+  /** An API server's unpaginated list of more than 5,000 keys has timed out or broken off. */
+  | { readonly kind: "list-unanswered"; readonly member: string }
   /**
    * The result of the recovery probe, which began at `startNs`: whether each of `shapes` succeeded again through each
    * of `members`. Absent in runs of earlier versions, and if the load has left nothing to doubt.
@@ -247,13 +257,20 @@ export function isSliceEvent({ kind }: RunEvent): boolean {
   return kind === "slice-started" || kind === "slice-ended";
 }
 
+const BOOKKEEPING: readonly RunEvent["kind"][] = [
+  "audited",
+  "audit-skipped",
+  "calls-started",
+  "calls-ended",
+  "caught-up",
+  "fault-stepped",
+  "list-unanswered",
+];
+
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
 export function isBookkeeping(event: RunEvent): boolean {
   if (event.kind === "metadata-compared") return event.mismatches.length === 0;
-  return (
-    isSliceEvent(event) ||
-    ["audited", "calls-started", "calls-ended", "caught-up", "fault-stepped"].includes(event.kind)
-  );
+  return isSliceEvent(event) || BOOKKEEPING.includes(event.kind);
 }
 
 /** How the description of an injected fault says that its members lost their unsynced data. */

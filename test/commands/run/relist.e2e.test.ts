@@ -4,8 +4,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import type { ListRecord } from "../../../src/harness/model/history.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { openRunHistory } from "../../../src/harness/stored/open-run.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
 const PLUGIN = fileURLToPath(new URL("relist-plugin.js", import.meta.url));
@@ -22,7 +25,20 @@ function completedLists(progress: string): number {
   return [...progress.matchAll(/relist ends: (\d+) of/g)].reduce((sum, [, lists]) => sum + Number(lists), 0);
 }
 
-test("all API servers list again after the partition, in an interval of their own", async (t) => {
+/** The number of API servers in the first storm, and of their lists that began before any of them ended. */
+async function firstStorm(folder: string): Promise<{ readonly apiServers: number; readonly overlapping: number }> {
+  const started = readEvents(folder).find((event) => event.kind === "relist-started");
+  assert.ok(started !== undefined);
+  const pages: ListRecord[] = [];
+  for await (const record of (await openRunHistory(folder)).records)
+    if (record.type === "list" && record.startNs >= started.atNs) pages.push(record);
+  const lastPages = pages.filter(({ outcome }) => outcome.kind !== "ok" || !outcome.more);
+  const firstEndNs = Math.min(...lastPages.map(({ endNs }) => endNs));
+  const firstPages = pages.filter(({ request, startNs }) => request.revision === 0 && startNs < firstEndNs);
+  return { apiServers: started.apiServers, overlapping: firstPages.length };
+}
+
+test("all API servers list again at once after the partition, in an interval of their own", async (t) => {
   const workspace = new Workspace();
   // The partition lasts until the watches are cancelled, and the load until the lists have completed.
   const running = run(
@@ -55,6 +71,9 @@ test("all API servers list again after the partition, in an interval of their ow
   const read = (file: string): string => readFileSync(join(workspace.runs()[0] as string, file), "utf8");
   const { stretches = [], relists } = JSON.parse(read("samples.json")) as Samples;
   assert.equal(relists?.completed, completedLists(stderr));
+  const { apiServers, overlapping } = await firstStorm(workspace.runs()[0] as string);
+  assert.ok(apiServers >= 2, "the API servers of one member share a watcher");
+  assert.equal(overlapping, apiServers);
   const names = stretches.map(({ name }) => name);
   assert.deepEqual(names.slice(0, 2), ["steady", "partition"]);
   assert.ok(names.includes("relist"), names.join());

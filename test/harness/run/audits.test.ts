@@ -11,6 +11,7 @@ import { HASH_AUDIT_ENTRY, type MemberHashes } from "../../../src/harness/model/
 import type { CallRecord } from "../../../src/harness/model/history.ts";
 import { Availability } from "../../../src/harness/policy/availability.ts";
 import { timelinePlot } from "../../../src/harness/report/run/timeline.ts";
+import { skippedAuditWarnings } from "../../../src/harness/run/evaluate/audit-warnings.ts";
 import { runAudits } from "../../../src/harness/run/observe/audits.ts";
 import { HistoryBuilder } from "../checks/builder.ts";
 import { agreed } from "../checks/carried-state.ts";
@@ -127,17 +128,28 @@ async function paced(minutes: number, hashMs: number, hashes: MemberHashes, onRe
   ended.abort();
   await audits;
   const seconds = (name: string) =>
-    events.filter(({ part }) => part === name).map(({ atNs, startNs }) => (atNs - startNs) / 1e9);
+    events
+      .filter(({ kind, part }) => kind === "audited" && part === name)
+      .map(({ atNs, startNs }) => (atNs - startNs) / 1e9);
   return { events, reads: seconds("reads"), hashes: seconds("hashes") };
 }
 
-test("slow hashes keep to their share of the time, postpone no read, and are on the timeline", async () => {
+test("slow hashes keep to their share of the time, postpone no read, and those left out are stated", async () => {
   const { events, reads, hashes } = await paced(58, 9000, EQUAL);
   deepEqual([hashes, reads.length], [[9, 9, 9], 57]);
   const { lanes } = timelinePlot({ plan: { phases: [] }, events, samples: { durationNs: 3500e9 }, server: null });
   deepEqual(
     lanes.map(({ label }) => label),
     ["audits"],
+  );
+  const minutes = (ns: number): number => Math.floor(ns / 60e9);
+  deepEqual(
+    lanes[0].rows[1].map(({ label, from, to }) => `${label} ${minutes(from)}-${minutes(to)}`),
+    ["no hashes 2-30", "no hashes 31-45", "no hashes 46-58"],
+  );
+  deepEqual(
+    skippedAuditWarnings(events).map(({ summary }) => summary),
+    ["The hashes of 54 audits were left out, to keep them to 1 % of the load's time"],
   );
 });
 

@@ -10,16 +10,16 @@ function total(shape: string, ok: number, unknown: number, workload = "kubernete
   return { workload, shape, outcomes: { ok, unknown, expected: 6, failed: 0, "not-sent": 0 } };
 }
 
-function warnings(count: number, ...account: readonly ShapeTotal[]): readonly string[] {
-  const plan = { keys: { count }, clients: { deadlineMs: 2000 } } as Plan;
-  return unansweredListWarnings(plan, { account }).map(({ summary }) => summary);
+function warnings(unanswered: number, ...account: readonly ShapeTotal[]): readonly string[] {
+  const plan = { keys: { count: 150_000 }, clients: { deadlineMs: 2000 } } as Plan;
+  const events = Array(unanswered).fill({ atNs: 0, kind: "list-unanswered", member: "n1" });
+  return unansweredListWarnings(plan, { account }, events).map(({ summary }) => summary);
 }
 
-test("unpaginated lists that time out draw a warning above 5,000 keys", () => {
-  const account = [total("range-stream", 2, 4), total("range", 0, 3), total("later-page", 900, 1)];
-  assert.match(warnings(150_000, ...account).join(), /^7 of 9 unpaginated lists timed out.*150,000 keys.*above 2/);
-  assert.deepEqual(warnings(5000, ...account), []);
-  assert.deepEqual(warnings(150_000, total("range", 9, 0), total("range", 0, 9, "mix")), []);
+test("unpaginated lists that time out draw a warning, in which paged streams do not count", () => {
+  const account = [total("range-stream", 2, 20), total("later-page", 900, 1), total("range", 50, 0, "mix")];
+  assert.match(warnings(7, ...account).join(), /^7 of 9 unpaginated lists timed out.*150,000 keys.*above 2/);
+  assert.deepEqual(warnings(0, ...account), []);
 });
 
 test("a relist in which no list completed draws a warning", () => {

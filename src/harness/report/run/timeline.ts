@@ -2,7 +2,7 @@
 
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { timedGroups } from "../../metrics/intervals.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { AUDIT_PARTS, type AuditPart, type RunEvent } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
@@ -83,15 +83,34 @@ function faultLanes({ events, samples }: TimelineRun): LaneSet {
 }
 
 /** Audits are load too, and may explain a rise in latency. */
-function auditLanes({ events }: TimelineRun): LaneSet {
+function auditLanes({ events, samples }: TimelineRun): LaneSet {
   const spans = events
     .filter((event) => event.kind === "audited")
     .map(({ startNs, atNs, part }) => ({ from: startNs, to: atNs, label: part, key: 0 }));
   if (spans.length === 0) return { keys: [], lanes: [] };
+  const rows = AUDIT_PARTS.map((part) => skippedSpans(events, part, samples.durationNs));
+  const skipped = rows.filter(({ length }) => length > 0);
   return {
-    keys: [{ label: "audit", colour: "var(--series-2)" }],
-    lanes: [{ label: "audits", rows: [bundled(spans, "audits")] }],
+    keys: [
+      { label: "audit", colour: "var(--series-2)" },
+      ...(skipped.length === 0 ? [] : [{ label: "left out of the audits", colour: "var(--series-2)", dashed: true }]),
+    ],
+    lanes: [{ label: "audits", rows: [bundled(spans, "audits"), ...skipped.map((row) => bundled(row, "periods"))] }],
   };
+}
+
+/** The periods from the first audit that leaves out `part` to the next one that has it. */
+function skippedSpans(events: readonly RunEvent[], part: AuditPart, runNs: number): readonly PlotSpan[] {
+  const spans: PlotSpan[] = [];
+  const label = `no ${part}`;
+  let from: number | null = null;
+  for (const event of events) {
+    if (event.kind === "audit-skipped" && event.part === part) from ??= event.atNs;
+    if (event.kind !== "audited" || event.part !== part || from === null) continue;
+    spans.push({ from, to: event.startNs, label, key: 1 });
+    from = null;
+  }
+  return from === null ? spans : [...spans, { from, to: runNs, label, key: 1 }];
 }
 
 /** The leaders as the harness observed them, and each member's own view. The two differ for an isolated leader. */

@@ -72,6 +72,10 @@ export function eventText(event: RunEvent): string {
       return event.mismatches.map(mismatchText)[0] ?? "no mismatch in the members' metadata";
     case "audited":
       return `the audit's ${event.part} took ${formatDuration(event.atNs - event.startNs)}`;
+    case "audit-skipped":
+      return `the audit's ${event.part} were left out`;
+    case "list-unanswered":
+      return `${event.member} did not answer an unpaginated list`;
     case "observed":
       return event.text;
     case "check-denied":

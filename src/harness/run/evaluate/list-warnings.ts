@@ -2,9 +2,10 @@
 
 import { sum } from "../../../base/sum.ts";
 import type { KnownShape } from "../../model/account.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { FULL_LIST_KEYS_MAX, mayRelist, type Plan } from "../../model/plan.ts";
+import { mayRelist, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 
 const NONE =
@@ -12,6 +13,7 @@ const NONE =
 const UNMEASURED = "The relist was not measured: it arose outside the measured phases";
 const INCOMPLETE =
   "No list of the relist completed: each failed, had a page that exceeded clients.deadline, or outlasted the load";
+/** The only other request of these shapes is a paged stream at a compacted revision, which never succeeds. */
 const UNPAGINATED: readonly string[] = ["range", "range-stream"] satisfies KnownShape[];
 
 export function relistWarnings(plan: Plan, { relists, stretches = [] }: Samples): readonly Evidence[] {
@@ -24,11 +26,12 @@ export function relistWarnings(plan: Plan, { relists, stretches = [] }: Samples)
 export function unansweredListWarnings(
   { keys, clients }: Pick<Plan, "keys" | "clients">,
   { account = [] }: Pick<Samples, "account">,
+  events: readonly RunEvent[],
 ): readonly Evidence[] {
+  const unanswered = events.filter(({ kind }) => kind === "list-unanswered").length;
+  if (unanswered === 0) return [];
   const totals = account.filter(({ workload, shape }) => workload === "kubernetes" && UNPAGINATED.includes(shape));
-  const unanswered = sum(totals.map(({ outcomes }) => outcomes.unknown));
-  if (keys.count <= FULL_LIST_KEYS_MAX || unanswered === 0) return [];
-  const sent = unanswered + sum(totals.map(({ outcomes }) => outcomes.ok + outcomes.failed));
+  const sent = unanswered + sum(totals.map(({ outcomes }) => outcomes.ok));
   const deadline = formatDuration(clients.deadlineMs * 1e6);
   const summary =
     `${formatCount(unanswered)} of ${plural(sent, "unpaginated list")} timed out or broke off, and went unchecked; ` +

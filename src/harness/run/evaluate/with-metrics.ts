@@ -8,6 +8,7 @@ import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { skippedAuditWarnings } from "./audit-warnings.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
 import { relistWarnings, unansweredListWarnings } from "./list-warnings.ts";
@@ -39,7 +40,8 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
       ...(run.isUnfinished ? [] : relistWarnings(plan, samples)),
-      ...unansweredListWarnings(plan, samples),
+      ...unansweredListWarnings(plan, samples, events),
+      ...skippedAuditWarnings(events),
       ...stabilityWarnings(stability),
     ]),
     results,

@@ -56,10 +56,14 @@ class Pace {
     this.#sinceNs = options.nowNs();
   }
 
-  /** Whether there is time for the requests to take as long as they last did. */
-  get hasTime(): boolean {
-    const budgetNs = Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (this.#options.nowNs() - this.#sinceNs));
-    return this.#spentNs + this.#last.countedNs <= budgetNs;
+  /** Whether there is time for the requests to take as long as they last did. If not, records that they are skipped. */
+  admit(): boolean {
+    const { record, nowNs } = this.#options;
+    const atNs = nowNs();
+    const budgetNs = Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (atNs - this.#sinceNs));
+    const hasTime = this.#spentNs + this.#last.countedNs <= budgetNs;
+    if (!hasTime) record({ atNs, kind: "audit-skipped", part: this.#part });
+    return hasTime;
   }
 
   /** Puts the requests on the timeline, and counts their time. */
@@ -93,7 +97,7 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
   const reads = new Pace("reads", options);
   const hashes = new Pace("hashes", options);
   const readServing = async (): Promise<void> => {
-    if (pauses.over || !reads.hasTime) return;
+    if (pauses.over || !reads.admit()) return;
     await reads.timed(async () => {
       await readBack?.round(mustServe);
       if (!hasMetadataDiverged) hasMetadataDiverged = await options.compareMetadata(mustServe);
@@ -108,7 +112,7 @@ export async function runAudits(options: AuditOptions, ended: AbortSignal): Prom
     // The reads come first: a member serves them only once it has caught up after a fault.
     await readServing();
     // Members that have diverged mostly stay so, and one event proves it.
-    if (cluster === null || hasDiverged || !hashes.hasTime) continue;
+    if (cluster === null || hasDiverged || !mayAudit() || !hashes.admit()) continue;
     hasDiverged = await auditHashes(() => hashes.timed(() => readHashes(cluster)), options, pauses, mayAudit);
   }
 }

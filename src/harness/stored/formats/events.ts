@@ -139,10 +139,17 @@ export const EVENT: Format<StoredEvent> = format(
       unread: z.array(ofSection.extend({ member: text, reason: text })),
     }),
     event.extend({ kind: z.literal("audited"), part: z.enum(AUDIT_PARTS), startNs: number }),
+    event.extend({ kind: z.literal("audit-skipped"), part: z.enum(AUDIT_PARTS) }),
     event.extend({ kind: z.literal("watchers-waited"), caughtUp: z.boolean(), progressing }),
     event.extend({ kind: z.literal("leases-revoked"), counts: z.record(text, number) }),
     event.extend({ kind: z.literal("relist-started"), apiServers: number }),
-    event.extend({ kind: z.literal("relist-ended"), apiServers: number, completed: number }),
+    event.extend({
+      kind: z.literal("relist-ended"),
+      apiServers: number,
+      completed: number,
+      stoppedNs: number.optional(),
+    }),
+    event.extend({ kind: z.literal("list-unanswered"), member: text }),
     event.extend({
       kind: z.literal("recovery-probed"),
       startNs: number,

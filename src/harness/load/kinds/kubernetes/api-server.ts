@@ -96,6 +96,8 @@ interface ApiServerOptions {
   readonly watcher: Watcher | null;
   /** Reports that the member lacks a feature, which is then no longer used. */
   readonly note: (text: string) => void;
+  /** Called for each unpaginated list that times out or breaks off. */
+  readonly onUnanswered: (member: string) => void;
 }
 
 /**
@@ -274,6 +276,7 @@ export class ApiServer {
       this.#lacksRangeStream = true;
       return await this.#range(connection, { ...query, stream: false });
     }
+    if (query.limit === 0 && !query.countOnly && isUnanswered(encoded)) this.#options.onUnanswered(member);
     const outcome = await recorder.list({ type: "list", member, request, startNs, endNs }, async () => {
       const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
       const result =
@@ -364,6 +367,11 @@ export class ApiServer {
     kv.lease = granted.id;
     kv.leased = 0;
   }
+}
+
+/** A request that faultline has cancelled itself does not count. */
+function isUnanswered(result: EncodedList | GrpcError): boolean {
+  return result instanceof GrpcError && outcomeOf(result) === "unknown" && result.code !== StatusCode.CANCELLED;
 }
 
 function listOutcome(result: ListSummary | GrpcError, { kvs }: ListedResponse): ListRecord["outcome"] {

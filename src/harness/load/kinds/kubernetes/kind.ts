@@ -117,7 +117,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   },
   async open(plan, context) {
     const { members, prng, watchers, nowNs, onEvent } = context;
-    const listedKeys = new ListedKeys(context.keys, context.kv, context.keys.count > FULL_LIST_KEYS_MAX);
+    const isLarge = context.keys.count > FULL_LIST_KEYS_MAX;
+    const listedKeys = new ListedKeys(context.keys, context.kv, isLarge);
     const listDecoder = new ListDecoder();
     const watcherOf = (index: number): Watcher | null => watchers[index % members.length] ?? null;
     // The API servers' connections are not awaited: each server stays idle until it has one.
@@ -137,6 +138,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
         watcher: watcherOf(index),
         note: (text) => onEvent({ atNs: nowNs(), kind: "note", text }),
+        onUnanswered: (name) => {
+          if (isLarge && !context.signal.aborted) onEvent({ atNs: nowNs(), kind: "list-unanswered", member: name });
+        },
       });
     });
     const { relistAfterMs } = plan;

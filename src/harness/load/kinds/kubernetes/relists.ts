@@ -28,6 +28,8 @@ interface Storm {
   readonly apiServers: number;
   readonly unfinished: Set<Lister>;
   completed: number;
+  /** When the end of a phase stopped the unfinished lists. Undefined while they run. */
+  stoppedNs?: number | undefined;
 }
 
 interface RelistsOptions {
@@ -61,9 +63,15 @@ export class Relists {
   endStorm(): void {
     if (this.#storm === null) return;
     const { nowNs, onEvent } = this.#options;
-    const { apiServers, completed } = this.#storm;
+    const { apiServers, completed, stoppedNs } = this.#storm;
     this.#storm = null;
-    onEvent({ atNs: nowNs(), kind: "relist-ended", apiServers, completed });
+    onEvent({
+      atNs: nowNs(),
+      kind: "relist-ended",
+      apiServers,
+      completed,
+      ...(stoppedNs !== undefined && { stoppedNs }),
+    });
   }
 
   async #startIfDue(ended: AbortSignal): Promise<Storm | null> {
@@ -80,8 +88,10 @@ export class Relists {
   }
 
   async #continue(storm: Storm): Promise<void> {
+    storm.stoppedNs = undefined;
     await Promise.all([...storm.unfinished].map((lister) => this.#relist(lister, storm)));
     if (storm.unfinished.size === 0) this.endStorm();
+    else storm.stoppedNs = this.#options.nowNs();
   }
 
   /** A member without a leader can serve no list. That it has accepted the watch again shows that it has one. */

@@ -1,0 +1,142 @@
+/** The workload `kubernetes` against a small server, with phases that the test ends. */
+import assert from "node:assert/strict";
+import { EventEmitter, once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { z } from "zod";
+import { Prng } from "../../../../src/base/prng.ts";
+import type { Clock } from "../../../../src/env/clock.ts";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
+import { nodeStreams } from "../../../../src/env/node/streams.ts";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
+import { LoadDriver } from "../../../../src/harness/load/driver.ts";
+import type { WorkloadContext, WorkloadKind } from "../../../../src/harness/load/kind.ts";
+import type { KubernetesPlan } from "../../../../src/harness/load/kinds/kubernetes/api-server.ts";
+import { KUBERNETES } from "../../../../src/harness/load/kinds/kubernetes/kind.ts";
+import { RELIST_PAUSE_MS } from "../../../../src/harness/load/kinds/kubernetes/relists.ts";
+import type { WatchEnd } from "../../../../src/harness/load/watch.ts";
+import { relistSpans } from "../../../../src/harness/metrics/intervals.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { TinyServer } from "../tiny-server.ts";
+
+const LONG_MS = 60_000;
+const SETTINGS = { apiServers: 1, pageKeys: 2, compactEveryMs: LONG_MS, keysPerLease: 100 };
+const WITHOUT_RELIST_PAUSE: Clock = {
+  ...nodeClock,
+  after: (ms, action) => nodeClock.after(ms === RELIST_PAUSE_MS ? 0 : ms, action),
+};
+
+/** One API server. Its member has the first six keys, and the last once the API server has tried to compact. */
+async function start(t: TestContext, count: number, settings: Partial<KubernetesPlan>) {
+  const server = new TinyServer();
+  const contexts: WorkloadContext[] = [];
+  const probe: WorkloadKind = {
+    name: "probe",
+    description: "Shows its context to the test.",
+    settings: z.strictObject({}),
+    async open(_, context) {
+      contexts.push(context);
+      return {};
+    },
+  };
+  const driver = await LoadDriver.open({
+    members: [{ name: "n1", address: await server.listen() }],
+    plan: {
+      keys: { prefix: "k/", count, distribution: "uniform", valueBytes: 16 },
+      clients: { connectionsPerMember: 1, deadlineMs: LONG_MS, watchersPerMember: 0 },
+      phases: ["first", "second", "third"].map((name) => ({ name, loop: { kind: "closed" }, durationMs: 1, mix: {} })),
+      probe: {},
+    },
+    workloads: [probe],
+    network: nodeStreams,
+    clock: nodeClock,
+    originMs: nodeClock.monotonicMs(),
+    openMs: LONG_MS,
+    prng: new Prng(1),
+    signal: new AbortController().signal,
+    onEvent: () => {},
+  });
+  const context = contexts[0] as WorkloadContext;
+  for (let key = 0; key < 6; key++) await context.client("n1").kv.put({ key: context.keys.text(key), value: "v" });
+  const listeners: ((end: WatchEnd) => void)[] = [];
+  const watcher = { open: true, listen: (listener: (end: WatchEnd) => void) => listeners.push(listener) };
+  const events: RunEvent[] = [];
+  const emitter = new EventEmitter();
+  const workload = await KUBERNETES.open(
+    { ...SETTINGS, ...settings },
+    {
+      ...context,
+      clock: WITHOUT_RELIST_PAUSE,
+      watchers: settings.relistAfterMs === undefined ? [] : [watcher],
+      onEvent(event) {
+        events.push(event);
+        emitter.emit(event.kind);
+      },
+    },
+  );
+  t.after(async () => {
+    workload.close?.();
+    driver.close();
+    await server.close();
+  });
+  /** Runs a phase until `isOver` holds for a range request, which the member then still answers. */
+  const runUntil = async (phase: number, isOver: (key: string) => boolean): Promise<void> => {
+    const ended = new AbortController();
+    server.onRange = (request, response) => {
+      if (isOver(Buffer.from(request.key).toString())) ended.abort();
+      return response;
+    };
+    await workload.during?.(phase, ended.signal);
+  };
+  const cancelWatch = (): void => listeners[0]?.({ reason: "canceled: ", wasOpen: true, isCompacted: true });
+  return { server, context, workload, events, emitter, runUntil, cancelWatch };
+}
+
+test("a relist resumes in the next phase with its next page, at its first page's revision", async (t) => {
+  const { context, workload, events, emitter, runUntil, cancelWatch } = await start(t, 7, { relistAfterMs: 0 });
+  await runUntil(0, () => true);
+  const earlier = context.recorder.lists().lists.length;
+  cancelWatch();
+  await runUntil(1, (key) => key === "k/0");
+  await context.client("n1").kv.put({ key: "other", value: "v" });
+  const third = new AbortController();
+  const running = workload.during?.(2, third.signal);
+  await once(emitter, "relist-ended");
+  third.abort();
+  await running;
+  const [first, ...later] = context.recorder.lists().lists.slice(earlier);
+  assert.ok(first?.outcome.kind === "ok");
+  const { revision } = first.outcome;
+  assert.deepEqual(
+    later.map(({ request }) => [request.from, request.revision]),
+    ["k/1\0", "k/3\0", "k/5\0"].map((from) => [from, revision]),
+  );
+  assert.deepEqual(
+    events.map(({ atNs, ...event }) => event),
+    [
+      { kind: "relist-started", apiServers: 1 },
+      { kind: "relist-ended", apiServers: 1, completed: 1 },
+    ],
+  );
+});
+
+test("a relist that the load cuts short ends with its last page, however late that is reported", async (t) => {
+  const { context, workload, events, runUntil, cancelWatch } = await start(t, 7, { relistAfterMs: 0 });
+  await runUntil(0, () => true);
+  cancelWatch();
+  await runUntil(1, (key) => key === "k/0");
+  const loadEndNs = context.nowNs();
+  await workload.finish?.();
+  const [{ endNs }] = relistSpans(events, Number.POSITIVE_INFINITY);
+  assert.ok(context.recorder.lists().lists.at(-1).endNs <= endNs && endNs <= loadEndNs);
+});
+
+test("of the lists without a response, only the unpaginated ones are reported", async (t) => {
+  const { server, workload, events } = await start(t, 5001, { listEveryMs: LONG_MS });
+  const ended = new AbortController();
+  server.onRange = ({ countOnly }) => {
+    if (countOnly) ended.abort();
+    throw new GrpcError(StatusCode.DEADLINE_EXCEEDED, "context deadline exceeded");
+  };
+  await workload.during?.(0, ended.signal);
+  assert.equal(events.filter(({ kind }) => kind === "list-unanswered").length, 1);
+});
