@@ -22,6 +22,11 @@ export interface Pieces {
 export interface ResponseCodec<Message> extends Codec<Message> {
   /** Returns null if the message has no pre-encoded form and must go through `encode`. */
   pieces?(message: Message): Pieces | null;
+  /**
+   * @internal The message that `decode` has returned for bytes equal to those in [start, end), or null if it knows
+   * none. A client asks first, which spares it a view of each repeated message of a stream.
+   */
+  recognize?(bytes: Uint8Array, start: number, end: number): Message | null;
 }
 
 export class CodecError extends Error {

@@ -44,6 +44,33 @@ export class Histogram {
     if (value > this.#max) this.#max = value;
   }
 
+  /**
+   * @internal Records the time from `fromNs` to each of `timesNs`, or 0 for an earlier one. That is several times
+   * faster than `record` if neighbouring times are close.
+   */
+  recordSince(fromNs: number, timesNs: readonly number[]): void {
+    for (let first = 0; first < timesNs.length; ) {
+      const lowest = Math.max(0, (timesNs[first] as number) - fromNs);
+      const index = bucketOf(lowest);
+      const upper = lowerEdge(index + 1);
+      let highest = lowest;
+      let sum = lowest;
+      let end = first + 1;
+      for (; end < timesNs.length; end++) {
+        const value = (timesNs[end] as number) - fromNs;
+        if (value < highest || value >= upper) break;
+        highest = value;
+        sum += value;
+      }
+      (this.#page(index >> SUBBUCKET_BITS)[index % PAGE_BUCKETS] as number) += end - first;
+      this.#count += end - first;
+      this.#sum += sum;
+      this.#min = Math.min(this.#min, lowest);
+      this.#max = Math.max(this.#max, highest);
+      first = end;
+    }
+  }
+
   merge(other: Histogram): void {
     for (const [position, counts] of other.#pages.entries()) {
       if (counts === undefined) continue;

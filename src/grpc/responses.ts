@@ -67,7 +67,7 @@ export class Responses {
     const whole = call.reader === null && length >= 0 && bytes[start] === 0 && bytes.readUInt32BE(start + 1) === length;
     try {
       if (whole && length <= this.#maxBytes) {
-        this.received(call, bytes.subarray(start + MESSAGE_PREFIX_BYTES, end));
+        this.#wholeMessage(call, bytes, start + MESSAGE_PREFIX_BYTES, end);
         return;
       }
       call.reader ??= new MessageReader(this.#maxBytes, null, TRUSTS_LENGTH_AFTER_BYTES);
@@ -76,6 +76,12 @@ export class Responses {
       if (!(error instanceof GrpcError)) throw error;
       this.#sink.finish(call, error);
     }
+  }
+
+  #wholeMessage(call: ClientRpc, bytes: Buffer, start: number, end: number): void {
+    const known = call.handler === null ? null : call.method.response.recognize?.(bytes, start, end);
+    if (known == null) this.received(call, bytes.subarray(start, end));
+    else call.handler?.message(known);
   }
 
   /** Handles one complete response message. */

@@ -71,3 +71,19 @@ test("values beyond the scale are counted, and their maximum stays exact", () =>
 test("an empty histogram has no quantile", () => {
   assert.throws(() => new Histogram().quantile(0.5), /empty/);
 });
+
+test("recording times at once equals recording each one's latency", () => {
+  const steps = fc.array(fc.oneof(fc.integer({ min: -50, max: 5000 }), latency), { maxLength: 200 });
+  fc.assert(
+    fc.property(fc.integer({ min: 0, max: 20_000 }), steps, (fromNs, stepsNs) => {
+      let atNs = 0;
+      const timesNs = stepsNs.map((ns) => (atNs += ns));
+      const atOnce = new Histogram();
+      atOnce.recordSince(fromNs, timesNs);
+      const singly = filled(timesNs.map((ns) => Math.max(0, ns - fromNs)));
+      const facts = (one: Histogram) => [one.count, one.max, one.quantile(0), one.sparse()];
+      assert.deepEqual(facts(atOnce), facts(singly));
+      assert.ok(timesNs.length === 0 || Math.abs(atOnce.mean - singly.mean) <= singly.mean * 1e-12);
+    }),
+  );
+});

@@ -25,53 +25,40 @@ export function numbersOf(rows: Rows, numberOf: (row: number) => number): Float6
   return numbers;
 }
 
-/** The half-open range [first, end) of positions in a list. */
-interface Positions {
-  readonly first: number;
-  readonly end: number;
-}
-
 /**
- * Reorders the rows so that those with the same number are adjacent, and returns each group's range. Stable: groups are
- * in order of first appearance, and rows keep their order within a group.
+ * Splits the rows into groups with the same number. Stable: groups are in order of first appearance, and rows keep
+ * their order within a group.
  */
-function gatheredBy(
-  rows: Rows,
-  numberOf: (row: number) => number,
-): { readonly rows: Rows; readonly positions: ReadonlyMap<number, Positions> } {
-  const positions = new Map<number, { first: number; end: number }>();
+export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[] {
+  // As an array with small numbers as indexes, this is several times faster than a map.
+  const groupOf: number[] = [];
+  const sizes: number[] = [];
   for (let i = 0; i < rows.length; i++) {
     const number = numberOf(rows[i] as number);
-    const own = positions.get(number);
-    if (own === undefined) positions.set(number, { first: 0, end: 1 });
-    else own.end++;
+    const group = groupOf[number];
+    if (group === undefined) groupOf[number] = sizes.push(1) - 1;
+    else (sizes[group] as number)++;
   }
-  let next = 0;
-  for (const own of positions.values()) {
-    own.first = next;
-    next += own.end;
-    own.end = own.first;
-  }
+  const ends = new Int32Array(sizes.length);
+  for (let group = 1; group < sizes.length; group++)
+    ends[group] = (ends[group - 1] as number) + (sizes[group - 1] as number);
   const gathered = new Int32Array(rows.length);
   for (let i = 0; i < rows.length; i++) {
     const row = rows[i] as number;
-    const own = positions.get(numberOf(row)) as { end: number };
-    gathered[own.end++] = row;
+    gathered[(ends[groupOf[numberOf(row)] as number] as number)++] = row;
   }
-  return { rows: gathered, positions };
-}
-
-/** Splits the rows into groups with the same number, in the order of `gatheredBy`. */
-export function groupedBy(rows: Rows, numberOf: (row: number) => number): Rows[] {
-  const { rows: gathered, positions } = gatheredBy(rows, numberOf);
-  return Array.from(positions.values(), ({ first, end }) => gathered.subarray(first, end));
+  return sizes.map((size, group) => gathered.subarray((ends[group] as number) - size, ends[group]));
 }
 
 const RUN = 32;
 
 /** A stable ascending sort (a merge sort). Close to linear time on nearly sorted input, such as histories. */
 export function sortedBy(rows: Rows, numberOf: (row: number) => number): Rows {
-  const numbers = numbersOf(rows, numberOf);
+  return sortedWith(rows, numbersOf(rows, numberOf));
+}
+
+/** Like `sortedBy`, with the number of each row. It sorts `numbers` too, in place. */
+export function sortedWith(rows: Rows, numbers: Float64Array): Rows {
   let sortedUntil = 1;
   while (sortedUntil < rows.length && (numbers[sortedUntil - 1] as number) <= (numbers[sortedUntil] as number))
     sortedUntil++;

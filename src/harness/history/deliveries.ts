@@ -58,8 +58,14 @@ function packFrom(table: WatchEvents, rows: ArrayLike<number>, first: number): D
 class Positions {
   readonly numbers: number[] = [];
   readonly #positions = new Map<number, number>();
+  #last = 0;
 
   of(number: number): number {
+    if (this.#last >= this.numbers.length || this.numbers[this.#last] !== number) this.#last = this.#lookUp(number);
+    return this.#last;
+  }
+
+  #lookUp(number: number): number {
     const known = this.#positions.get(number);
     if (known !== undefined) return known;
     this.#positions.set(number, this.numbers.length);

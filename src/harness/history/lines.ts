@@ -37,6 +37,7 @@ const MOD_REVISION = part(',"modRevision":');
 const VERSION = part(',"version":');
 const DELETED = part(',"deleted":');
 const CLOSE = part("}}}\n");
+const isSmall = (value: number): boolean => value === (value | 0) && value >= 0 && value < BILLION;
 const partsOf = (kind: string) => ({
   request: part(`,"request":{"kind":"${kind}","key":`),
   response: part(`,"outcome":{"kind":"ok","response":{"kind":"${kind}","revision":`),
@@ -44,6 +45,7 @@ const partsOf = (kind: string) => ({
 const [GET, PUT, DELETE] = [partsOf("get"), partsOf("put"), partsOf("delete")];
 
 const [SPACE, QUOTE, DIGIT_ZERO, BACKSLASH, CLOSING_BRACE, TILDE] = [32, 34, 48, 92, 125, 126];
+const COMMA = 44;
 const BILLION = 1e9;
 /** An upper bound on the bytes of an operation's line, without its strings. */
 const FIXED_MAX_BYTES = 1024;
@@ -82,7 +84,34 @@ export class Lines {
   record(record: HistoryRecord | DeliveriesRecord): void {
     assert(this.#listLines === null, "a list is complete before the next record");
     if (record.type === "list" && this.#lists !== null) this.#listLines = this.#lists.lines(record);
+    else if (record.type === "deliveries") this.#deliveries(record);
     else this.#raw(`${JSON.stringify(record)}\n`);
+  }
+
+  /** `JSON.stringify` is slower for the columns. */
+  #deliveries({ event, watcher, member, response, afterNs, ...head }: DeliveriesRecord): void {
+    this.#raw(JSON.stringify(head).slice(0, -1));
+    for (const [name, items] of Object.entries({ event, watcher, member, response, afterNs })) {
+      this.#raw(`,"${name}":[`);
+      this.#column(items);
+      this.#raw("]");
+    }
+    this.#raw("}\n");
+  }
+
+  #column(items: readonly (number | null)[]): void {
+    // The room for four characters holds any number with its comma.
+    this.#reserve(4 * items.length);
+    const bytes = this.#bytes;
+    let end = this.#length;
+    for (let at = 0; at < items.length; at++) {
+      const item = items[at] as number | null;
+      if (at > 0) bytes[end++] = COMMA;
+      if (item === null || !isSmall(item)) end += bytes.write(JSON.stringify(item), end);
+      else if (item < 10) bytes[end++] = DIGIT_ZERO + item;
+      else end = writeDigits(bytes, end, item, digitsIn(item));
+    }
+    this.#length = end;
   }
 
   /** Appends the next line of the last list. Returns false if it has no more. */
@@ -163,15 +192,7 @@ export class Lines {
   }
 
   #digits(value: number, count: number): void {
-    const bytes = this.#bytes;
-    const start = this.#length;
-    let rest = value | 0;
-    for (let at = start + count - 1; at >= start; at--) {
-      const tenth = (rest / 10) | 0;
-      bytes[at] = DIGIT_ZERO + rest - tenth * 10;
-      rest = tenth;
-    }
-    this.#length = start + count;
+    this.#length = writeDigits(this.#bytes, this.#length, value, count);
   }
 
   #text(name: Part, text: string): void {
@@ -211,6 +232,17 @@ export class Lines {
     this.#bytes = grown;
     this.#view = new DataView(grown.buffer);
   }
+}
+
+/** Writes the last `count` digits of a whole number below one billion, and returns the position after them. */
+function writeDigits(bytes: Buffer, start: number, value: number, count: number): number {
+  let rest = value | 0;
+  for (let at = start + count - 1; at >= start; at--) {
+    const tenth = (rest / 10) | 0;
+    bytes[at] = DIGIT_ZERO + rest - tenth * 10;
+    rest = tenth;
+  }
+  return start + count;
 }
 
 /** The number of decimal digits in a whole number below one billion. */

@@ -40,6 +40,14 @@ export class IntColumn {
 
   set(row: number, value: number): void {
     const at = this.#chunkOf(row);
+    const chunk = at < this.#chunks.length ? this.#chunks[at] : undefined;
+    const offset = chunk === undefined ? 0 : value - (this.#bases[at] as number);
+    if (chunk !== undefined && Math.abs(offset) <= (this.#limits[at] as number)) chunk[row & CHUNK_MASK] = offset;
+    else this.#setInNewChunk(at, row, value);
+  }
+
+  /** Separate from `set`, so that V8 inlines that. */
+  #setInNewChunk(at: number, row: number, value: number): void {
     while (this.#chunks.length <= at) {
       this.#chunks.push(undefined);
       this.#bases.push(0);
@@ -68,7 +76,8 @@ export class IntColumn {
   #widen(at: number, value: number): void {
     const base = this.#bases[at] as number;
     const [limit, Wider] = LIMITS.find(([max]) => Math.abs(value - base) <= max) as (typeof LIMITS)[number];
-    const wider = Wider.from(this.#chunks[at] as Chunk);
+    const wider = new Wider(CHUNK_ROWS);
+    wider.set(this.#chunks[at] as Chunk);
     this.#limits[at] = limit;
     this.#chunks[at] = wider;
     if (limit !== Number.POSITIVE_INFINITY) return;

@@ -211,10 +211,11 @@ export class WatchEvents {
   }
 
   /** @internal Appends rows of another table. `change` is applied once to each of their contents. */
-  copy(from: WatchEvents, rows: Iterable<number>, change?: (content: EventContent) => EventContent): void {
+  copy(from: WatchEvents, rows: ArrayLike<number>, change?: (content: EventContent) => EventContent): void {
     const copies = new Int32Array(from.contents.length).fill(-1);
     const members: number[] = [];
-    for (const row of rows) {
+    for (let at = 0; at < rows.length; at++) {
+      const row = rows[at] as number;
       const content = from.content.get(row);
       if (copies[content] === -1) {
         const record = from.contents.record(content);

@@ -3,6 +3,7 @@
  * store never causes any, whatever its state. Under the profile `kubernetes`, only what kube-apiserver reads counts.
  */
 
+import { compareBytes } from "../../base/bytes.ts";
 import type {
   DeleteRangeResponse,
   PutResponse,
@@ -158,7 +159,7 @@ export function watchAnomaly(response: WatchResponse, { watchId, prevKv, profile
     if (type === EventType.DELETE && kv.value.length > 0) return `a delete event with a value for ${keysText([kv])}`;
     if (previous === null) continue;
     if (!prevKv) return `a prev_kv for ${keysText([kv])}, which was not requested`;
-    if (Buffer.compare(previous.key, kv.key) !== 0) return `${keysText([previous])} as prev_kv of ${keysText([kv])}`;
+    if (compareBytes(previous.key, kv.key) !== 0) return `${keysText([previous])} as prev_kv of ${keysText([kv])}`;
   }
   return null;
 }

@@ -1,5 +1,5 @@
 /** Decodes the responses to many watchers, and each distinct event in them only once. */
-import type { Method } from "../../base/codec.ts";
+import type { Method, ResponseCodec } from "../../base/codec.ts";
 import {
   type ResponseHeader,
   readResponseHeader,
@@ -34,12 +34,17 @@ export class WatchDecoder {
   readonly #known = new Map<number, KnownEvent>();
   #knownBytes = 0;
   /** A member sends the same response on many streams in a row. */
-  #latest: { readonly bytes: Uint8Array; readonly response: WatchResponse } | null = null;
+  #latest: { readonly bytes: Buffer; readonly response: WatchResponse } | null = null;
 
   /** `prefixBytes` is the length of the prefix that the watched keys share. */
   constructor(prefixBytes: number) {
     this.#prefixBytes = prefixBytes;
-    this.method = { ...Watch.Watch, response: { ...WatchResponse, decode: (bytes) => this.#response(bytes) } };
+    const response: ResponseCodec<WatchResponse> = {
+      ...WatchResponse,
+      decode: (bytes) => this.#response(bytes),
+      recognize: (bytes, start, end) => this.#recognize(bytes, start, end),
+    };
+    this.method = { ...Watch.Watch, response };
   }
 
   /** What `Recorder.event` returned for each event. The record depends on whether the watch requested `prev_kv`. */
@@ -47,12 +52,18 @@ export class WatchDecoder {
     return prevKv ? this.#recordedWithPrevious : this.#recorded;
   }
 
+  #recognize(bytes: Uint8Array, start: number, end: number): WatchResponse | null {
+    const latest = this.#latest;
+    if (latest === null || latest.bytes.length !== end - start) return null;
+    return latest.bytes.compare(bytes, start, end) === 0 ? latest.response : null;
+  }
+
   #response(received: Uint8Array): WatchResponse {
-    if (this.#latest === null || Buffer.compare(this.#latest.bytes, received) !== 0) {
-      // The connection reuses its buffer.
-      const bytes = Buffer.from(received);
-      this.#latest = { bytes, response: this.#decode(bytes) };
-    }
+    const known = this.#recognize(received, 0, received.length);
+    if (known !== null) return known;
+    // The connection reuses its buffer.
+    const bytes = Buffer.from(received);
+    this.#latest = { bytes, response: this.#decode(bytes) };
     return this.#latest.response;
   }
 

@@ -1,8 +1,9 @@
 /** A watcher that records every event and progress notification it receives, and resumes after a disconnect. */
 
+import type { Login } from "../../client/login.ts";
 import { REQUIRE_LEADER } from "../../client/route.ts";
 import type { Clock, Timer } from "../../env/clock.ts";
-import type { ClientStream } from "../../grpc/connection.ts";
+import type { ClientStream, ClientStreamHandler } from "../../grpc/connection.ts";
 import type { GrpcError } from "../../grpc/status.ts";
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { type Event, EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
@@ -75,26 +76,36 @@ export interface WatcherOptions {
  * keys is alive.
  */
 export class Watcher {
-  readonly #options: WatcherOptions;
-  readonly #link: Link;
+  // With thousands of watchers, each cache line that a response touches is a miss. Its fields therefore come first, and
+  // include copies of the options that it needs.
+  readonly #number: number;
+  readonly #member: WatcherOptions["member"];
+  readonly #nowNs: () => number;
+  readonly #prevKv: boolean;
+  readonly #profile: Profile | undefined;
+  readonly #recorded: WeakMap<Event, number> | undefined;
   /** Null once the watcher has left the history. */
   #recorder: Recorder | null;
   #onDelivery: ((delivery: Delivery) => void) | null = null;
-  readonly #listeners: ((end: WatchEnd) => void)[] = [];
-  /** The open watchers that use the link. The last one closes it. */
-  readonly #sharers: Set<Watcher>;
   #stream: ClientStream<WatchRequest> | null = null;
-  #reopen: Timer | null = null;
-  #progressTimer: Timer | null = null;
-  #rewatchTimer: Timer | null = null;
   /** The number of responses on the current stream, recorded as `response` in the history. */
   #responses = 0;
   /** The id that the member gave to the current watch; null until it has. */
   #watchId: bigint | null = null;
+  #nextRevision: number;
+  #closed = false;
   #streamStartNs = 0;
+
+  readonly #options: WatcherOptions;
+  readonly #link: Link;
+  readonly #listeners: ((end: WatchEnd) => void)[] = [];
+  /** The open watchers that use the link. The last one closes it. */
+  readonly #sharers: Set<Watcher>;
+  #reopen: Timer | null = null;
+  #progressTimer: Timer | null = null;
+  #rewatchTimer: Timer | null = null;
   /** The first revision of the current history. */
   #fromRevision: number;
-  #nextRevision: number;
   /** The oldest revision that is not known to be compacted. */
   #oldestRevision: number;
   #open = false;
@@ -109,11 +120,16 @@ export class Watcher {
   /** The start revision of the current watch. */
   #watchedFrom = 0;
   #notifiedNs = 0;
-  #closed = false;
 
   /** With `host`, which must have the same `link` and not have connected yet, the watcher shares its connection. */
   constructor(options: WatcherOptions, host?: Watcher) {
     this.#options = options;
+    this.#number = options.watcher;
+    this.#member = options.member;
+    this.#nowNs = options.nowNs;
+    this.#prevKv = options.prevKv;
+    this.#profile = options.profile;
+    this.#recorded = options.decoder?.recorded(options.prevKv);
     this.#recorder = options.recorder;
     this.#fromRevision = options.fromRevision;
     this.#nextRevision = options.fromRevision;
@@ -127,7 +143,7 @@ export class Watcher {
   }
 
   get member(): string {
-    return this.#options.member.name;
+    return this.#member.name;
   }
 
   /** The member has confirmed the watch, and it has not ended since. */
@@ -226,20 +242,12 @@ export class Watcher {
     const { prevKv, start, link, profile, watcher } = this.#options;
     this.#recorder?.placeWatcher(watcher, this.member);
     const startRevision = this.#startRevision();
-    const token = link.login?.token;
     if (start !== "next") this.#isRestarting = true;
     const method = this.#options.decoder?.method ?? Watch.Watch;
-    const stream = connection.stream(method, this.#options.requiresLeader ? { metadata: REQUIRE_LEADER } : {}, {
-      message: (response) => {
-        // A member rejects a stale auth token by cancelling the watch, not the stream.
-        if (response.canceled && link.login?.isStale(response.cancelReason)) link.login.forget(token);
-        this.#received(stream, startRevision, response);
-      },
-      closed: (error: GrpcError | null) => {
-        if (this.#stream === stream)
-          this.#broken(startRevision, error === null ? "ended by the member" : reasonOf(error));
-      },
-    });
+    const handler = new WatchHandler(this, startRevision, link.login?.token);
+    const callOptions = this.#options.requiresLeader ? { metadata: REQUIRE_LEADER } : {};
+    const stream = connection.stream(method, callOptions, handler);
+    handler.stream = stream;
     this.#stream = stream;
     this.#responses = 0;
     this.#watchId = null;
@@ -296,14 +304,24 @@ export class Watcher {
     });
   }
 
-  #received(stream: ClientStream<WatchRequest>, startRevision: number, response: WatchResponse): void {
-    if (this.#closed || this.#stream !== stream) return;
-    const { watcher, nowNs, prevKv, profile } = this.#options;
+  /** @internal */
+  streamClosed({ stream, startRevision }: WatchHandler, error: GrpcError | null): void {
+    if (stream !== null && this.#stream === stream)
+      this.#broken(startRevision, error === null ? "ended by the member" : reasonOf(error));
+  }
+
+  /** @internal */
+  received({ stream, startRevision, token }: WatchHandler, response: WatchResponse): void {
+    // A member rejects a stale auth token by cancelling the watch, not the stream.
+    const login = response.canceled ? this.#options.link.login : undefined;
+    if (login?.isStale(response.cancelReason)) login.forget(token);
+    if (this.#closed || stream === null || this.#stream !== stream) return;
+    const watcher = this.#number;
     const { member } = this;
-    const atNs = nowNs();
+    const atNs = this.#nowNs();
     const revision = response.header?.revision ?? 0;
     const place = { response: this.#responses++ };
-    const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv, profile });
+    const anomaly = watchAnomaly(response, { watchId: this.#watchId, prevKv: this.#prevKv, profile: this.#profile });
     if (response.header !== null) this.#recorder?.identity(member, response.header, this.#streamStartNs, atNs);
     // Go's client also ends a watch at a compact_revision without a cancellation.
     const hasEnded = response.canceled || response.compactRevision !== 0;
@@ -322,7 +340,7 @@ export class Watcher {
     for (let i = 0; i < events.length; i++) {
       const event = events[i] as Event;
       const before = i > 0 ? events[i - 1] : undefined;
-      const after = events[i + 1];
+      const after = i + 1 < events.length ? events[i + 1] : undefined;
       // A transaction may delete a key and put it again; the pair is recorded as one change.
       if (event.kv === null || (after !== undefined && isRewrite(event, after))) continue;
       const deletion = before !== undefined && isRewrite(before, event) ? before : null;
@@ -351,9 +369,9 @@ export class Watcher {
   #event(atNs: number, event: Event, kv: KeyValue, response: number, deleted: Event | null): void {
     const recorder = this.#recorder;
     if (recorder === null) return;
-    const { watcher, prevKv, decoder } = this.#options;
+    const watcher = this.#number;
     // The record of a rewrite depends on two events, so it is not shared.
-    const recorded = deleted === null ? decoder?.recorded(prevKv) : undefined;
+    const recorded = deleted === null ? this.#recorded : undefined;
     const content = recorded?.get(event);
     if (content !== undefined && recorder.repeatEvent(watcher, atNs, response, content)) return;
     const added = recorder.event(watcher, atNs, this.#coded(event, kv, response, deleted));
@@ -374,7 +392,7 @@ export class Watcher {
     } as const;
     const whole = withLeaseOf(kv, deleted === null ? event : ({ ...event, anew: true } as const));
     const shown = deleted?.prevKv ?? prevKv;
-    return this.#options.prevKv ? { ...whole, previous: shown && this.#previous(shown) } : whole;
+    return this.#prevKv ? { ...whole, previous: shown && this.#previous(shown) } : whole;
   }
 
   #previous(kv: KeyValue): NonNullable<DeliveredEvent["previous"]> {
@@ -423,6 +441,29 @@ export class Watcher {
     this.#open = false;
     const { watcher, nowNs } = this.#options;
     this.#recorder?.watcher(watcher, nowNs(), "closed", this.seenRevision, reason, detail);
+  }
+}
+
+/** Passes the callbacks of one stream to its watcher. Closures would add two cache misses to each response. */
+class WatchHandler implements ClientStreamHandler<WatchResponse> {
+  readonly #watcher: Watcher;
+  stream: ClientStream<WatchRequest> | null = null;
+  readonly startRevision: number;
+  /** The auth token with which the stream was opened. */
+  readonly token: Login["token"] | undefined;
+
+  constructor(watcher: Watcher, startRevision: number, token: Login["token"] | undefined) {
+    this.#watcher = watcher;
+    this.startRevision = startRevision;
+    this.token = token;
+  }
+
+  message(response: WatchResponse): void {
+    this.#watcher.received(this, response);
+  }
+
+  closed(error: GrpcError | null): void {
+    this.#watcher.streamClosed(this, error);
   }
 }
 

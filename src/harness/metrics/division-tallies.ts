@@ -122,19 +122,20 @@ export class DivisionTallies {
   addDeliveries(put: MeasuredPut, member: string, timesNs: readonly number[]): void {
     const place = this.#placeOfDelivery(put, member, timesNs[0] as number);
     if (timesNs.length > 1 && !isSamePlace(place, this.#placeOfDelivery(put, member, timesNs.at(-1) as number))) {
-      for (const atNs of timesNs) this.addDeliveries(put, member, [atNs]);
+      const middle = timesNs.length >> 1;
+      this.addDeliveries(put, member, timesNs.slice(0, middle));
+      this.addDeliveries(put, member, timesNs.slice(middle));
       return;
     }
     if (place === null) return;
     const { startNs, fromNs, acknowledgedNs } = put;
     const { index, side, isStalled } = place;
     const total = this.total.at(this.#division, index);
-    for (const { deliveries, lags } of side === null ? [total] : [total, side])
-      for (const atNs of timesNs) {
-        // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
-        deliveries.record(Math.max(0, atNs - fromNs), isStalled, startNs - fromNs);
-        if (acknowledgedNs !== null) lags.record(Math.max(0, atNs - acknowledgedNs), isStalled);
-      }
+    for (const { deliveries, lags } of side === null ? [total] : [total, side]) {
+      // A faulty server may deliver an event before its put. Reporting that is the watch check's job.
+      deliveries.recordSince(fromNs, timesNs, isStalled, startNs - fromNs);
+      if (acknowledgedNs !== null) lags.recordSince(acknowledgedNs, timesNs, isStalled);
+    }
   }
 
   /** Null if the put is in no interval. */

@@ -52,6 +52,15 @@ export class Latencies {
     this.#all.histogram.record(latencyNs);
   }
 
+  /** Like `record`, for the time from `fromNs` to each of `timesNs`, or 0 for an earlier one. */
+  recordSince(fromNs: number, timesNs: readonly number[], isStalled: boolean, delayNs = 0): void {
+    if (delayNs > 0) this.#separateDelays();
+    this.#fromSending?.recordSince(fromNs + delayNs, timesNs);
+    if (isStalled) this.#separateStalls();
+    else this.#outsideStalls?.histogram.recordSince(fromNs, timesNs);
+    this.#all.histogram.recordSince(fromNs, timesNs);
+  }
+
   addTimeouts(count: number, isStalled: boolean): void {
     if (isStalled) this.#separateStalls();
     else if (this.#outsideStalls !== null) this.#outsideStalls.timeouts += count;

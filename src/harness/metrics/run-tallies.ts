@@ -10,6 +10,7 @@ import { CANCELLED_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import { DivisionTallies } from "./division-tallies.ts";
+import { forEachFanOut } from "./fan-outs.ts";
 import { HealthyTime } from "./healthy.ts";
 import type { Span } from "./intervals.ts";
 import { Periods } from "./periods.ts";
@@ -112,20 +113,15 @@ export class RunTallies {
 
   addWatchEvents(events: WatchEvents, puts: RecentPuts): void {
     const { watchedMembers = [] } = this.settings;
-    for (let first = 0; first < events.length; ) {
-      const timesNs = timesOfRun(events, first);
-      const end = first + timesNs.length;
-      const put = puts.behind(events, first);
-      const member = events.texts.members.text(events.member.get(first));
+    forEachFanOut(events, watchedMembers.length, ({ row, timesNs, toFirstWatchers }) => {
+      const put = puts.behind(events, row);
+      const member = events.texts.members.text(events.member.get(row));
       this.timeline.addDeliveries(member, timesNs, put);
-      if (put !== null) {
-        this.named.addDeliveries(put, member, timesNs);
-        this.healthy.addDeliveries(put, member, timesNs);
-        for (let row = first; row < end; row++)
-          if (events.watcher.get(row) < watchedMembers.length) this.named.addReceived(put, member);
-      }
-      first = end;
-    }
+      if (put === null) return;
+      this.named.addDeliveries(put, member, timesNs);
+      this.healthy.addDeliveries(put, member, timesNs);
+      for (let count = 0; count < toFirstWatchers; count++) this.named.addReceived(put, member);
+    });
   }
 
   addKeepalives(leases: readonly LeaseRecord[]): void {
@@ -163,17 +159,4 @@ export class RunTallies {
     reads.count++;
     reads.hits += found / wanted;
   }
-}
-
-/** The times of the rows from `first` on that deliver the same event from the same member, while they ascend. */
-function timesOfRun({ content, member, atNs, length }: WatchEvents, first: number): readonly number[] {
-  const ownContent = content.get(first);
-  const ownMember = member.get(first);
-  const timesNs = [atNs.get(first)];
-  for (let row = first + 1; row < length && content.get(row) === ownContent && member.get(row) === ownMember; row++) {
-    const ns = atNs.get(row);
-    if (ns < (timesNs[timesNs.length - 1] as number)) break;
-    timesNs.push(ns);
-  }
-  return timesNs;
 }

@@ -84,14 +84,12 @@ export class BucketTallies {
 
   /** Records the delivery latencies of a put that was scheduled in the bucket. */
   delivered(member: string, fromNs: number, timesNs: readonly number[]): void {
-    const { latency } = tallyOf(this.#watch, member);
-    for (const atNs of timesNs) latency.record(Math.max(0, atNs - fromNs));
+    tallyOf(this.#watch, member).latency.recordSince(fromNs, timesNs);
   }
 
   /** Records the times from the acknowledgement of such a put to its deliveries. */
   lagged(member: string, acknowledgedNs: number, timesNs: readonly number[]): void {
-    const { latency } = tallyOf(this.#watchLags, member);
-    for (const atNs of timesNs) latency.record(Math.max(0, atNs - acknowledgedNs));
+    tallyOf(this.#watchLags, member).latency.recordSince(acknowledgedNs, timesNs);
   }
 
   merge(other: BucketTallies): void {

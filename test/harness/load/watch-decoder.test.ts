@@ -39,7 +39,9 @@ test("a response that differs from a known one in any bit is decoded as itself",
   const right = Uint8Array.from(WatchResponse.encode(RESPONSE));
   for (let bit = 0; bit < 8 * right.length; bit++) {
     const wrong = right.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte));
-    response.decode(right);
+    const known = response.decode(right);
+    assert.equal(response.recognize?.(Uint8Array.of(0, ...right, 0), 1, 1 + right.length), known);
+    assert.equal(response.recognize?.(Uint8Array.of(0, ...wrong, 0), 1, 1 + wrong.length), null);
     assert.deepEqual(
       outcomeOf(() => response.decode(wrong)),
       outcomeOf(() => WatchResponse.decode(wrong)),

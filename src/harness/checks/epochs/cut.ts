@@ -21,10 +21,13 @@ export class Cut {
   /** Only the records that ended before this time are released. */
   readonly beforeNs: number;
   readonly #replay: Replay;
+  /** 1 for each event that the cut does not release. */
+  readonly #stayingEvents: Uint8Array;
 
   /** `floorMax` is the oldest revision that later records may need. */
   constructor({ replay, compactions }: Comparison, settlement: Settlement, completeNs: number, floorMax: number) {
     this.#replay = replay;
+    this.#stayingEvents = new Uint8Array(replay.history.events.length);
     // The pace of a store's own compactions is checked on pairs of responses.
     this.beforeNs = completeNs - (compactions.hasOwn ? APART_NS : 0);
     const highest = this.#highest();
@@ -33,6 +36,7 @@ export class Cut {
     do {
       this.floor = Math.max(replay.history.floor, settlement.lastSettled(needed));
       this.revision = Math.min(highest, settlement.nextUnsettled(this.floor) - 1);
+      this.#markStayingEvents();
       needed = this.#oldestNeeded();
     } while (needed < this.floor);
   }
@@ -40,9 +44,20 @@ export class Cut {
   /** Whether nothing that a later epoch learns can change the result of request or event `i`. */
   releases(i: number): boolean {
     const { history, gaps } = this.#replay;
+    if (i >= history.length) return this.releasesEvent(i - history.length);
     const endNs = history.endNs(i);
     if (endNs >= this.beforeNs) return false;
     return (this.#lacksRevision(i) ? gaps.clock.revisionAfter(endNs) : history.revision(i)) <= this.revision;
+  }
+
+  releasesEvent(row: number): boolean {
+    return this.#stayingEvents[row] === 0;
+  }
+
+  #markStayingEvents(): void {
+    const { atNs, revision, length } = this.#replay.history.events;
+    for (let row = 0; row < length; row++)
+      this.#stayingEvents[row] = Number(atNs.get(row) >= this.beforeNs || revision.get(row) > this.revision);
   }
 
   /** The highest revision that was known in time, and up to which every acknowledged write can be released. */
@@ -62,14 +77,14 @@ export class Cut {
   #oldestNeeded(): number {
     const { history } = this.#replay;
     let oldest = Infinity;
-    for (let i = 0; i < history.length + history.events.length; i++)
-      if (!this.releases(i)) oldest = Math.min(oldest, this.#neededBy(i));
+    for (let i = 0; i < history.length; i++) if (!this.releases(i)) oldest = Math.min(oldest, this.#neededBy(i));
+    for (let row = 0; row < history.events.length; row++)
+      if (!this.releasesEvent(row)) oldest = Math.min(oldest, history.events.revision.get(row) - 1);
     return Math.max(oldest, history.floor);
   }
 
   #neededBy(i: number): number {
     const { history, gaps, oracle } = this.#replay;
-    if (i >= history.length) return history.revision(i) - 1;
     if (this.#lacksRevision(i)) return gaps.clock.revisionBefore(history.startNs(i));
     return history.revision(i) > 0 ? oracle.oldestRead(i) : Infinity;
   }
@@ -78,6 +93,6 @@ export class Cut {
     const { history } = this.#replay;
     const entry = history.entry(i);
     if (entry !== undefined) return lacksRevision(entry);
-    return i < history.length && stateErrorOf(failureOf(history, i)) !== undefined;
+    return stateErrorOf(failureOf(history, i)) !== undefined;
   }
 }

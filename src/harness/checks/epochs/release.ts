@@ -88,7 +88,9 @@ function stayingRequests(
   const operations: number[] = [];
   const records = new Set<ObjectRecord>();
   let fromNs = Infinity;
-  for (let i = 0; i < history.length + history.events.length; i++) {
+  for (let row = 0; row < history.events.length; row++)
+    if (!cut.releasesEvent(row)) fromNs = Math.min(fromNs, history.events.atNs.get(row));
+  for (let i = 0; i < history.length; i++) {
     if (cut.releases(i) || history.outcome(i) === "unknown") continue;
     fromNs = Math.min(fromNs, history.startNs(i));
     const record = history.entry(i)?.record;

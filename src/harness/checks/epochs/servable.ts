@@ -1,7 +1,9 @@
 /**
  * Follows the oldest revision that any member may still serve, which is that of the last compaction that all applied.
  */
+import type { IndexedHistory } from "../index/history.ts";
 import type { Replay } from "../replay/replay.ts";
+import { type Rows, rowsWhere } from "../rows.ts";
 
 export interface Servable {
   /** The highest revision that each member has shown. */
@@ -20,9 +22,10 @@ export function advanceServable(earlier: Servable, replay: Replay, completeNs: n
   const { history } = replay;
   const applied = new Map(earlier.applied);
   const marks = [...earlier.marks];
+  const witnesses = witnessesOf(history);
   for (const atNs of [completeNs - inFlightNs, completeNs]) {
     if (atNs <= (marks.at(-1)?.atNs ?? 0)) continue;
-    for (let i = 0; i < history.length + history.events.length; i++) {
+    for (const i of witnesses) {
       const member = history.member(i);
       if (history.endNs(i) < atNs && history.revision(i) > (applied.get(member) ?? -1))
         applied.set(member, history.revision(i));
@@ -31,6 +34,22 @@ export function advanceServable(earlier: Servable, replay: Replay, completeNs: n
   }
   const reliable = marks.findLastIndex(({ atNs }) => atNs <= completeNs - inFlightNs);
   return { applied: [...applied], marks: marks.slice(Math.max(0, reliable)) };
+}
+
+/** The requests and events, without an event whose member has delivered as high a revision no later. */
+function witnessesOf(history: IndexedHistory): Rows {
+  const { length, events } = history;
+  const highest: { revision: number; atNs: number }[] = [];
+  return rowsWhere(length + events.length, (i) => {
+    if (i < length) return true;
+    const member = events.member.get(i - length);
+    const revision = events.revision.get(i - length);
+    const atNs = events.atNs.get(i - length);
+    const known = highest[member];
+    if (known !== undefined && revision <= known.revision) return atNs < known.atNs;
+    highest[member] = { revision, atNs };
+    return true;
+  });
 }
 
 /** A member has applied a compaction once it shows a revision that was written after the acknowledgement. */

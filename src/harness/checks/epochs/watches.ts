@@ -50,7 +50,7 @@ export function cutWatches(history: IndexedHistory, cut: Cut): KeptWatches {
   for (const [watcher, sessions] of groupBy(history.sessions, (session) => session.watcher)) {
     let hasEvents = sessions[0]?.past?.hasEvents ?? false;
     for (const [at, session] of sessions.entries()) {
-      const released = releasedOf(history, cut, session);
+      const released = releasedOf(cut, session);
       hasEvents ||= released.events > 0;
       const isSpent = released.events === session.events.length && released.notices === session.notices.length;
       const isNeeded = at === sessions.length - 1 && mayContinue(history, session);
@@ -72,10 +72,10 @@ interface Position {
   readonly notices: number;
 }
 
-function releasedOf(history: IndexedHistory, cut: Cut, { opened, events, notices }: Session): Position {
+function releasedOf(cut: Cut, { opened, events, notices }: Session): Position {
   // Without the record of its start, a session consists of its events.
   if (opened === null && events.length > 0) return { events: 0, notices: 0 };
-  const firstKept = events.findIndex((row) => !cut.releases(history.eventIndex(row)));
+  const firstKept = events.findIndex((row) => !cut.releasesEvent(row));
   const eventsMax = firstKept < 0 ? events.length : firstKept;
   const at = notices.findIndex(({ record, eventsBefore }) => eventsBefore > eventsMax || !releasesNotice(cut, record));
   return { events: Math.min(eventsMax, notices[at]?.eventsBefore ?? eventsMax), notices: at < 0 ? notices.length : at };
@@ -95,8 +95,8 @@ function progressOf(
 ): Pick<PastWatch, "start" | "delivered" | "next"> {
   const { events, notices, past, start, first } = session;
   let delivered = past?.delivered ?? 0;
-  for (const row of events.subarray(0, released.events))
-    delivered = Math.max(delivered, history.events.revision.get(row));
+  for (let at = 0; at < released.events; at++)
+    delivered = Math.max(delivered, history.events.revision.get(events[at] as number));
   for (const { record } of notices.slice(0, released.notices))
     if (record.what === "progress") delivered = Math.max(delivered, record.revision);
   // A watch that started below the floor has not held it, so what it owes is not known.

@@ -15,7 +15,7 @@ import { simpleCalls } from "../index/calls.ts";
 import { type Entry, entriesOf } from "../index/history.ts";
 import type { Continuation } from "../index/past.ts";
 import { stateErrorOf } from "../replay/errors.ts";
-import { type Rows, rowsWhere } from "../rows.ts";
+import type { Rows } from "../rows.ts";
 import { DETECTION_NS } from "../terms.ts";
 import type { UnknownWrite } from "./archive.ts";
 import { addPacked, noRecords, type PackedRecords, packOperation } from "./packed.ts";
@@ -149,9 +149,13 @@ export class Window {
   }
 
   #admitEvents(table: WatchEvents): Rows {
-    const waiting = rowsWhere(table.length, (row) => table.atNs.get(row) >= this.completeNs);
+    const admitted = new Int32Array(table.length);
+    const waiting: number[] = [];
+    for (let row = 0; row < table.length; row++)
+      if (table.atNs.get(row) < this.completeNs) admitted[row - waiting.length] = row;
+      else waiting.push(row);
     for (const record of packDeliveries(table, waiting)) this.deferred.events.push(record);
-    return rowsWhere(table.length, (row) => table.atNs.get(row) < this.completeNs);
+    return admitted.subarray(0, table.length - waiting.length);
   }
 
   #admit(record: ObjectRecord, entry: Entry | undefined): void {

@@ -130,7 +130,9 @@ export class IndexedHistory {
   #oldestWatched(): number {
     let oldest = this.initialRevision + 1;
     for (const { first } of this.sessions) oldest = Math.min(oldest, first);
-    for (let row = 0; row < this.events.length; row++) oldest = Math.min(oldest, this.events.revision.get(row));
+    // A content without a delivery could only make the store restore more of its log.
+    const { contents } = this.events;
+    for (let row = 0; row < contents.length; row++) oldest = Math.min(oldest, contents.revision.get(row));
     return Math.max(oldest, this.floor + 1);
   }
 

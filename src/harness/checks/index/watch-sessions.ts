@@ -3,7 +3,7 @@ import type { WatchEvents } from "../../history/watch-events.ts";
 import { clip } from "../../model/format.ts";
 import { CANCELED_PREFIX, type WatcherRecord, type WatchSelection } from "../../model/history.ts";
 import { precedes } from "../model/store.ts";
-import { groupedBy, type Rows, rowsFrom, sortedBy } from "../rows.ts";
+import { groupedBy, numbersOf, type Rows, rowsFrom, sortedWith } from "../rows.ts";
 import type { PastWatch } from "./past.ts";
 
 /** One watch from its start revision on. Reopening a watcher begins a new session. */
@@ -81,8 +81,9 @@ class Arrivals {
     const arrivals = new Int32Array(records.length + rows.length);
     for (let i = 0; i < records.length; i++) arrivals[i] = -1 - i;
     arrivals.set(rows, records.length);
-    this.#order = sortedBy(arrivals, (arrival) => this.#atNs(arrival));
-    this.#breakTies();
+    const timesNs = numbersOf(arrivals, (arrival) => this.#atNs(arrival));
+    this.#order = sortedWith(arrivals, timesNs);
+    this.#breakTies(timesNs);
   }
 
   sessions(past: PastWatch | undefined): Session[] {
@@ -100,16 +101,22 @@ class Arrivals {
    * Orders arrivals with equal timestamps: by response number if recorded, otherwise `opened` before events before
    * notifications. The sort is stable, so ties keep their delivery order.
    */
-  #breakTies(): void {
+  #breakTies(timesNs: Float64Array): void {
     const order = this.#order;
-    let tiedNs = this.#atNs(order[0] as number);
+    let isInOrder = true;
     for (let begin = 0, end = 1; end <= order.length; end++) {
-      const atNs = end < order.length ? this.#atNs(order[end] as number) : Infinity;
-      if (atNs === tiedNs) continue;
-      if (end - begin > 1) order.subarray(begin, end).sort((a, b) => this.#compare(a, b));
+      if (end < order.length && timesNs[end] === timesNs[begin]) {
+        isInOrder &&= this.#isSameResponse(order[end - 1] as number, order[end] as number);
+        continue;
+      }
+      if (!isInOrder) order.subarray(begin, end).sort((a, b) => this.#compare(a, b));
       begin = end;
-      tiedNs = atNs;
+      isInOrder = true;
     }
+  }
+
+  #isSameResponse(a: number, b: number): boolean {
+    return a >= 0 && b >= 0 && this.#events.response(a) === this.#events.response(b);
   }
 
   #compare(a: number, b: number): number {
@@ -148,7 +155,8 @@ class Arrivals {
     let eventsBefore = 0;
     let last = 0;
     let progress = 0;
-    for (const arrival of arrivals) {
+    for (let at = 0; at < arrivals.length; at++) {
+      const arrival = arrivals[at] as number;
       if (arrival >= 0) {
         rows[eventsBefore++] = arrival;
         last = Math.max(last, this.#events.revision.get(arrival));

@@ -161,7 +161,7 @@ class SessionCheck {
     this.#missed();
     const { store } = history;
     let newEvents = 0;
-    for (const row of events) if (history.isNew(history.eventIndex(row))) newEvents++;
+    for (let at = 0; at < events.length; at++) if (history.isNew(history.eventIndex(events[at] as number))) newEvents++;
     const hasChanges = store.log.length > 0 || history.initialRevision > history.floor;
     // A watch from a future revision that receives nothing is correct, and counts as checked.
     const isAhead = events.length === 0 && hasChanges && first > this.#replay.gaps.clock.lastRevision + 1;
@@ -196,6 +196,7 @@ class SessionCheck {
     const { selects, opened, start, past } = this.session;
     const { initialRevision } = history.recorded.header;
     const content = events.content.get(row);
+    if (this.#takeAsNext(row, content)) return;
     const key = history.keyOf(events.contents.key.get(content));
     const revision = events.contents.revision.get(content);
     const isDelete = events.contents.isDelete(content);
@@ -242,6 +243,25 @@ class SessionCheck {
     this.#order(row, at);
     if (this.#matches[content] !== change) this.#contents(row, change);
     else if (events.contents.hasPrevious(content)) this.#uses.PrevKV++;
+  }
+
+  /**
+   * A shortcut for most deliveries to many watchers. An event can break no rule if it is known to match the next
+   * change, which begins a revision that no notification has covered. Returns false for any other, without an effect.
+   */
+  #takeAsNext(row: number, content: number): boolean {
+    const at = this.#position + 1;
+    const change = this.#matches[content];
+    if (change === undefined || at >= this.#end || change !== this.#expected[at]) return false;
+    const { contents } = this.#replay.history.events;
+    const lastRevision = at === 0 ? 0 : (this.#expected[at - 1] as KeyChange).modRevision;
+    if (change.modRevision <= Math.max(lastRevision, this.#progress?.revision ?? 0)) return false;
+    if (contents.recreatesKey(content)) return false;
+    if (contents.hasPrevious(content)) this.#uses.PrevKV++;
+    this.#deliveredBy[at - this.#begin] = row + 1;
+    this.#position = at;
+    this.#row = row;
+    return true;
   }
 
   /** The position of a change in `#expected`, or -1 if the session does not cover such a change. */
