@@ -13,11 +13,11 @@ import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import {
   huntTarget,
   isRepeatedBySeed,
-  PLAN_NAME_PREFIX,
   savedPlanFile,
   type TargetHuntResult,
   typicalPlans,
 } from "../harness/reproduce/hunt/hunt-target.ts";
+import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/next-plan.ts";
 import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";

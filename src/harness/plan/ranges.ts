@@ -3,10 +3,10 @@
 import type { Prng } from "../../base/prng.ts";
 import type { TrafficKind } from "../apps/model/traffic.ts";
 import { maxValueBytes } from "../model/data-set.ts";
-import type { FaultCondition, Plan } from "../model/plan.ts";
+import type { FaultCondition, Plan, PlanFlags } from "../model/plan.ts";
 import type { KnownIssue } from "../policy/known-issues.ts";
 
-export interface Ranges {
+export interface Ranges<Settings = unknown> {
   /**
    * Draws settings in plan syntax. Returns null if the kind does not apply to `draw.plan`. Settings that the kind's own
    * validation or the target rejects are drawn again. Default: any settings that the schema allows.
@@ -14,11 +14,55 @@ export interface Ranges {
   settings?(draw: Draw): object | null;
   /** How often plans take this kind, relative to the others; 0 is never. Default: 1. */
   readonly weight?: number;
+  /** The activities and states that the kind brings about. Hunts aim crashes and pairs at them. Default: none. */
+  readonly activities?: readonly Activity<Settings>[];
+}
+
+/** Work that a member does for a while, such as a compaction, or a state that it is in, such as a full disk. */
+export interface Activity<Settings = unknown> {
+  /** Kinds that use the same name bring about the same activity. */
+  readonly name: string;
+  /** It is a state, which lasts for as long as its fault does. */
+  readonly isState?: true;
+  /**
+   * Draws settings with which the kind brings it about on `member`, a name or a role, and often if it repeats. Returns
+   * null if `draw.plan` rules that out. Default: as the kind's own `settings`.
+   */
+  settings?(draw: Draw, member: string): object | null;
+  /** Whether the kind brings it about with these parsed settings. Default: with any. */
+  isIn?(settings: Settings): boolean;
+  /** The events that show when it is under way. Default: it lasts as long as the fault or the workload. */
+  readonly shownBy?: ActivitySign;
+  /** The condition that the fault must last until. */
+  readonly until?: FaultCondition;
+  /** Flags that prolong or hasten it. They apply to a build whose hunts vary them, also as `experimental-` flags. */
+  readonly flags?: PlanFlags;
+  /** It waits for peers, so a slow link holds it open. */
+  readonly usesLinks?: true;
+  /** It is slow already, and needs no other fault to hold it open. */
+  readonly holdsItself?: true;
+  /** It changes stored data in a way that puts and deletes do not, so it follows every crash. */
+  readonly changesData?: true;
+  /** A leader does not repeat it soon. */
+  readonly isOncePerLeader?: true;
+  /** The activities that cannot run while it lasts. */
+  readonly excludes?: readonly string[];
+}
+
+/** `calls` are a fault's maintenance calls. The other signs count whichever fault has caused them. */
+export type ActivitySign = "calls" | "start" | "snapshot-sent" | "snapshot-received" | "leader-change" | "learner";
+
+/** How a fault holds a member's activity open. */
+export interface Hold<Settings = unknown> {
+  /** Draws settings that slow `member` down. */
+  settings(draw: Draw, member: string): object;
+  /** Whether the fault holds with these parsed settings. Default: with any. */
+  isIn?(settings: Settings): boolean;
 }
 
 export type MemberPool = "voters" | "spares";
 
-export interface FaultRanges<Settings = unknown> extends Ranges {
+export interface FaultRanges<Settings = unknown> extends Ranges<Settings> {
   /** The range of one injection's duration, or "phase" for one injection that runs in the background. */
   readonly durationMs?: readonly [low: number, high: number] | "phase";
   /** The most injections in a row. Default: 8. */
@@ -39,6 +83,12 @@ export interface FaultRanges<Settings = unknown> extends Ranges {
   claim?(settings: Settings): string;
   /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
+  /** For such a fault: the settings to add so that it restarts its member, and acts during the start. */
+  readonly atStart?: object;
+  /** The fault crashes its `member`, and needs no other setting. */
+  readonly crashes?: true;
+  /** The fault can hold an activity open. If it `onlyDelays`, then only one that `usesLinks`. */
+  readonly hold?: Hold<Settings>;
   /** The fault is the only one of its plan. */
   readonly isAlone?: true;
 }
@@ -62,10 +112,14 @@ interface DrawContext {
   /** The part of `avoided` that the hunt cannot waive. Default: none. */
   readonly excluded?: readonly KnownIssue[];
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
+  /** The store must keep up with the plan's load, so no count is near its maximum. Default: false. */
+  readonly isModest?: boolean | undefined;
 }
 
 /** How far the position of a scaled number may be from the plan's scale. */
 const SCALE_SPREAD = 0.2;
+/** How often a count is near its maximum. */
+const NEAR_MAX_SHARE = 0.08;
 
 /**
  * The seeded choices for one plan. Numbers are log-uniform, so that a range that spans a server's timeouts and
@@ -87,6 +141,14 @@ export class Draw {
   /** An integer from `low` to `high`, which must both be at least 1. */
   integer(low: number, high: number): number {
     return onLogScale(low, high, this.#prng.float());
+  }
+
+  /** Like `integer`, but sometimes within a tenth of `max`, where queues and limits overflow. */
+  count(low: number, high: number, max: number): number {
+    const position = this.#prng.float();
+    const isNearMax = position >= 1 - NEAR_MAX_SHARE && this.#context.isModest !== true;
+    if (!isNearMax) return onLogScale(low, high, (position / (1 - NEAR_MAX_SHARE)) % 1);
+    return max - Math.floor(((1 - position) / NEAR_MAX_SHARE) * (max / 10));
   }
 
   /** A duration such as "120ms". */

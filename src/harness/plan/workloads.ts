@@ -18,7 +18,7 @@ export interface WorkloadSpec<Settings = unknown> {
    */
   readonly settings: z.ZodType<Settings>;
   /** How `faultline hunt` uses the workload. Default: with any settings that the schema allows. */
-  readonly ranges?: Ranges;
+  readonly ranges?: Ranges<Settings>;
   /** Checks the settings against the rest of the plan. Error paths start at the plan's top level. */
   validate?(settings: Settings, plan: Plan): readonly ValidationError[];
   /** The names of checks that apply to a plan because it has this workload, whatever its phases send. */

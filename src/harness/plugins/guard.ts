@@ -10,6 +10,7 @@ import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
 import { withWorkloadNames } from "../model/workload-keys.ts";
 import { isFields } from "../plan/json-schema.ts";
+import type { FaultRanges } from "../plan/ranges.ts";
 import { TargetError, type TargetKind } from "../targets/target.ts";
 import { messageOf, PluginError } from "./error.ts";
 
@@ -26,6 +27,7 @@ const WORKLOAD_METHODS = ["during", "finish", "cleanUp", "close"] as const;
 
 const executable = z.object({ command: z.array(z.string()).min(1) });
 const activeFault = z.object({ members: z.array(z.string()), description: z.string() });
+const declaredActivities = z.array(z.object({ name: z.string().min(1) })).optional();
 const verification = z.string().nullable();
 const refusal = z.string().min(1).nullish();
 const count = z.int().nonnegative();
@@ -78,15 +80,24 @@ export function guardFault(kind: FaultKind): FaultKind {
   ] as const;
   return {
     ...withHooks(kind, `fault ${kind.name}`, hooks),
-    ...(kind.ranges && {
-      ranges: withHooks(kind.ranges, `fault ${kind.name}`, ["settings", "until", "sweep", "usesUp"]),
-    }),
+    ...(kind.ranges && { ranges: guardRanges(kind.ranges, `fault ${kind.name}`) }),
     async inject(settings, context) {
       const undo = (step: () => Promise<void>): void => context.undo(() => settle("undo", step));
       const active = await settle("inject", () => kind.inject(settings, { ...context, undo }));
       const note = (error: unknown): void => context.log(`${context.name}: afterHeal failed: ${messageOf(error)}`);
       return { ...returned("inject", activeFault, active), ...guardActive(active, note) };
     },
+  };
+}
+
+function guardRanges(ranges: FaultRanges, what: string): FaultRanges {
+  const { activities, hold } = ranges;
+  if (!declaredActivities.safeParse(activities).success)
+    throw new PluginError(`${what}: ranges.activities must be a list of objects with a name`);
+  return {
+    ...withHooks(ranges, what, ["settings", "until", "sweep", "usesUp"]),
+    ...(activities && { activities: activities.map((activity) => withHooks(activity, what, ["settings", "isIn"])) }),
+    ...(hold && { hold: withHooks(hold, what, ["settings", "isIn"]) }),
   };
 }
 
@@ -107,7 +118,7 @@ export function guardWorkload(kind: WorkloadKind): WorkloadKind {
   const what = `workload ${kind.name}`;
   return {
     ...withHooks(kind, what, ["validate", "exercises"]),
-    ...(kind.ranges && { ranges: withHooks(kind.ranges, what, ["settings"]) }),
+    ...(kind.ranges && { ranges: guardRanges(kind.ranges, what) }),
     async open(settings, context) {
       const workload = await settle("open", async (): Promise<Workload> => {
         const opened = await kind.open(settings, context);

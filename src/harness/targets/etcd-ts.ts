@@ -31,7 +31,7 @@ import {
   type TargetKind,
 } from "./target.ts";
 import { resolveUserPath } from "./user-path.ts";
-import { ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
+import { ETCD_TS_ACTIVITIES, ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
 const MUTANT_PREFIX = "mutant:";
@@ -70,7 +70,7 @@ const WITH_HOOKS = {
     "wal-segments",
     "peer-tls",
   ],
-  variations: { flags: variedFlags(7, 0), features: ETCD_TS_FEATURES },
+  variations: { flags: variedFlags(7, 0), features: ETCD_TS_FEATURES, activities: ETCD_TS_ACTIVITIES },
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
 const HOOK_SUFFIXES = /(\+failpoints|\+instrumented){1,2}$/;

@@ -33,7 +33,7 @@ import {
   type TargetKind,
 } from "./target.ts";
 import { resolveUserPath } from "./user-path.ts";
-import { goEtcdFeatures, variedFlags } from "./variations.ts";
+import { goEtcdActivities, goEtcdFeatures, variedFlags } from "./variations.ts";
 
 /**
  * Matches a release version. The pattern is strict, because a version becomes a folder name and a Go module version.
@@ -132,6 +132,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
         ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }),
         flags: variedFlags(minor, patch),
         features: goEtcdFeatures(minor, patch),
+        activities: goEtcdActivities(instrumented === true),
       },
       image: (context, builder) => findImage(target, context, builder),
       findRestoreTool: (context, builder) => findRestoreTool(target, context, builder),

@@ -120,6 +120,23 @@ export interface ServerVariations {
   readonly flags: readonly (readonly PlanFlags[])[];
   /** Like `flags`, for its optional features, which fewer plans get. Values of `feature-gates` are joined. */
   readonly features?: readonly (readonly PlanFlags[])[];
+  /** What its members do without being asked. Hunts aim at these as at the activities of faults. Default: none. */
+  readonly activities?: readonly OwnActivity[];
+}
+
+/** Work that a member does automatically, and how a plan makes it frequent. */
+export interface OwnActivity {
+  readonly name: string;
+  readonly flags?: PlanFlags;
+  readonly env?: PlanFlags;
+  /** How much the load must write. Default: any load will do. */
+  readonly bytesPerSecond?: number;
+  /** How long that load takes to set it off. Default: a moment. */
+  readonly afterMs?: number;
+  /** For work on a timer: the activities and states that set it off early. */
+  readonly through?: readonly string[];
+  /** A regular expression for the log line that shows it. Default: it is taken to follow from `flags` and `env`. */
+  readonly logged?: string;
 }
 
 /** What a member reports through the Status RPC. */

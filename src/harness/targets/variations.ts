@@ -1,6 +1,9 @@
-/** The flags that hunts vary on servers that take etcd's flags. */
+/** The flags that hunts vary on servers that take etcd's flags, and the work that those do automatically. */
+
+import { WAL_SEGMENT_VARIABLE } from "../../base/control-file.ts";
+import { FAST_CLOCK, START } from "../model/activities.ts";
 import type { PlanFlags } from "../model/plan.ts";
-import type { ServerVariations } from "./target.ts";
+import type { OwnActivity, ServerVariations } from "./target.ts";
 
 const each = (name: string, values: readonly (string | number | boolean)[]): readonly PlanFlags[] =>
   values.map((value) => ({ [name]: value }));
@@ -85,5 +88,42 @@ export function variedFlags(minor: number, patch: number): ServerVariations["fla
     ...since({ 5: 16 }, each(stable("compaction-sleep-interval"), ["20ms", "10ms", "1ms"])),
     ...since({ 4: 23, 5: 0 }, each(stable("watch-progress-notify-interval"), ["100ms", "1s"])),
     ...since({}, each("snapshot-catchup-entries", [1, 1, 5, 20, 100])),
+  ];
+}
+
+const SEGMENT = "new WAL segment";
+/** The load fills such a segment a few times in a second. */
+const SMALL_SEGMENTS = { env: { [WAL_SEGMENT_VARIABLE]: 8192 }, bytesPerSecond: 40_000 } as const;
+/** A segment of 64 MB, and the most that a small host writes. */
+const FULL_SEGMENTS = { bytesPerSecond: 12_000_000, afterMs: 5500 } as const;
+const TAKING_SNAPSHOT: OwnActivity = {
+  name: "taking a snapshot",
+  flags: { "snapshot-count": 5 },
+  logged: "saved snapshot",
+};
+
+/** etcd-ts deletes old segments as it takes a snapshot. */
+export const ETCD_TS_ACTIVITIES: readonly OwnActivity[] = [
+  TAKING_SNAPSHOT,
+  { name: SEGMENT, ...SMALL_SEGMENTS },
+  { name: "purging", ...SMALL_SEGMENTS, flags: { "snapshot-count": 5 } },
+];
+
+/** Go etcd purges all but five snapshots and segments when it starts, and then every 30 s. */
+export function goEtcdActivities(hasSmallSegments: boolean): readonly OwnActivity[] {
+  return [
+    TAKING_SNAPSHOT,
+    {
+      name: SEGMENT,
+      ...(hasSmallSegments ? SMALL_SEGMENTS : FULL_SEGMENTS),
+      logged: "created a new WAL segment|segmented wal file",
+    },
+    {
+      name: "purging",
+      ...(hasSmallSegments && SMALL_SEGMENTS),
+      flags: { "snapshot-count": 2 },
+      through: [START, FAST_CLOCK],
+      logged: "purged",
+    },
   ];
 }

@@ -147,6 +147,10 @@ test("random plans with arbitrary names survive the round trip", () => {
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
       const plan = { ...randomPlan(seed, "random", ground), description };
+      const nameOf = (old: string): string => {
+        const index = plan.faults.findIndex((fault) => fault.name === old);
+        return named && index >= 0 ? `mine-${index}` : old;
+      };
       const renamed: Plan = {
         ...plan,
         target,
@@ -154,10 +158,11 @@ test("random plans with arbitrary names survive the round trip", () => {
         ...(target.kind === "endpoints" && { flags: {}, peerTls: false }),
         keys: { ...plan.keys, prefix: name },
         phases: plan.phases.map((phase) => ({ ...phase, name: name + phase.name })),
-        faults: plan.faults.map((fault, i) => ({
+        faults: plan.faults.map((fault) => ({
           ...fault,
           phase: name + fault.phase,
-          name: named ? `mine-${i}` : fault.name,
+          name: nameOf(fault.name),
+          ...(fault.after !== undefined && { after: nameOf(fault.after) }),
         })),
       };
       assert.deepEqual(readBack(JSON.stringify(renamed)), renamed);

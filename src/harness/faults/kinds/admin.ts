@@ -3,10 +3,11 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { allMemberNames, memberOf } from "../../cluster/cluster.ts";
+import { BACKUP } from "../../model/activities.ts";
 import type { ApiRow } from "../../model/api-rows.ts";
 import { type Consequence, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
-import type { Draw } from "../../plan/ranges.ts";
+import type { Activity, Draw } from "../../plan/ranges.ts";
 import { grantInvertedRange, invalidBeforeStart, invalidRequestsOf } from "../admin/invalid.ts";
 import { BRIEFLY } from "../admin/sender.ts";
 import { type AdminRequest, AdminSession } from "../admin/session.ts";
@@ -85,6 +86,11 @@ export const ADMIN: BuiltInFault<Admin> = {
     weight: 5,
     durationMs: "phase",
     settings: drawSettings,
+    activities: [
+      activityOf("hashing", "hashes"),
+      activityOf(BACKUP, "snapshot"),
+      activityOf("status request", "status"),
+    ],
   },
   async inject(admin, context) {
     const session = new AdminSession(context, admin.abandonAfterMs);
@@ -97,6 +103,15 @@ export const ADMIN: BuiltInFault<Admin> = {
     };
   },
 };
+
+function activityOf(name: string, group: Group): Activity<Admin> {
+  return {
+    name,
+    ...(!CHEAP.includes(group) && { shownBy: "calls" }),
+    settings: (draw) => ({ requests: [group], every: draw.duration(10, 100) }),
+    isIn: ({ requests }) => requests.includes(group),
+  };
+}
 
 function drawSettings(draw: Draw): Readonly<Record<string, unknown>> {
   const isAllowed = (group: Group): boolean => group !== "member-update" || !draw.avoids("update-promotes-learner");

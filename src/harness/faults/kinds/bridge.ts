@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { allMemberNames, isMember } from "../../cluster/cluster.ts";
+import { PARTIAL_PARTITION } from "../../model/activities.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { waitForLeader } from "../members/leaders.ts";
@@ -23,7 +24,7 @@ export const BRIDGE: BuiltInFault<PartitionSettings> = {
   settings,
   dropsPackets: isBlackhole,
   clusterNeeds: ["leader", "peers"],
-  ranges: { weight: 2.5, settings: drawCut },
+  ranges: { weight: 2.5, settings: drawCut, activities: [{ name: PARTIAL_PARTITION, isState: true }] },
   minMembers: () => 3,
   async inject(how, context) {
     const { cluster, prng, interrupted } = context;

@@ -1,6 +1,7 @@
 /** The fault `clock`: changes the rate of a member's monotonic clock, or makes its wall clock jump. */
 
 import { z } from "zod";
+import { FAST_CLOCK } from "../../model/activities.ts";
 import { CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
 import type { StatedConsequence } from "../../model/consequence.ts";
 import { formatRoughDuration } from "../../model/format.ts";
@@ -59,6 +60,16 @@ export const CLOCK: BuiltInFault<Settings> = {
       const factor = draw.integer(2, draw.avoids("deposed-leader-revokes") ? 3 : 30);
       return { member, rate: draw.pick([factor, Math.round(100 / factor) / 100]) };
     },
+    activities: [
+      {
+        name: FAST_CLOCK,
+        isState: true,
+        // Timers of half a minute fire within the fault.
+        settings: (draw, member) =>
+          draw.avoids("deposed-leader-revokes") ? null : { member, rate: draw.integer(15, 30) },
+        isIn: ({ rate = 1 }) => rate > DISRUPTIVE_RATE,
+      },
+    ],
   },
   usesInstruments: () => true,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

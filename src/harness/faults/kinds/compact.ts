@@ -1,6 +1,7 @@
 /** The fault `compact`: compacts the MVCC history repeatedly. */
 
 import { z } from "zod";
+import { COMPACTION } from "../../model/activities.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { duration } from "../../plan/duration.ts";
 import { Maintenance } from "../admin/maintenance.ts";
@@ -42,6 +43,16 @@ export const COMPACT: BuiltInFault<Compact> = {
     weight: 2,
     durationMs: "phase",
     settings: (draw) => ({ every: draw.duration(10, 1000), keep: draw.pick([0, draw.scaled(1, 100) - 1]) }),
+    activities: [
+      {
+        name: COMPACTION,
+        shownBy: "calls",
+        settings: (draw) => ({ every: draw.duration(20, 300), keep: 0 }),
+        // With smaller batches, a compaction would not keep up with the load.
+        flags: { "compaction-batch-limit": 10 },
+        changesData: true,
+      },
+    ],
   },
   compacts: true,
   minMembers: () => 1,

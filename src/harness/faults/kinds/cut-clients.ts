@@ -1,6 +1,7 @@
 /** The fault `cut-clients`: partitions one member from its clients. */
 
 import { z } from "zod";
+import { LAGGING_CLIENT } from "../../model/activities.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
@@ -34,6 +35,14 @@ export const CUT_CLIENTS: BuiltInFault<CutClients> = {
     needsRunning: "at-start",
     durationMs: [20, 2000],
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), ...drawCut(draw) }),
+    activities: [
+      {
+        name: LAGGING_CLIENT,
+        settings: (_, member) => ({ member }),
+        isIn: ({ as }) => as === "silence",
+        holdsItself: true,
+      },
+    ],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -1,6 +1,7 @@
 /** The fault `cut-link`: cuts one link between two sites or members. */
 
 import { z } from "zod";
+import { PARTIAL_PARTITION } from "../../model/activities.ts";
 import { endsOf } from "../../model/topology.ts";
 import { linkName } from "../../plan/topology.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -39,6 +40,7 @@ export const CUT_LINK: BuiltInFault<CutLink> = {
     weight: 2.5,
     settings: (draw) =>
       draw.members < 3 ? null : { between: `n1/n${draw.integer(2, draw.members)}`, ...drawCut(draw) },
+    activities: [{ name: PARTIAL_PARTITION, isState: true }],
   },
   minMembers: () => 2,
   validate: selectionErrors,

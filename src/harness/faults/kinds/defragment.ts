@@ -1,6 +1,7 @@
 /** The fault `defragment`: defragments the members' backends repeatedly. */
 
 import { z } from "zod";
+import { DEFRAGMENTATION } from "../../model/activities.ts";
 import { MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
@@ -45,6 +46,13 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
     weight: 2.5,
     durationMs: "phase",
     settings: (draw) => ({ every: draw.duration(20, 2000), ...draw.sometimes({ concurrency: draw.integer(1, 64) }) }),
+    activities: [
+      {
+        name: DEFRAGMENTATION,
+        shownBy: "calls",
+        settings: (draw) => ({ every: draw.duration(5, 100), ...draw.sometimes({ concurrency: 1 }) }),
+      },
+    ],
   },
   minMembers: () => 1,
   async inject({ everyMs, together }, context) {

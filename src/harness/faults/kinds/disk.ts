@@ -10,7 +10,7 @@ import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.t
 import { FLOOR } from "../../model/consequence.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
-import { bytesPerSecond } from "../../plan/ranges.ts";
+import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault, FaultContext, StatedFault } from "../fault.ts";
 import { hold, isHeld } from "../holds.ts";
@@ -61,6 +61,16 @@ const settings: z.ZodType<DiskFault> = z
   })
   .transform(({ sync, ...rest }) => ({ ...rest, ...(sync === undefined ? {} : { syncMs: sync }) }));
 
+const SLOW_SYNCS: Hold<DiskFault> = {
+  settings: (draw, member) => ({ is: "slow", member, sync: draw.duration(50, 500) }),
+  isIn: ({ is }) => is === "slow",
+};
+
+/** The plan's own writes must fit on the small disk. */
+function drawFull(draw: Draw, member: string): object | null {
+  return bytesPerSecond(draw.plan) > 500_000 ? null : { is: "full", member };
+}
+
 /** Members get dedicated disks only if the plan has this fault; otherwise they use the host's file system. */
 export const DISK: BuiltInFault<DiskFault> = {
   name: "disk",
@@ -80,9 +90,13 @@ export const DISK: BuiltInFault<DiskFault> = {
         draw.pick(["leader", "follower", "all"]),
       ];
       if (is === "slow") return { is, member, sync: draw.duration(5, 500) };
-      // The plan's own writes must fit on the small disk.
-      return is === "full" && bytesPerSecond(draw.plan) > 500_000 ? null : { is, member };
+      return is === "full" ? drawFull(draw, member) : { is, member };
     },
+    hold: SLOW_SYNCS,
+    activities: [
+      { ...SLOW_SYNCS, name: "slow disk", isState: true },
+      { name: "full disk", isState: true, settings: drawFull, isIn: ({ is }) => is === "full" },
+    ],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: ({ is, megabytes = MEGABYTES }) => ({

@@ -8,7 +8,13 @@ import { duration } from "../../plan/duration.ts";
 import { Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
-import { appendEntries, entriesToFallBehind, FALL_BEHIND_TIMEOUT_MS, SHORT_LOG_FLAGS } from "../members/behind.ts";
+import {
+  appendEntries,
+  entriesToFallBehind,
+  FALL_BEHIND_TIMEOUT_MS,
+  SHORT_LOG_FLAGS,
+  snapshotActivities,
+} from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
@@ -22,6 +28,7 @@ const START_MS = 5000;
 /** The number of recent revisions that the MVCC compaction keeps for readers and watchers. */
 const KEPT_REVISIONS = 100;
 const RECEIVED = "etcd_network_snapshot_receive_success";
+const SENT = "etcd_network_snapshot_send_success";
 
 interface FallBehind {
   readonly member: MemberChoice;
@@ -56,6 +63,7 @@ export const FALL_BEHIND: BuiltInFault<FallBehind> = {
     claim: () => "free space",
     fires: "snapshot",
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), transfer: draw.duration(20, 1000) }),
+    activities: snapshotActivities({ settings: (draw, member) => ({ member, transfer: draw.duration(100, 1000) }) }),
   },
   compacts: true,
   minMembers: () => 3,
@@ -83,9 +91,12 @@ async function forceSnapshot(
 ): Promise<void> {
   const { cluster, undo, metric } = context;
   const others = lastingMemberNames(cluster).filter((name) => name !== member);
-  const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
-  const hadSnapshot = async (): Promise<boolean> =>
-    ((await readMetrics(directClientEndpoint, [RECEIVED]))?.get(RECEIVED) ?? 0) > 0;
+  const sent = (): Promise<readonly number[]> => Promise.all(others.map((other) => countOf(other, SENT, context)));
+  const sentBefore = await sent();
+  // A member that another fault has restarted since its snapshot counts from zero again.
+  const hadSnapshot = async (pid: number | null | undefined): Promise<boolean> =>
+    (await countOf(member, RECEIVED, context)) > 0 ||
+    (memberOf(cluster, member)?.pid !== pid && (await sent()).some((count, i) => count > (sentBefore[i] ?? 0)));
   let untilMs: number | undefined;
   // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
   // behind fast writes, so retry with twice as many entries until a snapshot is needed.
@@ -108,15 +119,22 @@ async function forceSnapshot(
     const startMs = performance.now();
     await start();
     unlock();
+    const pid = memberOf(cluster, member)?.pid;
     const back = waitUntilServing(member, context);
     // Lift the bandwidth limit in time: the load may exceed it, and the member would then never catch up.
     await atMost(START_MS + transferMs, back);
     await removeToxics(context.toxiproxy, toxics);
     await back;
     metric({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
-    if (context.interrupted.aborted || (await hadSnapshot())) return;
+    if (context.interrupted.aborted || (await hadSnapshot(pid))) return;
     if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
   }
+}
+
+/** One of the member's counters, or 0 if it does not report it. */
+async function countOf(member: string, counter: string, { cluster }: FaultContext): Promise<number> {
+  const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
+  return (await readMetrics(directClientEndpoint, [counter]))?.get(counter) ?? 0;
 }
 
 /**

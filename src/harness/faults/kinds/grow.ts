@@ -7,7 +7,7 @@ import { FLOOR } from "../../model/consequence.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { compareBeforeRemoval } from "../members/hashes.ts";
-import { Membership } from "../members/membership.ts";
+import { CHANGING_MEMBERS, Membership } from "../members/membership.ts";
 
 const BY = 2;
 const BY_MAX = 4;
@@ -43,6 +43,7 @@ export const GROW: BuiltInFault<Grow> = {
     repeats: 1,
     settings: (draw) =>
       draw.avoids("removed-member-panics") ? null : { by: draw.integer(1, 2), learner: draw.chance(0.5) },
+    activities: [CHANGING_MEMBERS],
   },
   minMembers: () => 1,
   refuse: (_, builds) => whyNoMembershipChange(builds),

@@ -3,11 +3,12 @@
 import { z } from "zod";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance } from "../../apps/faults/ranges.ts";
+import { START } from "../../model/activities.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { someMembers, validateMember, wordMemberOrSite } from "../members/choose.ts";
-import { type TakeDownSettings, takeDown } from "../members/down.ts";
+import { ONE_MEMBER_DOWN, type TakeDownSettings, takeDown } from "../members/down.ts";
 
 /** Sends SIGKILL. The process's memory is lost, but the OS page cache survives: `power-loss` discards that too. */
 export const KILL: BuiltInFault<TakeDownSettings> = {
@@ -32,6 +33,11 @@ export const KILL: BuiltInFault<TakeDownSettings> = {
     takesDown: true,
     weight: 5,
     durationMs: [10, 3000],
+    crashes: true,
+    activities: [
+      ONE_MEMBER_DOWN,
+      { name: START, shownBy: "start", settings: (_, member) => ({ member }), usesLinks: true },
+    ],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

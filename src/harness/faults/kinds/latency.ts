@@ -5,13 +5,14 @@ import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, withSettings } from "../../apps/faults/ranges.ts";
+import { LAGGING_CLIENT } from "../../model/activities.ts";
 import { DELAY, type LinkFault } from "../../model/consequence.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
 import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
-import { bytesPerSecond } from "../../plan/ranges.ts";
+import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
@@ -96,6 +97,27 @@ const settings: z.ZodType<Latency> = withKeyAliases(
   return { ...rest, delayMs: delay, jitterMs: jitter, ...(everyMs === undefined ? {} : { everyMs }) };
 });
 
+const SLOW_PEERS: Hold<Latency> = {
+  settings: (draw, member) => ({
+    between: "members",
+    member,
+    direction: draw.pick(["in", "in", "out"]),
+    delay: draw.duration(100, 1000),
+  }),
+  isIn: ({ between }) => between === "members",
+};
+
+/** A bandwidth below the rate at which the plan writes, so that the member's watchers fall ever further behind. */
+function drawSlowClients(draw: Draw, member: string): object | null {
+  const written = Math.ceil(bytesPerSecond(draw.plan) / 1000);
+  if (written < 200 || draw.plan.clients.watchersPerMember === 0) return null;
+  return {
+    between: "clients",
+    member,
+    kilobytesPerSecond: draw.integer(Math.ceil(written / 20), Math.ceil(written / 4)),
+  };
+}
+
 /** Delays data on the links. Connections stay open and nothing is lost. */
 export const LATENCY: BuiltInFault<Latency> = {
   name: "latency",
@@ -136,6 +158,16 @@ export const LATENCY: BuiltInFault<Latency> = {
         ...draw.sometimes({ jitter: draw.duration(1, delayMs) }, 0.3),
       };
     },
+    hold: SLOW_PEERS,
+    activities: [
+      { ...SLOW_PEERS, name: "slow link", isState: true },
+      {
+        name: LAGGING_CLIENT,
+        settings: drawSlowClients,
+        isIn: ({ between, kilobytesPerSecond }) => between === "clients" && kilobytesPerSecond !== null,
+        holdsItself: true,
+      },
+    ],
   },
   minMembers: membersNeeded,
   validate: selectionErrors,

@@ -16,7 +16,18 @@ export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
   clusterNeeds: ["leader", "etcd-profile"],
   requiresWith: () => ["maintenance.status-raft", "maintenance.move-leader"],
   targetCommands: [],
-  ranges: { ...repeatRanges(4, 100, 3000), fires: "leader-change" },
+  ranges: {
+    ...repeatRanges(4, 100, 3000),
+    fires: "leader-change",
+    activities: [
+      {
+        name: "leader change",
+        shownBy: "leader-change",
+        settings: (draw) => ({ every: draw.duration(200, 1000) }),
+        usesLinks: true,
+      },
+    ],
+  },
   minMembers: () => 2,
   async inject({ everyMs }, context) {
     const { cluster, prng } = context;

@@ -3,12 +3,14 @@
 import { z } from "zod";
 import { optionalApp } from "../../apps/faults/instances.ts";
 import { drawInstance, hasProcess, PAST_A_LEASE, withSettings } from "../../apps/faults/ranges.ts";
-import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
+import { MEMBERS_MAX, memberNames, NEEDS_SNAPSHOT } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
+import type { Draw } from "../../plan/ranges.ts";
 import { whyNoLinks } from "../../plan/roles.ts";
 import type { BuiltInFault } from "../fault.ts";
+import { snapshotActivities } from "../members/behind.ts";
 import { conditionsWithout, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
 import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
@@ -76,6 +78,15 @@ export const PARTITION: BuiltInFault<Partition> = {
       ...(draw.chance(0.25) ? { direction: draw.pick(["in", "out"]) } : drawCut(draw)),
     }),
     until: (partition) => (isSteady(partition) ? conditionsWithout(partition.isolate) : []),
+    activities: [
+      {
+        name: "isolated member",
+        isState: true,
+        settings: drawIsolation,
+        isIn: (partition) => isSteady(partition) && partition.isolate !== "majority",
+      },
+      ...snapshotActivities({ settings: drawIsolation, until: NEEDS_SNAPSHOT }),
+    ],
   },
   // The remaining members must have a quorum.
   minMembers: () => 3,
@@ -104,6 +115,10 @@ export const PARTITION: BuiltInFault<Partition> = {
     return { ...effect, consequence: { members: takenOut } };
   },
 };
+
+function drawIsolation(draw: Draw, member: string): object {
+  return { isolate: member, as: draw.pick(["drop", "reject"]) };
+}
 
 /** Whether no message crosses the cut. Any that does can depose the leader on the other side, again and again. */
 function isSteady({ way, everyMs, as }: PartitionSettings): boolean {

@@ -29,6 +29,7 @@ export const PAUSE: BuiltInFault<{ readonly member: MemberChoice }> = {
     weight: 7,
     durationMs: [500, 6000],
     until: ({ member }) => conditionsWithout(member),
+    activities: [{ name: "paused member", isState: true, settings: (_, member) => ({ member }) }],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

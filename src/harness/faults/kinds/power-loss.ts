@@ -20,6 +20,7 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
     takesDown: true,
     weight: 2.5,
     durationMs: [10, 1000],
+    crashes: true,
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   diskNeeds: () => ({ powerLoss: true }),

@@ -3,6 +3,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { RECEIVING_SNAPSHOT, SENDING_SNAPSHOT } from "../../model/activities.ts";
 import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
@@ -55,6 +56,8 @@ export const QUOTA: BuiltInFault<Quota> = {
       bytesPerSecond(draw.plan) > 50_000 || draw.excludes("full-store-refuses-txns")
         ? null
         : { megabytes: draw.integer(4, 8) },
+    // A full store takes none of the entries that would leave a member behind.
+    activities: [{ name: "exceeded quota", isState: true, excludes: [SENDING_SNAPSHOT, RECEIVING_SNAPSHOT] }],
   },
   compacts: true,
   minMembers: () => 1,

@@ -5,12 +5,13 @@ import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { MEMBER_ADDED, MEMBERS_MAX, type Plan } from "../../model/plan.ts";
+import type { Draw } from "../../plan/ranges.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { compareBeforeRemoval } from "../members/hashes.ts";
 import { waitForLeader } from "../members/leaders.ts";
-import { Membership } from "../members/membership.ts";
+import { CHANGING_MEMBERS, Membership } from "../members/membership.ts";
 import { waitUntilServing } from "../members/rolling.ts";
 import {
   addsMember,
@@ -58,6 +59,10 @@ export const RECONFIGURE: BuiltInFault<Reconfigure> = {
     }),
     fires: MEMBER_ADDED,
     usesUp: ({ steps }) => (steps.some(removesVoter) ? ["spares", "voters"] : ["spares"]),
+    activities: [
+      { ...CHANGING_MEMBERS, settings: drawLearner },
+      { ...CHANGING_MEMBERS, name: "learner", isState: true, shownBy: "learner", settings: drawLearner },
+    ],
   },
   refuse: (_, builds) => whyNoMembershipChange(builds),
   addsMembers: ({ steps }) => steps.filter(addsMember).length,
@@ -73,6 +78,14 @@ export const RECONFIGURE: BuiltInFault<Reconfigure> = {
     };
   },
 };
+
+/** Leaves the voters as they are, so that other faults can name them, and the sequence can be repeated. */
+function drawLearner(draw: Draw): object {
+  return {
+    steps: ["add-learner", "remove-learner"],
+    stopFirst: draw.avoids("removed-member-panics") || draw.chance(0.3),
+  };
+}
 
 /** Follows the cluster through the plan's earlier sequences, and then through this one. */
 function validate({ steps }: Reconfigure, plan: Plan): readonly ValidationError[] {

@@ -7,7 +7,7 @@ import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, shuffled, validateMember, wordOrMember } from "../members/choose.ts";
-import { Membership } from "../members/membership.ts";
+import { CHANGING_MEMBERS, Membership } from "../members/membership.ts";
 
 interface ReplaceMember {
   readonly member: MemberChoice | "all";
@@ -36,6 +36,7 @@ export const REPLACE_MEMBER: BuiltInFault<ReplaceMember> = {
     countsOn: "voters",
     repeats: 1,
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), learner: draw.chance(0.5) }),
+    activities: [CHANGING_MEMBERS],
   },
   minMembers: () => 3,
   refuse: (_, builds) => whyNoMembershipChange(builds),

@@ -1,6 +1,7 @@
 /** The fault `ring`: Jepsen's majorities-ring partition. */
 
 import { z } from "zod";
+import { PARTIAL_PARTITION } from "../../model/activities.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { cutMode, isBlackhole } from "../network/cut.ts";
@@ -18,7 +19,7 @@ export const RING: BuiltInFault<PartitionSettings> = {
   dropsPackets: isBlackhole,
   clusterNeeds: ["peers"],
   // Only one plan in ten has enough members.
-  ranges: { weight: 12, settings: drawCut },
+  ranges: { weight: 12, settings: drawCut, activities: [{ name: PARTIAL_PARTITION, isState: true }] },
   // In a ring of three, all members are neighbours and nothing would be cut.
   minMembers: () => 4,
   async inject(how, context) {

@@ -1,10 +1,11 @@
 /** The fault `save-snapshots`: streams backups from the members under load. */
 
+import { BACKUP } from "../../model/activities.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
 import { Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
+import { drawOften, Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   name: "save-snapshots",
@@ -14,7 +15,7 @@ export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   clusterNeeds: ["api", "etcd-profile"],
   requiresWith: () => ["maintenance.snapshot"],
   targetCommands: [],
-  ranges: repeatRanges(1.5, 20, 2000),
+  ranges: { ...repeatRanges(1.5, 20, 2000), activities: [{ name: BACKUP, shownBy: "calls", settings: drawOften }] },
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

@@ -7,7 +7,7 @@ import type { MemberChoice } from "../../model/plan.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { chooseMember, memberText, oneMemberOrInstance, validateMember } from "../members/choose.ts";
-import { keepDown } from "../members/down.ts";
+import { keepDown, ONE_MEMBER_DOWN } from "../members/down.ts";
 
 /** Uses SIGTERM, so a leader can transfer leadership first and the member flushes its state. */
 export const STOP: BuiltInFault<{ readonly member: MemberChoice }> = {
@@ -25,6 +25,7 @@ export const STOP: BuiltInFault<{ readonly member: MemberChoice }> = {
     weight: 2,
     durationMs: [10, 2000],
     repeats: 2,
+    activities: [ONE_MEMBER_DOWN],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateMember,

@@ -2,6 +2,8 @@
 
 import { type LaunchedCluster, lastingMemberNames } from "../../cluster/cluster.ts";
 import { noOpTxn } from "../../cluster/probe.ts";
+import { RECEIVING_SNAPSHOT, SENDING_SNAPSHOT } from "../../model/activities.ts";
+import type { Activity } from "../../plan/ranges.ts";
 import { CATCHUP_ENTRIES_FLAG } from "../../targets/command-line.ts";
 import type { FaultContext } from "../fault.ts";
 import { Operator } from "./operator.ts";
@@ -26,6 +28,15 @@ const BUFFERED_ENTRIES = 1500;
 const STALL_MS = 15_000;
 const WRITERS = 64;
 const WRITE_TIMEOUT_MS = 5000;
+
+/** The two ends of the snapshot transfer that follows a fault with these `settings`. */
+export function snapshotActivities(fault: Pick<Activity, "settings" | "until">): readonly Activity[] {
+  const transfer = { ...fault, usesLinks: true, isOncePerLeader: true } as const;
+  return [
+    { ...transfer, name: SENDING_SNAPSHOT, shownBy: "snapshot-sent" },
+    { ...transfer, name: RECEIVING_SNAPSHOT, shownBy: "snapshot-received" },
+  ];
+}
 
 /** The number of entries after which the members have compacted the first of them. */
 export function entriesToFallBehind({ builds }: LaunchedCluster): number {

@@ -1,8 +1,11 @@
 /** Takes members down for a fault, and restarts them once no fault holds them down. */
+
 import { z } from "zod";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { MEMBER_DOWN } from "../../model/activities.ts";
+import type { Activity } from "../../plan/ranges.ts";
 import type { FaultContext, StatedFault } from "../fault.ts";
 import { hold, type Release } from "../holds.ts";
 import { chooseMembers, type MembersChoice, membersText, someMembers } from "./choose.ts";
@@ -18,6 +21,14 @@ export interface TakeDownSettings {
 export const takeDownSettings: z.ZodType<TakeDownSettings> = z.strictObject({
   member: someMembers,
 });
+
+/** The state that a fault holds by taking one member down. */
+export const ONE_MEMBER_DOWN: Activity<TakeDownSettings> = {
+  name: MEMBER_DOWN,
+  isState: true,
+  settings: (_, member) => ({ member }),
+  isIn: ({ member }) => member !== "all",
+};
 
 /**
  * Takes the chosen members down with `end`, and restarts them when the fault is undone. `how` is the verb for the

@@ -5,7 +5,9 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
+import { MEMBERSHIP_CHANGE } from "../../model/activities.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
+import type { Activity } from "../../plan/ranges.ts";
 import { type AdminCall, AdminSender } from "../admin/sender.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import type { Release } from "../holds.ts";
@@ -24,6 +26,15 @@ const CHANGE_TIMEOUT_MS = 60_000;
 
 /** The smallest cluster that keeps a quorum without one of its voters, and so can remove it safely. */
 export const REMOVAL_VOTERS_MIN = 3;
+
+/** The activity of every fault that changes the members. Such faults wait for each other. */
+export const CHANGING_MEMBERS: Activity = {
+  name: MEMBERSHIP_CHANGE,
+  // Go etcd otherwise refuses a change for 5 s after the previous one.
+  flags: { "strict-reconfig-check": false },
+  usesLinks: true,
+  excludes: [MEMBERSHIP_CHANGE],
+};
 
 /** The state of a member that is about to be added. */
 interface Joiner {

@@ -9,7 +9,7 @@ import { memberOf } from "../../cluster/cluster.ts";
 import { isCompacted } from "../../model/etcd-errors.ts";
 import { clip } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
-import type { FaultRanges } from "../../plan/ranges.ts";
+import type { Draw, FaultRanges } from "../../plan/ranges.ts";
 import type { ActiveFault, FaultContext } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
@@ -34,6 +34,11 @@ export const repeatSettings: z.ZodType<RepeatSettings> = z
 /** The `ranges` of such a fault. */
 export function repeatRanges(weight: number, lowMs: number, highMs: number): FaultRanges {
   return { weight, durationMs: "phase", settings: (draw) => ({ every: draw.duration(lowMs, highMs) }) };
+}
+
+/** The settings with which such a fault repeats its task often enough for a crash or another task to meet it. */
+export function drawOften(draw: Draw): object {
+  return { every: draw.duration(10, 100) };
 }
 
 /** Holds one admin client per member, bypassing the proxies. The clients are closed when the fault is undone. */

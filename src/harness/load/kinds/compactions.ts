@@ -1,6 +1,8 @@
 /** The workload `compactions`: a client that compacts at random intervals. */
+
 import { z } from "zod";
 import { KV } from "../../../proto/gen/rpc.ts";
+import { COMPACTION } from "../../model/activities.ts";
 import { duration } from "../../plan/duration.ts";
 import { compact } from "../compact.ts";
 import type { LoadMember, WorkloadContext, WorkloadKind } from "../kind.ts";
@@ -29,7 +31,17 @@ export const COMPACTIONS: WorkloadKind<Compactions> = {
   name: "compactions",
   description: "A client that repeatedly compacts up to the latest observed change, through each member in turn.",
   settings,
-  ranges: { weight: 2.5, settings: (draw) => ({ every: draw.duration(20, 1000) }) },
+  ranges: {
+    weight: 2.5,
+    settings: (draw) => ({ every: draw.duration(20, 1000) }),
+    activities: [
+      {
+        name: COMPACTION,
+        settings: (draw) => ({ every: draw.duration(20, 200) }),
+        flags: { "compaction-batch-limit": 1 },
+      },
+    ],
+  },
   // A compaction affects all keys in the store, not only the run's.
   requires: ["own-cluster", "compact.keeps"],
   recordsAllWrites: true,

@@ -18,12 +18,17 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
 import { problemKey, type TrialProblem } from "../trials/problems.ts";
+import { type Pair, pairKey, type RunPairs } from "./pairs.ts";
 import { mergeSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
 const KEPT_MIN = 0.1;
 /** The oldest failures beyond this number are forgotten. */
 const FAILURES_MAX = 1000;
+/** The oldest pairs beyond this number are forgotten. */
+const PAIRS_MAX = 10_000;
+/** How often a pair that has met is drawn, relative to one that no plan has had. */
+const MET_WEIGHT = 0.05;
 
 /** A number of runs, and how many of them had each ingredient. */
 interface Counts {
@@ -42,6 +47,8 @@ export interface StoredFindings extends Counts {
   readonly undiagnosed?: readonly string[] | undefined;
   /** Absent until a fault has acted at a lock site. */
   readonly lockSites?: SiteRecord | undefined;
+  /** By `pairKey`: the number of plans that aimed at a pair, and of runs in which it met. Absent up to 0.4.0. */
+  readonly pairs?: Readonly<Record<string, { readonly tried: number; readonly met: number }>> | undefined;
 }
 
 const counts = { runs: z.int().nonnegative(), ingredients: z.record(z.string(), z.int().nonnegative()) };
@@ -52,6 +59,7 @@ const stored = z.object({
   causes: z.array(z.string()).optional(),
   undiagnosed: z.array(z.string()).optional(),
   lockSites: z.record(lockSite, z.array(z.string())).optional(),
+  pairs: z.record(z.string(), z.object({ tried: z.int().nonnegative(), met: z.int().nonnegative() })).optional(),
 });
 const NO_RUNS: Counts = { runs: 0, ingredients: {} };
 const NO_FINDINGS: StoredFindings = { format: 1, ...NO_RUNS, failures: {} };
@@ -133,6 +141,27 @@ export class HuntMemory {
 
   addSites(sites: SiteRecord): void {
     if (Object.keys(sites).length > 0) this.#now = { ...this.#now, lockSites: mergeSites(this.lockSites, sites) };
+  }
+
+  addPairs({ tried, met }: RunPairs): void {
+    const pairs = new Map(Object.entries(this.#now.pairs ?? {}));
+    const count = (pair: Pair, what: "tried" | "met"): void => {
+      const counts = pairs.get(pairKey(pair)) ?? { tried: 0, met: 0 };
+      pairs.set(pairKey(pair), { ...counts, [what]: counts[what] + 1 });
+    };
+    if (tried !== undefined) count(tried, "tried");
+    for (const pair of met) count(pair, "met");
+    if (pairs.size > 0) this.#now = { ...this.#now, pairs: Object.fromEntries([...pairs].slice(-PAIRS_MAX)) };
+  }
+
+  hasMet(pair: Pair): boolean {
+    return (this.#now.pairs?.[pairKey(pair)]?.met ?? 0) > 0;
+  }
+
+  /** 1 for a pair that no plan has had. It falls with each attempt, since the pair may be unable to meet. */
+  weightOf(pair: Pair): number {
+    const tried = this.#now.pairs?.[pairKey(pair)]?.tried ?? 0;
+    return (this.hasMet(pair) ? MET_WEIGHT : 1) / (1 + tried);
   }
 
   /** Whether no earlier hunt had this failure or doubt. */

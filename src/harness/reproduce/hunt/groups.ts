@@ -7,12 +7,14 @@ import { matchesAny } from "../../policy/match.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
+import type { RunPairs } from "./pairs.ts";
 import type { SiteRecord } from "./site-sweep.ts";
 
 export interface DiagnosedRun extends TrialRecord {
   /** Absent if the run has no symptom, or its records could not be read. */
   readonly diagnoses?: readonly Diagnosis[];
   readonly lockSites?: SiteRecord;
+  readonly pairs?: RunPairs;
 }
 
 export interface GroupSymptom {

@@ -2,7 +2,6 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { namedPrng } from "../../../base/named-prng.ts";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import type { DiskFaultType } from "../../cluster/disk-faults.ts";
 import { whyNoDiskFault, whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
@@ -11,6 +10,7 @@ import { etcdBuildsOf } from "../../diagnosis/match.ts";
 import { readFacts } from "../../diagnosis/read-facts.ts";
 import { CUT_CLIENTS } from "../../faults/kinds/cut-clients.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
+import { readLogEnd } from "../../host/managed-process.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
@@ -25,7 +25,7 @@ import { networkNeedOf } from "../../run/launch/private-network.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { readAppRecords } from "../../stored/run-files.ts";
+import { logOf, readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
@@ -33,19 +33,18 @@ import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
+import type { RunRecords } from "./activity-spans.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
 import { HuntMemory, type StoredFindings } from "./findings.ts";
 import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./ground.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { KeptData } from "./kept-data.ts";
-import { randomPlan } from "./random-plan.ts";
-import { sitesOfRun, sweptFaults } from "./site-sweep.ts";
+import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./next-plan.ts";
+import { metPairs, possiblePairs, type RunPairs } from "./pairs.ts";
+import { sitesOfRun } from "./site-sweep.ts";
 import { statesOf } from "./states.ts";
 
-/** The name of a plan that was not redrawn is this prefix followed by the seed. */
-export const PLAN_NAME_PREFIX = "drawn-";
-const REDRAWS_MAX = 10;
 const SHRINK_RUNS_MAX = 200;
 
 export interface HuntRequest {
@@ -138,8 +137,6 @@ export async function huntTarget(
   for (const note of ground.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed, seedStep, lanesMax: request.jobs ?? 1 });
   const trials = new TrialRunner(series, options);
-  const run = (plan: Plan, what: string, observe?: (events: readonly RunEvent[]) => void): Promise<TrialRecord> =>
-    trials.run(plan, `${what}, ${Math.max(0, Math.ceil(series.leftMs / 60_000))} min left`, observe);
   const { baseline, traffic } = await runBaseline(request, trials);
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
   const controls = new Controls((control) => trials.runControl(control));
@@ -174,13 +171,10 @@ export async function huntTarget(
     findings,
     isQuiet: observer !== undefined,
     run: async (index) => {
-      let events: readonly RunEvent[] = [];
-      const drawn = nextPlan(seed + index * seedStep, { ...ground, traffic, planIndex: index }, findings);
-      const ran = await run(drawn, `plan ${index + 1}`, (all) => {
-        events = all;
-      });
+      const next = nextPlan(seed + index * seedStep, { ...ground, traffic, planIndex: index }, findings);
+      const { ran, events, pairs } = await runDrawn(next, `plan ${index + 1}`, trials, ground);
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
-      const record = { ...confirmed, lockSites: sitesOfRun(drawn, events) };
+      const record = { ...confirmed, lockSites: sitesOfRun(next.plan, events), pairs };
       const { plan, folder, doubts } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
@@ -200,6 +194,22 @@ export async function huntTarget(
     },
   });
   return completed(result);
+}
+
+async function runDrawn(
+  { plan, aim }: NextPlan,
+  what: string,
+  trials: TrialRunner,
+  ground: Ground,
+): Promise<{ readonly ran: TrialRecord; readonly events: readonly RunEvent[]; readonly pairs: RunPairs }> {
+  let seen: Pick<RunRecords, "events" | "logged"> = { events: [], logged: [] };
+  const label = `${what}, ${Math.max(0, Math.ceil(trials.series.leftMs / 60_000))} min left`;
+  const ran = await trials.run(plan, label, (events, folder) => {
+    seen = { events, logged: loggedIn(folder, events, ground) };
+  });
+  const met = metPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, ground);
+  const pairs = { possible: possiblePairs(ground), tried: aim.kind === "pair" ? aim : undefined, met };
+  return { ran, events: seen.events, pairs };
 }
 
 /** A run whose records cannot be read still counts, with each symptom as a finding of its own. */
@@ -237,14 +247,15 @@ async function runBaseline(
   return { baseline, traffic };
 }
 
-/** The seed's own plan, or another if that is likely to fail in a known way. It is aimed at untried lock sites. */
-export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): Plan {
-  const prng = namedPrng(seed, "redraw");
-  let plan = randomPlan(seed, `${PLAN_NAME_PREFIX}${seed}`, ground);
-  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
-    plan = randomPlan(seed, `redrawn-${seed}`, ground, prng.fork());
-  const faults = sweptFaults(plan, findings.lockSites, ground.registry.faults, prng);
-  return faults === null ? plan : { ...plan, name: `swept-${seed}`, faults };
+/** The run's folder may be deleted before its coverage is known, so the logs are searched at once. */
+function loggedIn(folder: string, events: readonly RunEvent[], { builds }: Ground): RunRecords["logged"] {
+  const patterns = (builds.initial.variations?.activities ?? []).flatMap(({ logged }) => logged ?? []);
+  const members = new Set(events.flatMap((event) => (event.kind === "member-started" ? event.member : [])));
+  return [...members].flatMap((member) => {
+    const file = patterns.length === 0 ? null : logOf(folder, member);
+    const text = file === null ? "" : readLogEnd(file);
+    return patterns.filter((pattern) => new RegExp(pattern).test(text)).map((pattern) => ({ member, pattern }));
+  });
 }
 
 async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {

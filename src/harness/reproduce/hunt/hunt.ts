@@ -12,6 +12,7 @@ import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
 import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./groups.ts";
+import type { Pair } from "./pairs.ts";
 import type { SweepProgress } from "./site-sweep.ts";
 
 interface HuntOptions {
@@ -68,6 +69,8 @@ export interface HuntResult {
   readonly coverage: readonly Coverage[];
   /** How far this hunt and the earlier ones have come through the lock sites. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
+  /** How many pairs the hunt can draw, and those that have met in none of its runs or of the earlier hunts'. */
+  readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
   /** The evidence of all runs. */
   readonly runs: readonly SeriesRun[];
 }
@@ -88,6 +91,7 @@ export class HuntTally {
   /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
   readonly #idleness = new Map<string, number>();
   #coverage: readonly Coverage[] = [];
+  #pairs: readonly Pair[] = [];
 
   /** Each run is added to `findings` too. */
   constructor(findings: HuntMemory, log: (text: string) => void, includeKnownBugs = false) {
@@ -100,9 +104,11 @@ export class HuntTally {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
     const { sweeps } = this.#findings;
+    const unmet = this.#pairs.filter((pair) => !this.#findings.hasMet(pair));
     return {
       ...this.#counts,
       ...(sweeps.length > 0 && { sweeps }),
+      ...(this.#pairs.length > 0 && { pairs: { possible: this.#pairs.length, unmet } }),
       groups: this.#groups.all,
       kinds,
       idle,
@@ -134,6 +140,10 @@ export class HuntTally {
     }
     this.#findings.add(one.plan, found);
     this.#findings.addSites(one.lockSites ?? {});
+    if (one.pairs !== undefined) {
+      this.#findings.addPairs(one.pairs);
+      this.#pairs = one.pairs.possible;
+    }
     const foundAfterMs = Math.round(elapsedMs);
     const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
     const groups = this.#groups.add(one, foundAfterMs);

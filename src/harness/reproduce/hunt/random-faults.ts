@@ -1,11 +1,10 @@
-/** Schedules the faults of a random plan: a few kinds, each repeated throughout the load, so that they overlap. */
+/** Schedules the faults of a swarm plan: a few kinds, each repeated throughout the load, so that they overlap. */
 import type { Prng } from "../../../base/prng.ts";
 import { hasExpiringLease, leads } from "../../apps/faults/ranges.ts";
-import type { ClusterBuilds } from "../../cluster/cluster.ts";
 import type { FaultKind } from "../../faults/fault.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
 import { PARTITION } from "../../faults/kinds/partition.ts";
-import { byName, randomSettings } from "../../faults/random-settings.ts";
+import { byName } from "../../faults/random-settings.ts";
 import {
   isFileTarget,
   LEASE_EXPIRED,
@@ -17,11 +16,11 @@ import {
 } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
-import { fewestMembers, NEEDS_TRIGGER } from "../../plan/faults.ts";
+import { NEEDS_TRIGGER } from "../../plan/faults.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { isRaftRole } from "../../plan/roles.ts";
-import { whyImpossible } from "../../run/launch/possible.ts";
 import { areInConflict, type ExpectedTrigger, mayConflictAfter, type Placement } from "./conflicts.ts";
+import { acceptedFault, canLastUntil, type Drawn, drawSettings, type FaultSurroundings } from "./drawing.ts";
 import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./ground.ts";
 import type { Upgrade } from "./server-setup.ts";
 
@@ -40,22 +39,11 @@ const BLACKHOLE_SHARE = 0.5;
 /** How often settings are drawn before a kind is taken not to apply. */
 const TRIES = 10;
 
-interface ScheduleOptions {
-  readonly ground: Ground;
-  /** The plan without faults. */
-  readonly plan: Plan;
-  /** The target's build, and the one that `upgrade` leads to. */
-  readonly found: ClusterBuilds;
+interface ScheduleOptions extends FaultSurroundings {
   readonly prng: Prng;
   readonly drawFor: (plan: Plan, members?: number) => Draw;
   readonly phaseMs: number;
   readonly upgrade: Upgrade | undefined;
-}
-
-/** A fault in plan-file syntax without its schedule, and its parsed settings. */
-interface Drawn {
-  readonly entry: Written;
-  readonly settings: unknown;
 }
 
 /** A partition of an application's holder that lasts until its lease has expired. */
@@ -93,10 +81,8 @@ export function randomFaults(options: ScheduleOptions): {
     if (isAlone) return { faults: schedule.faults, kinds };
   }
   // Maintenance and monitoring go on whatever else happens, so they do not compete with the disruptions for a place.
-  for (const kind of ground.faults.filter(isBackground)) {
-    const share = Math.min(BACKGROUND_SHARE.each * (kind.ranges?.weight ?? 1), BACKGROUND_SHARE.max);
-    if (draw.chance(share) && schedule.addSeries(kind)) kinds.push(kind);
-  }
+  for (const kind of ground.faults.filter(isBackground))
+    if (draw.chance(backgroundShareOf(kind)) && schedule.addSeries(kind)) kinds.push(kind);
   if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
   if (draw.chance(0.5)) schedule.addRestart();
   return { faults: [...upgrades, ...schedule.faults], kinds };
@@ -125,8 +111,13 @@ function holderCutOf({ faults, planIndex = Infinity }: Ground, draw: Draw): Hold
   return { kind, written: holders[planIndex % holders.length] as Written, isFirst: planIndex < holders.length };
 }
 
-function isBackground({ ranges }: FaultKind): boolean {
+export function isBackground({ ranges }: FaultKind): boolean {
   return ranges?.durationMs === "phase" && ranges.isAlone !== true;
+}
+
+/** The share of plans that have this background fault. */
+export function backgroundShareOf({ ranges }: FaultKind): number {
+  return Math.min(BACKGROUND_SHARE.each * (ranges?.weight ?? 1), BACKGROUND_SHARE.max);
 }
 
 /** A random order in which each next kind is chosen in proportion to its weight. */
@@ -274,11 +265,9 @@ class Schedule {
   }
 
   #conditionOf(kind: FaultKind, settings: unknown): string | undefined {
-    const { plan } = this.#options;
-    const conditions = plan.members < 3 || isFileTarget(plan.target) ? [] : (kind.ranges?.until?.(settings) ?? []);
+    const conditions = (kind.ranges?.until?.(settings) ?? []).filter((one) => canLastUntil(one, this.#draw));
     // A leader does not compact its log for a while after it has sent a snapshot, so one such fault is enough.
-    const allowsSnapshot =
-      this.#triggers.every(({ name }) => name !== SNAPSHOT) && !this.#draw.avoids("snapshot-repeats-events");
+    const allowsSnapshot = this.#triggers.every(({ name }) => name !== SNAPSHOT);
     const fresh = conditions.filter((one) => one !== NEEDS_SNAPSHOT || allowsSnapshot);
     if (fresh.length === 0 || !this.#draw.chance(0.4)) return undefined;
     return this.#draw.pick(fresh);
@@ -292,7 +281,7 @@ class Schedule {
         ? prng.pick(target.roles.filter(({ isManaged }) => isManaged !== true))
         : undefined;
       const draw = drawFor(plan, role?.count ?? plan.members);
-      const written = kind.ranges?.settings === undefined ? randomSettings(prng, kind) : kind.ranges.settings(draw);
+      const written = drawSettings(kind, draw, prng);
       const own = written !== null && "app" in written && plan.apps !== undefined ? undefined : role;
       const drawn =
         written && this.#accept(kind, own?.hasLeader === false ? byName(written, draw.members, prng) : written, own);
@@ -303,20 +292,9 @@ class Schedule {
 
   /** Returns null if these settings are invalid, or impossible in the plan. */
   #accept(kind: FaultKind, drawn: object, role: Role | undefined): Drawn | null {
-    const { ground, plan, found } = this.#options;
-    const mayDrop = ground.drawsBlackholes === true && kind.dropsPackets !== undefined && !("direction" in drawn);
+    const mayDrop =
+      this.#options.ground.drawsBlackholes === true && kind.dropsPackets !== undefined && !("direction" in drawn);
     const written = mayDrop && this.#draw.chance(BLACKHOLE_SHARE) ? { ...drawn, as: "blackhole" } : drawn;
-    const { success, data: settings } = kind.settings.safeParse(written);
-    if (!success) return null;
-    const members = role?.count ?? plan.members;
-    const named = role === undefined || role === roleOf(plan.target) ? {} : { role: role?.name };
-    const fault = { kind: kind.name, ...(settings as object) };
-    const faults = [{ name: kind.name, fault, phase: FAULT_PHASE, atMs: 0, durationMs: 0, ...named }];
-    const isRejected =
-      fewestMembers(kind, settings, role) > members ||
-      (members < 3 && Object.values(written).includes("minority")) ||
-      (kind.validate?.(settings, { ...plan, members }) ?? []).length > 0 ||
-      whyImpossible({ plan: { ...plan, faults }, registry: ground.registry, found, withoutLoad: true }) !== null;
-    return isRejected ? null : { entry: { [kind.name]: written, ...named }, settings };
+    return acceptedFault(kind, written, role, this.#options);
   }
 }

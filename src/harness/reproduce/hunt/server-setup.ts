@@ -21,9 +21,9 @@ export interface Upgrade extends NonNullable<Ground["other"]> {
   readonly mixedFromMs: number;
 }
 
-/** The upgrade of some plans, if the hunt has a second build. */
+/** The upgrade of most swarm plans, if the hunt has a second build. */
 export function upgradeOf(draw: Draw, { builds, other }: Ground): Upgrade | undefined {
-  if (other === undefined || draw.members === 1 || !draw.chance(0.4)) return undefined;
+  if (other === undefined || draw.members === 1 || !draw.chance(0.7)) return undefined;
   const rollback = draw.chance(0.3) && whyNoUpgrade(builds.initial, other.build, true) === null;
   return {
     ...other,
@@ -38,7 +38,7 @@ export function randomSetup(
   draw: Draw,
   builds: readonly ServerBuild[],
   seed: number,
-): Written & { flags: PlanFlags; peerTls: boolean } {
+): { readonly flags: PlanFlags; readonly env?: PlanFlags; readonly peerTls: boolean } {
   const flags = joined([...drawnFlags(draw, builds, "flags"), ...drawnFlags(draw, builds, "features")]);
   const variables = builds.flatMap(({ variations }) => [
     variations?.assertions,
@@ -47,6 +47,16 @@ export function randomSetup(
   const env = Object.assign({}, ...variables);
   const hasTls = draw.members > 1 && builds.every(({ capabilities }) => capabilities.includes("peer-tls"));
   return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
+}
+
+/** Those of `wanted` that the build's variations have, under the names that they have there. */
+export function variedOnly(wanted: PlanFlags, { variations }: ServerBuild): PlanFlags {
+  const varied = (variations?.flags ?? []).flat().flatMap((flags) => Object.keys(flags));
+  return Object.fromEntries(
+    Object.entries(wanted).flatMap(([name, value]) =>
+      [name, `experimental-${name}`].filter((own) => varied.includes(own)).map((own) => [own, value]),
+    ),
+  );
 }
 
 function drawnFlags(draw: Draw, builds: readonly ServerBuild[], part: keyof typeof SHARES): readonly PlanFlags[] {

@@ -25,7 +25,7 @@ test("hunts draw blackholes only on request, and a nemesis never does", () => {
   const modesIn = (options: { readonly drawsBlackholes?: boolean }): readonly unknown[] => {
     const ground = groundFor("ts", options);
     const faults = BUILT_IN.faults.filter(({ dropsPackets }) => dropsPackets !== undefined);
-    const plans = [1, 2, 3, 4, 5, 6].map((seed) => randomPlan(seed, "drawn", { ...ground, faults }));
+    const plans = [1, 2, 3, 4, 5, 6].map((seed) => randomPlan(seed, "drawn", { ...ground, faults }, { kind: "swarm" }));
     return plans.flatMap((plan) => plan.faults.map(({ fault }) => ("as" in fault ? fault["as"] : undefined)));
   };
   assert.ok(modesIn({ drawsBlackholes: true }).includes("blackhole"));

@@ -18,6 +18,12 @@ export function plansFor(text: string, length: number, options?: Partial<GroundO
   return Array.from({ length }, (_, seed) => randomPlan(seed, `drawn-${seed}`, ground));
 }
 
+/** Like `plansFor`, but none of them aims at anything. */
+export function swarmPlansFor(text: string, length: number, options?: Partial<GroundOptions>): readonly Plan[] {
+  const ground = groundFor(text, options);
+  return Array.from({ length }, (_, seed) => randomPlan(seed, `drawn-${seed}`, ground, { kind: "swarm" }));
+}
+
 export function hasFault(plan: Plan, ...kinds: readonly string[]): boolean {
   return plan.faults.some(({ fault }) => kinds.includes(fault.kind));
 }

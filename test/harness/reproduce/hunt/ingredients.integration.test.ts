@@ -13,7 +13,7 @@ import { bytesPerSecond } from "../../../../src/harness/plan/ranges.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { buildOf } from "../../cluster/programs.ts";
-import { hasFault, plansFor } from "./grounds.ts";
+import { hasFault, plansFor, swarmPlansFor } from "./grounds.ts";
 
 const PLANS = Number(process.env["FAULTLINE_PLANS"] ?? 500);
 
@@ -160,7 +160,7 @@ for (const target of ["etcd@3.5.4", "etcd@3.7.5"])
         plan.name,
       );
     const registry = { ...BUILT_IN, faults: BUILT_IN.faults.filter(({ name }) => name === "kill") };
-    const recoveries = plansFor(target, 40, { registry }).flatMap((plan) => {
+    const recoveries = swarmPlansFor(target, 40, { registry }).flatMap((plan) => {
       const [first, second] = faultsOf(plan, "kill").filter(({ phase, after }) => phase === "steady" && !after);
       if (first?.fault["member"] !== "all" || second === undefined) return [];
       return (second.atMs - first.atMs - first.durationMs) / flag(plan, "election-timeout", 1000);

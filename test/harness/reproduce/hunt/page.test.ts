@@ -194,3 +194,9 @@ test("the dashboard lists a hunt with a summary of version 1, and one whose summ
   );
   assert.equal(newestHuntPage(root, "listed"), "listed/2-hunt/report.html");
 });
+
+test("the pairs that have yet to meet take one line for each state or activity", async () => {
+  const possible = ["start", "backup", "compaction"].map((second) => ({ first: "full disk", second }));
+  const { page } = await saved(resultOf({ ...PASSED, pairs: { possible, met: possible.slice(0, 1) } }));
+  assert.match(page, /Never reached.*2 of 3 pairs.*<li><b>full disk<\/b> with backup, compaction<\/li>/s);
+});

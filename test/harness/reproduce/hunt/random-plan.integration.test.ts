@@ -8,6 +8,7 @@ import { z } from "zod";
 import { API } from "../../../../src/harness/load/kinds/api/kind.ts";
 import { hasStep } from "../../../../src/harness/load/kinds/api/plan.ts";
 import { LEASES } from "../../../../src/harness/load/kinds/leases/kind.ts";
+import { LOCKS } from "../../../../src/harness/load/kinds/locks/kind.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../src/harness/plan/checks.ts";
@@ -19,18 +20,18 @@ import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
-import { nextPlan } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
+import { nextPlan } from "../../../../src/harness/reproduce/hunt/next-plan.ts";
 import { refuseImpossible } from "../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
 import { buildOf } from "../../cluster/programs.ts";
 import { UNORDERED } from "../failures.ts";
-import { groundFor, hasFault, plansFor } from "./grounds.ts";
+import { groundFor, hasFault, plansFor, swarmPlansFor } from "./grounds.ts";
 
-const TS_PLANS = plansFor("ts", 300);
+const TS_PLANS = swarmPlansFor("ts", 300);
 
-test("plans are deterministic and dense, and together use every feature", () => {
+test("swarm plans are deterministic and dense, and together use every feature", () => {
   const plans = TS_PLANS;
-  assert.deepEqual(plansFor("ts", 3), plans.slice(0, 3));
+  assert.deepEqual(swarmPlansFor("ts", 3), plans.slice(0, 3));
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   for (const one of OPERATION_CLASSES) some(one, (plan) => hasOperation(plan, one));
@@ -45,6 +46,8 @@ test("plans are deterministic and dense, and together use every feature", () => 
     plan.faults.some(({ after, fault }) => after === "member-added" && fault.member === "trigger"),
   );
   some("cancel", ({ clients }) => clients.cancel !== undefined);
+  some("many clients", (plan) => (settingsOf(plan, LOCKS)?.clients ?? 0) > 900);
+  some("many connections", ({ clients }) => clients.connectionsPerMember > 90);
   some("peer TLS", ({ peerTls }) => peerTls === true);
   assert.ok(plans.filter((plan) => plan.faults.length >= 3).length > 200);
   assert.ok(plans.every((plan) => !hasFault(plan, "corrupt") || plan.faults.length === 1));
@@ -64,14 +67,14 @@ test("a member that a fault leaves behind catches up under load, and background 
 test("a fault waits only for a trigger that another kind in its plan fires", () => {
   const faults = BUILT_IN.faults.filter(({ name }) => ["reconfigure", "grow", "move-leader", "kill"].includes(name));
   const causes = { "member-added": "reconfigure", "leader-change": "move-leader" };
-  for (const plan of plansFor("ts", 80, { registry: { ...BUILT_IN, faults } }))
+  for (const plan of swarmPlansFor("ts", 80, { registry: { ...BUILT_IN, faults } }))
     for (const { after, fault } of plan.faults.filter(({ after }) => after !== undefined))
       assert.ok(hasFault(plan, causes[after]) && fault.kind !== causes[after], `${plan.name}: ${after}`);
 });
 
 test("a triggered fault does not count on voters that its cause removes", () => {
   const faults = BUILT_IN.faults.filter(({ name }) => ["reconfigure", "cut-link"].includes(name));
-  const plans = plansFor("ts", 150, { registry: { ...BUILT_IN, faults } }).filter((plan) =>
+  const plans = swarmPlansFor("ts", 150, { registry: { ...BUILT_IN, faults } }).filter((plan) =>
     plan.faults.some(({ after, fault }) => after === "member-added" && fault.kind === "cut-link"),
   );
   assert.ok(plans.length > 0);
@@ -136,8 +139,8 @@ test("some plans upgrade to a second build, and use only what both builds have",
 test("the triggers of a release's known bugs are drawn, but less often", () => {
   const faults = BUILT_IN.faults.filter(({ name }) => ["grow", "pause", "kill"].includes(name));
   const registry = { ...BUILT_IN, faults };
-  const rarely = plansFor("etcd@3.4.23", 200, { registry, includeKnownBugs: false });
-  const often = plansFor("etcd@3.4.23", 200, { registry });
+  const rarely = swarmPlansFor("etcd@3.4.23", 200, { registry, includeKnownBugs: false });
+  const often = swarmPlansFor("etcd@3.4.23", 200, { registry });
   const triggers: readonly ((plan: Plan) => boolean)[] = [
     (plan) => plan["locks"] !== null,
     (plan) => plan.clients.progressEveryMs !== null,
@@ -166,15 +169,15 @@ test("a base plan keeps its cluster, workloads and duration", () => {
       [members, flags?.["snapshot-count"], clients.deadlineMs, plan["locks"]],
       [2, 77, 7000, base["locks"]],
     );
-    assert.ok(phases.some(({ durationMs }) => durationMs === 20_000));
-    assert.ok(plan.faults.every(({ fault }) => fault["member"] !== "n1"));
+    assert.ok(phases.some(({ durationMs }) => durationMs >= 20_000));
+    assert.ok(plan.faults.every(({ phase }) => phase !== "p"));
   }
 });
 
 test("the ingredient of a frequent failure is drawn less often, and the others are not", () => {
   const [ground, findings] = [groundFor("ts"), new HuntMemory(BUILT_IN)];
   const plans = Array.from({ length: 150 }, (_, seed) => {
-    const plan = nextPlan(seed, ground, findings);
+    const { plan } = nextPlan(seed, ground, findings);
     findings.add(plan, plan["compactions"] === null ? [] : [UNORDERED]);
     return plan;
   }).slice(30);

@@ -89,7 +89,7 @@ export const API: WorkloadKind<ApiPlan> = {
       return {
         clients: draw.scaled(1, 20),
         ratePerSecond: draw.scaled(5, 600),
-        keys: draw.integer(1, 40),
+        keys: draw.count(1, 40, KEYS_MAX),
         mix: Object.fromEntries(kinds.map((kind) => [kind, DEFAULT_MIX[kind] * draw.integer(1, 4)])),
         leaseTtl: draw.leaseTtl(),
         watchAll: draw.chance(0.8),

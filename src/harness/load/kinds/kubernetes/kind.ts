@@ -65,7 +65,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {
     settings: (draw) => ({
-      apiServers: draw.integer(1, 3),
+      apiServers: draw.count(1, 3, MEMBERS_MAX),
       pageKeys: draw.integer(1, 500),
       listEvery: draw.duration(LIST_MIN_MS, 1000),
       compactEvery: draw.duration(LIST_MIN_MS, 2000),

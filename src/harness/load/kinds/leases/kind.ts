@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { withKeyAliases } from "../../../plan/aliases.ts";
 import { duration } from "../../../plan/duration.ts";
+import type { Draw } from "../../../plan/ranges.ts";
 import type { WorkloadKind } from "../../kind.ts";
 import { countedBetween, readLeaseCounters } from "./counters.ts";
 import { type LeasePlan, Leases } from "./workload.ts";
@@ -55,6 +56,17 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
   };
 });
 
+function drawSettings(draw: Draw): object {
+  return {
+    count: draw.integer(2, 50),
+    ttl: draw.leaseTtl(),
+    keepAliveEvery: draw.duration(100, 500),
+    via: draw.pick(["any", "followers", "every", "every"]),
+    abandon: draw.chance(0.5) && draw.count(1, 1, ABANDONED_MAX),
+    ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
+  };
+}
+
 /**
  * Leases are granted before the first phase and kept alive until the last one ends, unless they are replaced on the
  * way.
@@ -65,14 +77,15 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   settings,
   ranges: {
     weight: 2.5,
-    settings: (draw) => ({
-      count: draw.integer(2, 50),
-      ttl: draw.leaseTtl(),
-      keepAliveEvery: draw.duration(100, 500),
-      via: draw.pick(["any", "followers", "every", "every"]),
-      abandon: draw.chance(0.5),
-      ...draw.sometimes({ replaceEvery: draw.duration(200, 3000) }, 0.25),
-    }),
+    settings: drawSettings,
+    activities: [
+      {
+        name: "lease expiry",
+        settings: (draw) => ({ ...drawSettings(draw), abandon: draw.integer(10, ABANDONED_MAX) }),
+        isIn: ({ abandon }) => abandon !== false,
+        changesData: true,
+      },
+    ],
   },
   requires: ["etcd-api", "lease.grant", "lease.attach", "lease.keep-alive", "lease.time-to-live", "lease.revoke"],
   recordsAllWrites: true,

@@ -53,10 +53,12 @@ function validate(workload: string, plan: Plan): readonly ValidationError[] {
 }
 
 function drawContenders(draw: Draw): object {
+  const clients = draw.count(2, 40, CLIENTS_MAX);
   return {
-    clients: draw.integer(2, 40),
+    clients,
     names: draw.integer(1, 3),
-    ttl: draw.leaseTtl(),
+    // A small host cannot renew hundreds of short leases.
+    ttl: clients > 100 ? "30s" : draw.leaseTtl(),
     hold: draw.duration(10, 1000),
   };
 }

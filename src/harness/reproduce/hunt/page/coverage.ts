@@ -34,7 +34,7 @@ export const COVERAGE_STYLE = `
 `;
 
 export function coverageSections(
-  { coverage, states, sweeps = [] }: TargetHuntResult,
+  { coverage, states, sweeps = [], pairs }: TargetHuntResult,
   unreached: readonly Unreached[],
 ): readonly ResultSection[] {
   const exercised = [
@@ -44,7 +44,7 @@ export function coverageSections(
   ];
   return [
     { title: "Exercised", blocks: coverage.length === 0 ? ["No run has ended with a verdict."] : exercised },
-    { title: "Never reached", blocks: [...unreachedBlocks(unreached), ...sweeps.map(untriedSites)] },
+    { title: "Never reached", blocks: [...unreachedBlocks(unreached), unmetPairs(pairs), ...sweeps.map(untriedSites)] },
   ];
 }
 
@@ -63,6 +63,16 @@ function stateList(states: readonly string[]): Html | null {
   if (states.length === 0) return null;
   return html`<details><summary>${plural(states.length, "state")} reached: whom the faults hit, and what they overlapped</summary>
 <ul class="states">${states.map((state) => html`<li>${state}</li>`)}</ul></details>`;
+}
+
+/** One line for each state or activity, however many others it has yet to meet. */
+function unmetPairs(pairs: TargetHuntResult["pairs"]): Html | null {
+  if (pairs === undefined || pairs.unmet.length === 0) return null;
+  const lines = [...groupBy(pairs.unmet, ({ first }) => first)].map(
+    ([first, unmet]) => html`<li><b>${first}</b> with ${unmet.map(({ second }) => second).join(", ")}</li>`,
+  );
+  return html`<details><summary>${formatCount(pairs.unmet.length)} of ${plural(pairs.possible, "pair")} of a state or an activity with another have yet to meet</summary>
+<ul>${lines}</ul></details>`;
 }
 
 function untriedSites({ kind, tried, untried }: SweepProgress): Html {

@@ -1,0 +1,38 @@
+/**
+ * Draws a plan that tests availability. Other plans may overload the store, and their faults end within the recovery
+ * time, so a store that stopped serving until then would pass them.
+ */
+
+import type { Plan } from "../../model/plan.ts";
+import { PlanError } from "../../plan/error.ts";
+import { WAIVER_LIMITS } from "../../policy/waivers.ts";
+import { repertoireOf, takesOut } from "./activities.ts";
+import type { Drawing } from "./drawing.ts";
+import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
+import { Scenario } from "./scenario.ts";
+
+const LEAD_MS = 1000;
+/** How long requests are checked while the state lasts, and after the recovery from it. */
+const CHECKED_MS = { during: 5000, after: 3000 } as const;
+
+/** Throws as `Scenario` does. */
+export function availabilityScenario(drawing: Drawing): Plan {
+  const { ground, prng } = drawing;
+  const states = repertoireOf(ground).sources.filter(({ isState }) => isState);
+  // While a member is out, every request to the others is checked. Most other states demand only the floor.
+  const state = prng.pick(states.flatMap((one) => (takesOut(one) ? [one, one, one] : [one])));
+  const timeoutMs = prng.pick([300, 500]);
+  const flags = { "election-timeout": timeoutMs, "heartbeat-interval": timeoutMs / 10 };
+  const scenario = new Scenario(drawing, { members: [3, 3, 3, 5], sources: [state], flags, isModest: true });
+  const { elections, whileAway } = WAIVER_LIMITS.recovery;
+  const recoveryMs = elections * scenario.electionTimeoutMs;
+  const awayMs = Math.max(recoveryMs, whileAway.seconds * 1000 + whileAway.elections * scenario.electionTimeoutMs);
+  // The floor is missed only by an outage that lasts for a second recovery time.
+  const durationMs = awayMs + (takesOut(state) ? CHECKED_MS.during : awayMs + 1000);
+  const phaseMs = LEAD_MS + durationMs + recoveryMs + CHECKED_MS.after;
+  if (phaseMs > PHASE_MS.max) throw new PlanError("the store takes too long to recover");
+  const member = scenario.draw.pick(["leader", "leader", "follower", "n1"]);
+  scenario.bring(state, member, { phase: FAULT_PHASE, atMs: LEAD_MS, durationMs });
+  scenario.addPhase(FAULT_PHASE, phaseMs);
+  return scenario.finish(false);
+}

@@ -1,0 +1,159 @@
+/**
+ * Draws a plan in which a member crashes during an activity. What a crash left on disk shows only later, so the data
+ * then changes in every way, the activity runs again, and all members restart.
+ */
+
+import type { FaultKind } from "../../faults/fault.ts";
+import { KILL } from "../../faults/kinds/kill.ts";
+import { OPERATIONS } from "../../model/operations.ts";
+import { isFileTarget, memberNames, type Plan, roleOf, TRIGGER_MEMBER } from "../../model/plan.ts";
+import { PlanError } from "../../plan/error.ts";
+import { drawSource, repeats, repertoireOf, type Source, sourcesOf } from "./activities.ts";
+import type { Drawing } from "./drawing.ts";
+import { FAULT_PHASE } from "./ground.ts";
+import { type Moment, Scenario, type Window } from "./scenario.ts";
+
+const FLAGS = {
+  // A snapshot would replace the files of a member that has only been down for a moment, and their damage with them.
+  "snapshot-catchup-entries": 5000,
+  // The compaction after a crash must be complete before the activity runs again.
+  "compaction-batch-limit": 1000,
+};
+/** The load runs for this long before the activity, so that there is data to work on. */
+const LEAD_MS = 800;
+/** How long an activity goes on, and so how long a fault at a site waits for it. */
+const ACTIVITY_MS = 2000;
+/** The time for the entries that leave a member behind the others' logs. */
+const FALLING_BEHIND_MS = 7000;
+const CHANGES_MS = 1500;
+
+export interface CrashAim {
+  readonly kind: "crash";
+  readonly activity: string;
+  /** The number of crashes. Default: a few. */
+  readonly rounds?: number;
+  /** Only faults that act at a site are used. Default: any that crashes a member. */
+  readonly atSites?: true;
+}
+
+/** What the phases of one plan have in common. */
+interface Subject {
+  readonly scenario: Scenario;
+  readonly source: Source;
+  readonly member: string;
+}
+
+/** Throws as `Scenario` does. */
+export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
+  const { ground, prng } = drawing;
+  const { sources, crashes } = repertoireOf(ground);
+  const kinds = crashes.filter((kind) => aim.atSites !== true || actsAtSite(kind));
+  const candidates = sourcesOf(aim.activity, ground);
+  if (kinds.length === 0 || candidates.length === 0) throw new PlanError(`nothing crashes during ${aim.activity}`);
+  const source = prng.pick(candidates);
+  const changes = sources.filter(({ name, activity }) => activity.changesData && name !== source.name);
+  const changing = changes.filter(({ workload }) => workload !== undefined);
+  const scenario = new Scenario(drawing, { members: [1, 3, 3, 3], sources: [...changing, source], flags: FLAGS });
+  const subject = { scenario, source, member: prng.pick(memberNames(scenario.draw.members)) };
+  const isQuick = (repeats(source) && source.own?.afterMs === undefined) || source.activity.shownBy === "start";
+  const { rounds = isQuick ? scenario.draw.integer(1, 3) : 1 } = aim;
+  // A random time rarely falls between two steps of a change on disk.
+  const weighted = kinds.flatMap((kind) => (actsAtSite(kind) ? [kind, kind, kind, kind] : [kind]));
+  for (let round = 1; round <= rounds; round++) {
+    addCrash(subject, prng.pick(weighted), round === 1 ? FAULT_PHASE : `crash-${round}`);
+    addChanges(subject, changes, `changes-${round}`, drawing);
+  }
+  addRepetition(subject);
+  return scenario.finish(true);
+}
+
+function actsAtSite({ ranges }: FaultKind): boolean {
+  return ranges?.sweep !== undefined;
+}
+
+function isSnapshot({ activity: { shownBy } }: Source): boolean {
+  return shownBy === "snapshot-sent" || shownBy === "snapshot-received";
+}
+
+/** When a source runs in a phase of its own. */
+function windowOf({ own }: Source, phase: string): Window {
+  return { phase, atMs: own?.afterMs === undefined ? LEAD_MS : own.afterMs - LEAD_MS, durationMs: ACTIVITY_MS };
+}
+
+function addCrash(subject: Subject, kind: FaultKind, phase: string): void {
+  const { scenario, source } = subject;
+  const window = windowOf(source, phase);
+  const crashedMs = actsAtSite(kind) ? addCrashAtSite(subject, kind, window) : addTimedCrash(subject, kind, window);
+  // The next phase needs a leader, which members that were down elect within two timeouts.
+  scenario.addPhase(phase, crashedMs + 500 + 2 * scenario.electionTimeoutMs);
+}
+
+/** Returns when the crash will have ended, in the time of its phase. */
+function addCrashAtSite({ scenario, source, member }: Subject, kind: FaultKind, window: Window): number {
+  const endMs = window.atMs + window.durationMs;
+  const atStart = source.activity.shownBy === "start" ? kind.ranges?.atStart : undefined;
+  if (atStart !== undefined) {
+    scenario.aimAt(source, kind, { member, ...atStart }, window);
+    return endMs;
+  }
+  const moment = scenario.bring(source, member, window);
+  // A fault whose only attempt met the crash would count as unverified, so one that repeats gets a head start.
+  const atMs = moment.before.atMs + (repeats(source) ? 200 : 0);
+  // A member needs some time to reconnect before it is sent a snapshot.
+  const durationMs = isSnapshot(source) ? 2 * ACTIVITY_MS : ACTIVITY_MS;
+  scenario.aimAt(source, kind, { member: moment.member }, { ...window, after: moment.before.after, atMs, durationMs });
+  // A fault that waits for a trigger ends with its phase.
+  return isSnapshot(source) ? FALLING_BEHIND_MS + durationMs : endMs + 200;
+}
+
+/** Returns when the crash will have ended, in the time of its phase. A snapshot may also be awaited after that. */
+function addTimedCrash(subject: Subject, kind: FaultKind, window: Window): number {
+  const { scenario, source, member } = subject;
+  const { draw } = scenario;
+  const intoMs = repeats(source) ? draw.integer(500, 1500) : draw.integer(20, 1000);
+  // An activity that went on after the restart would clean up before the data has changed.
+  const moment = scenario.bring(source, member, repeats(source) ? { ...window, durationMs: intoMs + 100 } : window);
+  const { after } = moment.during;
+  const atMs = after === undefined ? window.atMs + intoMs : draw.integer(1, 500) - 1;
+  const durationMs = draw.integer(200, 600);
+  const { target } = draw.plan;
+  // The data of a target file's store may be in any of its roles.
+  const role = isFileTarget(target) ? draw.pick(target.roles.filter(({ isManaged }) => isManaged !== true)) : undefined;
+  const victim = role === roleOf(target) ? victimOf(subject, moment) : "all";
+  scenario.aimAt(source, kind, { member: victim }, { ...window, after, atMs, durationMs }, role);
+  return window.atMs + ACTIVITY_MS;
+}
+
+function victimOf({ scenario, source }: Subject, { member }: Moment): string {
+  if (source.activity.shownBy === "leader-change") return TRIGGER_MEMBER;
+  // If all crash, no peer can make up for what one has lost.
+  return repeats(source) && scenario.draw.chance(0.25) ? "all" : member;
+}
+
+function addChanges(
+  { scenario, source, member }: Subject,
+  changes: readonly Source[],
+  phase: string,
+  { prng }: Drawing,
+): void {
+  const { draw } = scenario;
+  const classes = scenario.classes.filter((name) => OPERATIONS[name].request !== "get" || name === "get-linearizable");
+  // A new leader repeats at once what the old one would not.
+  const needsLeader = source.activity.isOncePerLeader === true;
+  const electionMs = needsLeader ? 500 + 2 * scenario.electionTimeoutMs : 0;
+  scenario.addPhase(phase, CHANGES_MS + electionMs, Object.fromEntries(classes.map((name) => [name, 1])));
+  for (const change of changes) {
+    if (change.fault === undefined) continue;
+    const written = drawSource(change, draw, member, prng);
+    if (scenario.accepts(change.fault, written))
+      scenario.add(change.fault, written, { phase, atMs: 0, durationMs: CHANGES_MS });
+  }
+  if (needsLeader) scenario.add(KILL, { member: "leader" }, { phase, atMs: CHANGES_MS, durationMs: 10 });
+}
+
+function addRepetition({ scenario, source, member }: Subject): void {
+  const window = { ...windowOf(source, "again"), ...(source.fault !== undefined && { atMs: 0 }) };
+  scenario.bring(source, member, window);
+  scenario.addPhase(window.phase, window.atMs + window.durationMs + 100);
+  scenario.addCatchUp();
+}

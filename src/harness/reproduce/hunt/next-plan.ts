@@ -1,0 +1,42 @@
+/** Chooses a hunt's next plan from its seed and from what the earlier runs have found and tried. */
+
+import { namedPrng } from "../../../base/named-prng.ts";
+import type { Prng } from "../../../base/prng.ts";
+import type { Plan } from "../../model/plan.ts";
+import { type Aim, aimOf } from "./aim.ts";
+import type { HuntMemory } from "./findings.ts";
+import type { Ground } from "./ground.ts";
+import { possiblePairs } from "./pairs.ts";
+import { randomPlan } from "./random-plan.ts";
+import { sweptFaults } from "./site-sweep.ts";
+
+/** The name of a plan that was not redrawn is this prefix followed by the seed. */
+export const PLAN_NAME_PREFIX = "drawn-";
+const REDRAWS_MAX = 10;
+
+export interface NextPlan {
+  readonly plan: Plan;
+  /** If that turned out to be impossible, `plan` is a swarm plan. */
+  readonly aim: Aim;
+}
+
+/**
+ * The seed's own plan, or another if that is likely to fail in a known way, or has a pair that has been seen. It is
+ * aimed at untried lock sites.
+ */
+export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): NextPlan {
+  const prng = namedPrng(seed, "redraw");
+  const own = aimOf(seed, ground);
+  const aim = preferredAim(own, ground, findings, prng);
+  let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
+  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
+    plan = randomPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
+  const faults = sweptFaults(plan, findings.lockSites, ground.registry.faults, prng);
+  return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim };
+}
+
+function preferredAim(own: Aim, ground: Ground, findings: HuntMemory, prng: Prng): Aim {
+  if (own.kind !== "pair" || prng.float() < findings.weightOf(own)) return own;
+  const ranked = possiblePairs(ground).map((pair) => ({ pair, rank: prng.exponential(1 / findings.weightOf(pair)) }));
+  return { kind: "pair", ...ranked.reduce((best, other) => (other.rank < best.rank ? other : best)).pair };
+}
