@@ -64,6 +64,7 @@ export const MUTANT_NAMES = [
   "slow-failover",
   "large-quorum",
   "reads-need-leader",
+  "false-unhealthy",
   "hanging-promotion",
   "remove-unknown",
   "update-promotes",

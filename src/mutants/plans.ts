@@ -68,6 +68,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
+  // Any plan fails this mutant for liveness, with exit code 1.
+  "false-unhealthy": null,
   // The plan five-members fails this mutant for liveness, with exit code 1.
   "large-quorum": null,
   // The next two mutants pass every plan alone. A suite fails them in an entry that has `comparePrevious`.

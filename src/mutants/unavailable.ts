@@ -2,6 +2,7 @@
 import { NO_MEMBER } from "../base/ids.ts";
 import type { Clock } from "../env/clock.ts";
 import { ETCD_ERRORS, type EtcdError } from "../etcd/errors.ts";
+import { SERVER_CALLER } from "../etcd/model.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
 import { isMajority, majority } from "../etcd/raft/quorum.ts";
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
@@ -33,6 +34,7 @@ export const UNAVAILABLE: Readonly<Partial<Record<MutantName, (clock: Clock) => 
   "large-quorum": () =>
     withRaft({ quorumOf: allButOne, readConfirmed: (voters, answered) => isMajority(voters, answered, allButOne) }),
   "reads-need-leader": readsNeedLeader,
+  "false-unhealthy": falseUnhealthy,
 };
 
 export function unavailableOf(name: string, clock: Clock): MutationHooks | null {
@@ -54,6 +56,20 @@ function readsNeedLeader(): MutationHooks {
     requests: (requests, member) => ({
       range: (request, ...rest) =>
         request.serializable && member.leader === NO_MEMBER ? ETCD_ERRORS.noLeader : requests.range(request, ...rest),
+      put: (...args) => requests.put(...args),
+      deleteRange: (...args) => requests.deleteRange(...args),
+      txn: (...args) => requests.txn(...args),
+      compact: (...args) => requests.compact(...args),
+    }),
+  };
+}
+
+/** Fails the read with which the server checks its own health, and serves those of its clients. */
+function falseUnhealthy(): MutationHooks {
+  return {
+    requests: (requests) => ({
+      range: (request, caller, ...rest) =>
+        caller === SERVER_CALLER ? INTERNAL : requests.range(request, caller, ...rest),
       put: (...args) => requests.put(...args),
       deleteRange: (...args) => requests.deleteRange(...args),
       txn: (...args) => requests.txn(...args),

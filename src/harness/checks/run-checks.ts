@@ -6,7 +6,7 @@ import { WatchEvents } from "../history/watch-events.ts";
 import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
-import { deniedChecks, type RunEvent, unverifiedText } from "../model/events.ts";
+import { deniedChecks, loggedFailures, type RunEvent, unverifiedText } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
@@ -210,6 +210,7 @@ export function verdictOf(
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),
     crashReasons: crashes.flatMap(({ reason }) => reason ?? []),
+    logged: loggedFailures(records.events),
     doubts: [
       ...(options.doubts ?? []).map((text): Doubt => ({ cause: "harness-failed", text })),
       ...records.events.flatMap((event) => doubtOf(event, records.events, options.liveness)),
@@ -274,6 +275,8 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
+  if (event.kind === "log-unchecked")
+    return [{ cause: "log-unchecked", text: `the logs were not checked in full: ${event.reason}` }];
   if (event.kind === "ended-early")
     return [
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },

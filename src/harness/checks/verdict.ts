@@ -1,7 +1,8 @@
 /** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
 
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
-import type { DeniedCheck, StopSignal } from "../model/events.ts";
+import type { DeniedCheck, LoggedFailure, StopSignal } from "../model/events.ts";
+import { loggedText } from "../model/exit-texts.ts";
 import {
   ABOUT_RUN,
   about,
@@ -16,7 +17,7 @@ import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { harmRank, LEAST_HARM_RANK } from "../policy/anomaly-classes.ts";
-import { withFailures } from "../policy/identify.ts";
+import { loggedWith, withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
 
 export interface VerdictInput extends HasTraits {
@@ -37,6 +38,8 @@ export interface VerdictInput extends HasTraits {
   readonly crashed: readonly string[];
   /** The crash signatures: the fatal log message of each crashed member. */
   readonly crashReasons?: readonly string[];
+  /** The failures that members logged without crashing. Each fails the run like a crash. Default: none. */
+  readonly logged?: readonly LoggedFailure[];
   /** Reasons why the run cannot pass, such as a fault without effect or a failure of the harness. */
   readonly doubts: readonly Doubt[];
   /** The result of the liveness check; absent for a standalone history. */
@@ -66,6 +69,7 @@ export function combine(input: VerdictInput): Verdict {
     input.isUnobserved ? ["liveness"] : checks.map(({ check }) => about("check", check).subject),
     [
       ...runEvidence(input),
+      ...(input.logged ?? []).map(loggedEvidence),
       ...byHarm(checks).flatMap(checkEvidence),
       ...(input.liveness ?? []),
       ...declaredEvidence(input),
@@ -220,6 +224,12 @@ function declaredEvidence(target: HasTraits): readonly Evidence[] {
   return traitsOf(target).deviations.map((name) =>
     waive("declared-deviation", { subject: `deviation ${name}`, kind: "violation", summary: deviationNote(name) }),
   );
+}
+
+function loggedEvidence(event: LoggedFailure): Evidence {
+  const { signature, lines } = event;
+  const summary = loggedText(event);
+  return { subject: `log: ${signature}`, kind: "crash", summary, details: lines, failures: [loggedWith(signature)] };
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {

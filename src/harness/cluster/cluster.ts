@@ -241,6 +241,8 @@ export interface LaunchedCluster extends Cluster {
   proxiesFor?(proxy: string): readonly string[];
   /** Each member and peer between which a connection avoids the proxies, as far as this host can see. Default: none. */
   directConnections?(): Promise<readonly { readonly from: string; readonly to: string }[]>;
+  /** @internal Returns what requests the member's health endpoint; null if it has none. */
+  healthEndpoint?(member: string): ((timeoutMs: number) => Promise<HttpResponse>) | null;
   /** Cuts members off from their peers in a cluster that has no proxies. */
   readonly isolator?: Isolator;
   /** The path of the member's log, which continues across restarts. */

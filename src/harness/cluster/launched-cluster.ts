@@ -259,6 +259,16 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
+  healthEndpoint(name: string): ReturnType<NonNullable<LaunchedCluster["healthEndpoint"]>> {
+    const member = this.member(name);
+    const endpoint = this.#role.healthAt?.(member) ?? null;
+    if (endpoint === null) return null;
+    return (timeoutMs) => {
+      const http = new MemberHttp(`http://${authority(member.instance.host, endpoint.port)}`, {});
+      return http.request(endpoint.path, timeoutMs).finally(() => http.close());
+    };
+  }
+
   processUsage(member: string): ProcessUsage | null {
     const { localPid } = this.member(member).supervisor;
     return localPid === null ? null : processUsage(localPid);

@@ -2,7 +2,13 @@
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { descendantsOf } from "../host/pid.ts";
-import { CrashReasons, crashSignature, foundNoCluster, noSpaceMessage } from "../targets/crash-signature.ts";
+import {
+  CrashReasons,
+  crashSignature,
+  exitedOverReports,
+  foundNoCluster,
+  noSpaceMessage,
+} from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
 
 /** The delay before a member is restarted after an exit that was neither planned nor a crash. */
@@ -228,7 +234,8 @@ export class Supervisor {
     const overdue = this.#endGrace(exit);
     // A crash during a requested shutdown still counts as a crash, except in the final `stop`.
     const isServerCrash = restarts === undefined && isCrash(exit);
-    const expected = this.#stopped || (isServerCrash ? this.crashAllowed : this.#exitRequested || this.removalExpected);
+    const wasAskedToExit = this.#exitRequested || this.removalExpected;
+    const expected = this.#stopped || (isServerCrash ? this.crashAllowed : wasAskedToExit);
     const mayLackSpace = isServerCrash && !expected && this.noSpaceAllowed;
     // The crash signature is read from the log, here and by the listeners. An application's exit follows its output.
     if (!expected || restarts !== undefined) await process.flushLog?.();
@@ -237,8 +244,11 @@ export class Supervisor {
     // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
     const reason = isServerCrash || acceptPanic !== undefined ? crashSignature(log) : null;
     const isArmedKill = exit.signal === "SIGKILL" && acceptKill?.() === true;
-    const planned = acceptPanic?.(reason) === true || isArmedKill || expected || explanation !== null;
-    const crashed = !planned && (await this.#isFailure(exit, reason));
+    // A sanitizer's reports are logged failures, so the error code that it then exits with counts as 0.
+    const isGraceful = isServerCrash && exit.signal === null && exitedOverReports(log);
+    const isExplained = explanation !== null || (isGraceful && wasAskedToExit);
+    const planned = acceptPanic?.(reason) === true || isArmedKill || expected || isExplained;
+    const crashed = !planned && !isGraceful && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
     exited({ member, ...exit, planned, crashed, ...overdue, ...(explanation === null ? {} : { explanation }) });
     if (planned || crashed || this.#exitRequested || this.#stopped) return;

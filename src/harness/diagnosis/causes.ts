@@ -3,7 +3,7 @@
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
 
-import { type Failure, failureText, type Violation } from "../model/failure.ts";
+import { type Failure, failureText, isLogged, type Violation } from "../model/failure.ts";
 import { effectiveSettings } from "../plan/effective-settings.ts";
 import { type AnomalyClass, WRONG_STATE_CLASSES } from "../policy/anomaly-classes.ts";
 import type { RunFacts } from "./facts.ts";
@@ -68,6 +68,8 @@ export function explains(root: Onset, later: Onset, all: readonly Onset[]): bool
   const family = familyOf(root, all);
   // A crash has a stack trace, which says more about its cause than the order of events does.
   if (effect.kind === "crash") return false;
+  // A member goes on after a data race, mostly without harm, so a frequent one would hide every other cause.
+  if (isLogged(cause)) return false;
   if (effect.kind === "liveness" && cause.kind === "liveness") return explainsOutage(cause, effect, symptomsOf(all));
   if (effect.kind === "liveness") return cause.kind === "crash" || family === "wrong state";
   if (cause.kind !== "violation") return false;

@@ -1,8 +1,10 @@
 /** Finds when and where each symptom of a run first showed. */
-import { type Failure, failureKey, failureText, type Violation } from "../model/failure.ts";
+import { loggedFailures } from "../model/events.ts";
+import { loggedText } from "../model/exit-texts.ts";
+import { type Failure, failureKey, failureText, isLogged, type Violation } from "../model/failure.ts";
 import { firstOutage } from "../model/outcome.ts";
 import type { Counterexample, CounterexampleStep } from "../model/verdict.ts";
-import { crashWith, violationOf } from "../policy/identify.ts";
+import { crashWith, loggedWith, violationOf } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
 import type { RunFacts } from "./facts.ts";
 import { REQUEST_TIMEOUT_NS } from "./timeline.ts";
@@ -40,6 +42,10 @@ function orderNs({ atNs, sinceNs }: Onset): number {
 function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
   const { events, verdict, frames } = facts;
   if (symptom.kind === "violation") return violationDetails(symptom, facts);
+  if (isLogged(symptom)) {
+    const event = loggedFailures(events).find(({ signature }) => matches(loggedWith(signature), symptom));
+    return event === undefined ? {} : { atNs: event.atNs, member: event.member, text: loggedText(event) };
+  }
   if (symptom.kind === "crash") {
     const exit = events
       .filter((event) => event.kind === "member-exited")

@@ -4,7 +4,7 @@
  */
 
 import { adminFailureText } from "../model/admin.ts";
-import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { classifyError, ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
@@ -40,6 +40,7 @@ const CONTROL_RESPONSES_MAX = 128;
 export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   11456: leaseEndedInQueue,
   12292: wallClockJumped,
+  13144: healthDenied,
   13172: joinedFromSnapshot,
   13435: refusedForSpace,
   13676: negativeLeaseReloaded,
@@ -336,6 +337,12 @@ function wrongAdminResponse({ symptom }: Onset, { events }: RunFacts): TriggerEv
     .filter((event) => event.kind === "admin-violation")
     .find(({ request }) => symptom.kind === "violation" && request === symptom.shape);
   return violation && direct(`at ${formatTimestamp(violation.atNs)}, ${adminFailureText(violation)}`);
+}
+
+function healthDenied(_: Onset, { events }: RunFacts): TriggerEvidence | undefined {
+  const { mismatches = [] } = events.find((event) => event.kind === "health-probed") ?? {};
+  const denied = mismatches.find(({ isHealthy, reason }) => !isHealthy && classifyError(reason) === "no-user");
+  return denied && direct(`${denied.member} denied the read of its own /health, which has no user`);
 }
 
 function promotionWithUsers(_: Onset, facts: RunFacts): TriggerEvidence | undefined {

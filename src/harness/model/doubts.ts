@@ -4,6 +4,7 @@ export type DoubtCause =
   | "check-threw"
   | "nothing-to-check"
   | "missing-data"
+  | "log-unchecked"
   | "watch-refused"
   | "checker-budget"
   | "history-released"
@@ -50,6 +51,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "missing-data": {
     meaning: "A check lacked part of its input, such as a member's hash or the final read of a key.",
     advice: "The summary names what is missing. If a member did not respond, read its log.",
+  },
+  "log-unchecked": {
+    meaning: "The members' logs were not searched in full: a pattern was too slow, or there were too many failures.",
+    advice: "Simplify the pattern of `failOnLog`, or make it match only the part of a line that stays the same.",
   },
   "watch-refused": {
     meaning: "A member refused or cancelled a watch until the end, so the last events could not be checked.",

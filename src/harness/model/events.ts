@@ -39,6 +39,17 @@ export type MembershipChange =
   | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }
   | { readonly kind: "member-promoted" | "member-removed"; readonly member: string };
 
+/** A member whose health endpoint has disagreed with its linearizable reads in every attempt. */
+export interface HealthMismatch {
+  readonly member: string;
+  /** What the endpoint said in the last attempt. The read had the opposite result. */
+  readonly isHealthy: boolean;
+  /** The error of the one that failed. */
+  readonly reason: string;
+  /** Whether that was a timeout, which a slow host can cause. */
+  readonly hasTimedOut: boolean;
+}
+
 /** What an audit does: it reads the keys and the metadata back, and compares the members' hashes. */
 export const AUDIT_PARTS = ["reads", "hashes"] as const;
 export type AuditPart = (typeof AUDIT_PARTS)[number];
@@ -69,6 +80,16 @@ export type RunEvent = { readonly atNs: number } & (
       /** The crash signature, or the message of a planned exit. Absent if there was none, and in earlier versions. */
       readonly reason?: string;
     }
+  /** The first log with this signature: of a sanitizer's report, or of a match of `failOnLog`. Absent up to 0.4.0. */
+  | {
+      readonly kind: "failure-logged";
+      readonly member: string;
+      readonly signature: string;
+      /** The start of the report, or the line that matches. */
+      readonly lines: readonly string[];
+    }
+  /** The members' logs may hold a failure that was not recorded. */
+  | { readonly kind: "log-unchecked"; readonly reason: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
   | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
   /**
@@ -219,6 +240,13 @@ export type RunEvent = { readonly atNs: number } & (
       /** Absent if it was not measured. */
       readonly latency?: LatencyAfterFaults;
     }
+  /** From `startNs` on, the health endpoint of `members` was compared with their reads. Absent up to 0.4.0. */
+  | {
+      readonly kind: "health-probed";
+      readonly startNs: number;
+      readonly members: readonly string[];
+      readonly mismatches: readonly HealthMismatch[];
+    }
   /** The run ended itself as an interrupt would: at a limit, near a quota, or as the plan's `stopEarly` asks. */
   | { readonly kind: "ended-early"; readonly cause: EarlyEnd; readonly reason: string }
   /** The store refuses a request that this check needs. `isDefault`: the check may be left out. */
@@ -247,6 +275,15 @@ export function deniedChecks(events: readonly RunEvent[]): readonly DeniedCheck[
   return events.filter((event) => event.kind === "check-denied");
 }
 
+export type LoggedFailure = Extract<RunEvent, { kind: "failure-logged" }>;
+
+/** The failures that members have logged, except those that are the signature of a crash, and count as that. */
+export function loggedFailures(events: readonly RunEvent[]): readonly LoggedFailure[] {
+  const crashes = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event.reason] : []));
+  const logged = events.filter((event) => event.kind === "failure-logged");
+  return logged.filter(({ signature }) => !crashes.includes(signature));
+}
+
 /** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */
 export function wasCutShort(events: readonly RunEvent[]): boolean {
   return events.some(({ kind }) => kind === "interrupted" || kind === "ended-early");
@@ -269,7 +306,7 @@ const BOOKKEEPING: readonly RunEvent["kind"][] = [
 
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */
 export function isBookkeeping(event: RunEvent): boolean {
-  if (event.kind === "metadata-compared") return event.mismatches.length === 0;
+  if (event.kind === "metadata-compared" || event.kind === "health-probed") return event.mismatches.length === 0;
   return isSliceEvent(event) || BOOKKEEPING.includes(event.kind);
 }
 

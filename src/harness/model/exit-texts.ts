@@ -1,6 +1,10 @@
-/** Describes the exits that fail no run but may hide a bug, for the timeline and for warnings. */
-import type { RunEvent } from "./events.ts";
+/** Describes what members did to themselves short of a crash, alike for the timeline and for the verdict. */
+import type { LoggedFailure, RunEvent } from "./events.ts";
 import { formatRoughDuration } from "./format.ts";
+
+export function loggedText({ member, signature }: LoggedFailure): string {
+  return `${member} logged a failure (${signature})`;
+}
 
 export function stopTimeoutText({ member, afterNs }: Extract<RunEvent, { kind: "stop-timed-out" }>): string {
   return `${member} had not exited ${formatRoughDuration(afterNs)} after its stop signal, so faultline killed it`;

@@ -22,8 +22,8 @@ interface LivenessFailure {
   readonly kind: "liveness";
   readonly cause: LivenessCause;
   /**
-   * For `unavailable`: a shape of request ("put"), a fault's method ("MemberPromote"), one of `DUTIES`, or one of
-   * `SERVICES`. Absent up to 0.4.0, and the failure then stands for any.
+   * For `unavailable`: a shape of request ("put"), a fault's method ("MemberPromote"), one of `DUTIES`, one of
+   * `SERVICES`, or `HEALTH_ENDPOINT`. Absent up to 0.4.0, and the failure then stands for any.
    */
   readonly stuck?: string | undefined;
 }
@@ -37,6 +37,8 @@ export const LOCK_HANDOVER = "lock handover";
 export const PROGRESS_REQUESTS = "progress requests";
 /** What a cluster must do in time, although no request fails if it does not. */
 export const DUTIES: readonly string[] = [LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS];
+
+export const HEALTH_ENDPOINT = "health endpoint";
 
 /** The shapes under which the recovery probe and the account record a duty. */
 const DUTY_OF_SHAPE: ReadonlyMap<string, string> = new Map([
@@ -64,8 +66,11 @@ export function unavailable(stuck: string): LivenessFailure {
 
 export type Failure =
   | Violation
-  /** `site` is the result of `siteOf`; null if the member logged no crash signature. */
-  | { readonly kind: "crash"; readonly site: string | null }
+  /**
+   * `site` is the result of `siteOf`; null if the member logged no crash signature. With `isLogged`, the member has
+   * only logged a failure, such as a data race, and kept running.
+   */
+  | { readonly kind: "crash"; readonly site: string | null; readonly isLogged?: true }
   | LivenessFailure;
 
 const SITE_MAX_CHARACTERS = 160;
@@ -82,10 +87,13 @@ export function siteOf(signature: string): string {
   return site.length > SITE_MAX_CHARACTERS ? `${site.slice(0, SITE_MAX_CHARACTERS)}...` : site;
 }
 
-/** The name in JSON and for `--check`: "linearizable", "watch (Ordered)", "crash (index out of range)". */
+/** The name in JSON and for `--check`: "linearizable", "watch (Ordered)", "crash (out of range)", "logged (leak)". */
 export function failureName(failure: Failure): string {
   if (failure.kind === "liveness") return LIVENESS_NAMES[failure.cause];
-  if (failure.kind === "crash") return failure.site === null ? "crash" : `crash (${failure.site})`;
+  if (failure.kind === "crash") {
+    const name = failure.isLogged ? "logged" : "crash";
+    return failure.site === null ? name : `${name} (${failure.site})`;
+  }
   return failure.rule === undefined ? failure.check : `${failure.check} (${failure.rule})`;
 }
 
@@ -109,6 +117,11 @@ export function failureText(failure: Failure): string {
 /** What `shrink` and `fixed` call the failure that they follow. All failures of the liveness check have one name. */
 export function followedName(failure: Failure): string {
   return failure.kind === "liveness" ? failureText(failure) : failureName(failure);
+}
+
+/** Whether a member has logged this failure without crashing. */
+export function isLogged(failure: Failure): boolean {
+  return failure.kind === "crash" && failure.isLogged === true;
 }
 
 /** What is stuck; undefined for any other failure. */

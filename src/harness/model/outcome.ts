@@ -7,7 +7,7 @@ import type { AvailabilityCoverage } from "./coverage.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, SIGNAL_EXITS } from "./exit.ts";
-import { distinctFailures, type Failure } from "./failure.ts";
+import { distinctFailures, type Failure, isLogged } from "./failure.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
@@ -36,6 +36,7 @@ export type WaiverName =
   | "stalled-host"
   | "assumed-timing"
   | "stalled-metric"
+  | "race-detector"
   | "unsettled-cluster"
   | "explained-by-fault"
   | "planned-errors"
@@ -118,6 +119,11 @@ type Topic = Pick<Evidence, "subject" | "source">;
 
 /** The subject and source of evidence about a run as a whole: crashes, signals, faults without effect. */
 export const ABOUT_RUN: Topic = { subject: "run", source: { type: "run" } };
+
+/** Whether the evidence is of a failure that a member has logged. Its kind is `crash`, so that it is treated as one. */
+export function isOfLogs({ failures = [] }: Evidence): boolean {
+  return failures.length > 0 && failures.every(isLogged);
+}
 
 /** The subject and source of evidence from one check, threshold or conformance row. */
 export function about(type: "check" | "threshold" | "row", name: string): Topic {

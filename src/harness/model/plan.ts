@@ -36,6 +36,8 @@ export interface Plan {
   readonly flags?: PlanFlags;
   /** Extra environment variables for the members. */
   readonly env?: Readonly<Record<string, string | number | boolean>> | undefined;
+  /** Regular expressions that no line of a member's log may match. */
+  readonly failOnLog?: readonly string[] | undefined;
   /** Whether members use TLS between each other. Default: false. */
   readonly peerTls?: boolean | undefined;
   /** Absolute paths of the plugin files that the plan was loaded with. Absent if there are none. */
@@ -135,6 +137,8 @@ export interface GoEtcdTarget extends HasTraits {
   readonly failpoints?: true;
   /** The server is built with hooks in Go's clocks and mutexes. */
   readonly instrumented?: true;
+  /** The server is built with Go's race detector. */
+  readonly race?: true;
 }
 
 /** A store that a target file describes. The file's commands are not stored, because they may hold passwords. */
@@ -151,6 +155,13 @@ export interface FileTarget {
   /** In the order in which they start. The last one serves the clients. */
   readonly roles: readonly Role[];
   readonly availability?: StatedAvailability;
+  /** Like the plan's, for the processes of all roles. */
+  readonly failOnLog?: readonly string[];
+}
+
+/** Whether the target is built with Go's race detector, which makes it several times slower. */
+export function hasRaceDetector(target: Target): boolean {
+  return "race" in target && target.race === true;
 }
 
 /** The longest election timeout that etcd accepts. */

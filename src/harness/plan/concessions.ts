@@ -7,6 +7,7 @@ import { isFileTarget, RECOVERY_ELECTIONS, type Target } from "../model/plan.ts"
 import { type Loss, lossOf, promisedLoss, type Role } from "../model/roles.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { effectiveSettings } from "./effective-settings.ts";
+import { logPatternsOf } from "./log-patterns.ts";
 
 /** The sizes at which promises are compared for a role that has as many processes as the plan has members. */
 const USUAL_SIZES = [3, 5];
@@ -23,7 +24,18 @@ export function whyPromisesLess(
 
 /** Each is a noun without its article, such as "rule against revision-gaps". */
 export function concessionsOf(old: Target, changed: Target): readonly string[] {
-  return [...lostTraits(old, changed), ...lostTolerance(old, changed), ...lostRecoveryTime(old, changed)];
+  return [
+    ...lostTraits(old, changed),
+    ...lostTolerance(old, changed),
+    ...lostRecoveryTime(old, changed),
+    ...lostPatterns(old, changed),
+  ];
+}
+
+function lostPatterns(old: Target, changed: Target): readonly string[] {
+  const kept = logPatternsOf({ target: changed });
+  const lost = logPatternsOf({ target: old }).filter((pattern) => !kept.includes(pattern));
+  return lost.map((pattern) => `pattern ${pattern} of failOnLog`);
 }
 
 function lostTraits(old: Target, changed: Target): readonly string[] {

@@ -23,6 +23,7 @@ import type { CheckSpec } from "./checks.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
+import { logPatterns } from "./log-patterns.ts";
 import { envSchema } from "./member-env.ts";
 import { flagsSchema } from "./member-flags.ts";
 import type { KeySettings } from "./preload.ts";
@@ -333,6 +334,7 @@ const planSchema = (kinds: PlanKinds) =>
       .min(1)
       .describe("The consistency checks to run on the history. Default: all that apply to the plan.")
       .optional(),
+    failOnLog: logPatterns.optional(),
     epochs: epochsSchema
       .describe("Checks the run as it goes, in flat memory. Default: only if the plan is too long for one history.")
       .optional(),

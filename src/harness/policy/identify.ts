@@ -41,6 +41,11 @@ export function crashWith(signature: string | undefined): Failure {
   return { kind: "crash", site: signature === undefined ? null : siteOf(signature) };
 }
 
+/** The failure of a member that logged a report or a line with this signature. */
+export function loggedWith(signature: string): Failure {
+  return { kind: "crash", site: siteOf(signature), isLogged: true };
+}
+
 function violationsOf(given: CheckResult): readonly Failure[] {
   if (given.verdict !== "invalid") return [];
   const result = withRules(given);

@@ -4,7 +4,7 @@
  * Go etcd, and in no other store.
  */
 
-import { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS, unavailable } from "../model/failure.ts";
+import { HEALTH_ENDPOINT, LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS, unavailable } from "../model/failure.ts";
 import { ANOMALY_CLASSES, type AnomalyClass, METADATA_CLASSES, WRONG_STATE_CLASSES } from "./anomaly-classes.ts";
 import type { FailurePattern } from "./match.ts";
 
@@ -23,6 +23,7 @@ export type KnownIssue =
   | "removed-member-panics"
   | "deposed-leader-revokes"
   | "lease-wall-clock"
+  | "health-needs-login"
   | "permission-holes"
   | "negative-numbers"
   | "full-store-refuses-txns"
@@ -95,6 +96,15 @@ export const BUGS: readonly Bug[] = [
     symptoms: [unavailable(LEASE_EXPIRY)],
     plans: ["etcd-12292"],
     trigger: "lease-wall-clock",
+  },
+  {
+    id: "13144",
+    summary: "With authentication, /health fails on every member.",
+    since: ["3.5.0-alpha.0"],
+    fixedIn: ["3.5.1"],
+    symptoms: [unavailable(HEALTH_ENDPOINT)],
+    plans: ["etcd-13144"],
+    trigger: "health-needs-login",
   },
   {
     id: "13172",

@@ -146,7 +146,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "warning",
     needs:
-      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. A run that ended at the quota of an external cluster counts as having set it.",
+      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. A target with `+race` counts as overloaded. A run that ended at the quota of an external cluster counts as having set it.",
     limit:
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
@@ -178,6 +178,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "A stall of the host was measured, and the threshold is on a latency, `degradation` or `elections-without-fault`.",
     limit:
       "A latency still fails if the requests outside stalls and their aftermath miss the limit too. Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
+  },
+  "race-detector": {
+    shown: "a threshold that a build with the race detector was too slow for",
+    scope: "run",
+    covers: ["threshold"],
+    becomes: "warning",
+    needs: "The target has the suffix `+race`, and the threshold is on a metric that a slow host makes worse.",
+    limit: "Thresholds on sizes and stale reads still count, and so do errors that slowness cannot cause.",
   },
   "unsettled-cluster": {
     shown: "unavailability before the cluster had settled",

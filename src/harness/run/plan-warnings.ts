@@ -43,13 +43,15 @@ function triggerWarnings({ faults, target }: Plan): readonly string[] {
   ];
 }
 
-/** The keys that change how members are started. */
-function startWarnings({ target, flags = {}, env = {}, peerTls = false }: Plan): readonly string[] {
+/** The keys that need members that faultline starts. */
+function startWarnings({ target, flags = {}, env = {}, peerTls = false, failOnLog = [] }: Plan): readonly string[] {
   if (!isExternal(target)) return [];
   const isSet = { flags: Object.keys(flags).length > 0, env: Object.keys(env).length > 0, peerTls };
-  return Object.entries(isSet).flatMap(([key, set]) =>
+  const ignored = Object.entries(isSet).flatMap(([key, set]) =>
     set ? [`\`${key}\` does not change a cluster that is already running`] : [],
   );
+  const unread = "`failOnLog` has no effect: faultline has no logs of a cluster that is already running";
+  return failOnLog.length === 0 ? ignored : [...ignored, unread];
 }
 
 function segmentWarnings(plan: Plan, { targets }: Registry): readonly string[] {

@@ -9,7 +9,7 @@ import {
   unavailable,
   type Violation,
 } from "../model/failure.ts";
-import { about, type Evidence, failuresIn, isFailure, sourceName } from "../model/outcome.ts";
+import { about, type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../model/outcome.ts";
 import { watchRulesOf } from "../policy/known-issues.ts";
 import { type FailurePattern, matchesAny } from "../policy/match.ts";
 import { waive } from "../policy/waivers.ts";
@@ -62,6 +62,7 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
+    if (isOfLogs(evidence)) return matchFinding(evidence, entries, registry);
     if (evidence.kind === "crash") return asKnown(evidence, ofCrashes);
     if (evidence.kind === "liveness") {
       const named = entries.filter(({ stuck }) => stuck !== undefined);

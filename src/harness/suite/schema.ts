@@ -251,7 +251,7 @@ const known = z.strictObject({
     .string()
     .trim()
     .min(1)
-    .describe("A substring of the crash signature. Use either this or `check`.")
+    .describe("A substring of the signature of a crash or a logged failure. Use either this or `check`.")
     .nullable()
     .default(null),
   issue: z

@@ -146,7 +146,7 @@ export interface KnownFailure {
   readonly class?: readonly string[] | undefined;
   /** For the check `liveness`: what may be stuck. Absent: anything. */
   readonly stuck?: readonly string[] | undefined;
-  /** A substring of the crash signature. */
+  /** A substring of the signature of a crash or a logged failure. */
   readonly crash: string | null;
   /** A reference to the bug report: an issue number, or any text. */
   readonly issue: string | null;

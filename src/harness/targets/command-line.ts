@@ -4,6 +4,7 @@ import { ELECTION_TIMEOUT_MS, variableOf } from "../plan/effective-settings.ts";
 import type { MemberFlags, MemberSettings, ServerBuild, ServerCapability } from "./target.ts";
 
 const HEARTBEAT_INTERVAL_MS = 100;
+const BCRYPT_COST_MIN = 4;
 
 /**
  * A key for `MemberFlags`: how many log entries members keep for slow followers. The question mark makes it optional:
@@ -61,6 +62,13 @@ export function etcdFlags(member: MemberSettings): readonly string[] {
  */
 export function goEtcdFlags(member: MemberSettings): readonly string[] {
   return [...etcdFlags(member), ...(member.logLevel === "info" ? [] : ["--logger", "zap"])];
+}
+
+/** Under the race detector, hashing a password at the default cost takes seconds, and logins would time out. */
+export function raceBuildFlags(member: MemberSettings): readonly string[] {
+  const cost =
+    member.environment?.[variableOf("bcrypt-cost")] === undefined ? [`--bcrypt-cost=${BCRYPT_COST_MIN}`] : [];
+  return goEtcdFlags({ ...member, extraFlags: [...cost, ...member.extraFlags] });
 }
 
 /**

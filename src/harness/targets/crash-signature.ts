@@ -2,6 +2,7 @@
 import { statSync } from "node:fs";
 import { logTail, readLogEnd } from "../host/managed-process.ts";
 import { classifyError } from "../model/etcd-errors.ts";
+import { fatalReport, isExitSummary, isLogEntry } from "./sanitizer-reports.ts";
 
 /**
  * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
@@ -77,16 +78,21 @@ export function refusedFlag(output: string): string | null {
 }
 
 /**
- * Returns the first of the fatal messages at the end of `log`, from Go's runtime, etcd's loggers, Node or etcd-ts; null
- * if there is none. A Go runtime error is followed by the function that raised it, because all nil dereferences have
- * the same message.
+ * Returns the first of the fatal messages at the end of `log`, from Go's runtime, etcd's loggers, Node or etcd-ts, or
+ * else a sanitizer's; null if there is none. A Go runtime error is followed by the function that raised it, because all
+ * nil dereferences have the same message.
  */
 export function crashSignature(log: string): string | null {
   const fatal = lastCrashIn(log);
-  if (fatal === null) return null;
+  if (fatal === null) return fatalReport(log)?.signature ?? null;
   const { message, stack } = fatal;
   const origin = message.startsWith("runtime error: ") ? panickingFunction(stack) : null;
   return shortLine(origin === null ? message : `${message} in ${origin}`);
+}
+
+/** Whether the process exited normally, and has an error code only because a sanitizer has reported something. */
+export function exitedOverReports(log: string): boolean {
+  return log.trimEnd().split("\n").slice(-EXIT_LINES_MAX).some(isExitSummary) && lastCrashIn(log) === null;
 }
 
 /**
@@ -123,7 +129,7 @@ function lastCrashIn(log: string): Required<Fatal> | null {
     const line = lines[index] as string;
     const fatal = fatalIn(line);
     if (fatal !== null) found = { ...fatal, index };
-    else if (found !== null && isEntry(line) && ++between > LINES_BETWEEN_MAX) break;
+    else if (found !== null && isLogEntry(line) && ++between > LINES_BETWEEN_MAX) break;
   }
   if (found === null) return null;
   const cause = VERIFIED_WITHOUT_WAL.test(found.message) ? bootstrapError(lines.slice(0, found.index)) : null;
@@ -139,7 +145,7 @@ export function describeLogTail(logFile: string): string {
   const tail = logTail(logFile);
   if (tail.trim() === "") return `${logFile} is empty`;
   const description = `the end of ${logFile}:\n${tail}`;
-  const isStackTrace = crashSignature(tail) === null && !tail.split("\n").some(isEntry);
+  const isStackTrace = crashSignature(tail) === null && !tail.split("\n").some(isLogEntry);
   const cause = isStackTrace ? crashSignature(readLogEnd(logFile)) : null;
   return cause === null ? description : `${cause}; ${description}`;
 }
@@ -189,9 +195,4 @@ function panickingFrames(stack: readonly string[]): readonly string[] {
   const end = stack.indexOf("", start);
   const frames = stack.slice(start, end < 0 ? undefined : end);
   return frames.slice(frames.findLastIndex((line) => /^(?:panic\(|runtime\.gopanic\b)/.test(line)) + 1);
-}
-
-/** Whether the line is a log entry, as opposed to part of a stack trace. */
-function isEntry(line: string): boolean {
-  return /^\{"level":|^(?:raft)?\d{4}[-/]\d\d[-/]\d\d /.test(line);
 }

@@ -51,7 +51,7 @@ type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
-  capabilities: ["membership", "disk-faults", "cpu-profiles", "force-new-cluster", "revision-bump"],
+  capabilities: ["membership", "disk-faults", "cpu-profiles", "force-new-cluster", "revision-bump", "health"],
   peerDialing: "routes",
   // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.
   profilerOptions: ["--no-turbo-inlining"],
@@ -74,6 +74,7 @@ const WITH_HOOKS = {
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
 const HOOK_SUFFIXES = /(\+failpoints|\+instrumented){1,2}$/;
+const WITH_RACE = /^ts(?:@git:.*|(?:\+[a-z]+)*)\+race(?:\+[a-z]+)*$/;
 
 export const ETCD_TS: TargetKind<EtcdTsTarget> = {
   name: "ts",
@@ -82,11 +83,12 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
   forms: ["ts", "ts=DIR", "ts@git:DIR[#REVISION]"],
   parse(text) {
     if (text === "ts") return { kind: "ts" };
+    if (WITH_RACE.test(text)) return null;
     const source = parseSource(text.replace(HOOK_SUFFIXES, ""));
     if (source !== null) return { kind: "ts", source };
     return text.startsWith("ts=") && text !== "ts=" ? { kind: "ts", directory: text.slice("ts=".length) } : null;
   },
-  whyInvalid: whyNotSource,
+  whyInvalid: (text) => (WITH_RACE.test(text) ? `"${text}": only Go etcd has a race detector` : whyNotSource(text)),
   guess(text) {
     if (text === "etcd-ts") return "ts";
     return text !== "" && existsSync(join(text, "package.json")) ? `ts=${text}` : null;

@@ -5,7 +5,7 @@ import { makeDirectories } from "../../env/node/directories.ts";
 import { type CommandOptions, runCommand } from "../host/exec.ts";
 import { cacheRoot } from "./cache.ts";
 import { copyWithFailpoints } from "./go-etcd-failpoints.ts";
-import { BUILD_TIMEOUT_MS, goFor, instrumentableGo, instrumentingGo } from "./go-toolchain.ts";
+import { BUILD_TIMEOUT_MS, goFor, instrumentableGo, instrumentingGo, raceFlags } from "./go-toolchain.ts";
 import { TargetError } from "./target.ts";
 
 const MODULE = "go.etcd.io/etcd/server/v3";
@@ -50,6 +50,8 @@ export interface BuildVariant {
   readonly failpoints?: boolean;
   /** Whether to add the hooks of go-overlay.ts. Default: false. */
   readonly instrumented?: boolean;
+  /** Whether to add Go's race detector. Default: false. */
+  readonly race?: boolean;
 }
 
 /** A program in one of etcd's Go modules. */
@@ -71,7 +73,7 @@ export async function buildEtcd(
   version: string,
   folder: string,
   options: BuildOptions,
-  { failpoints = false, instrumented = false }: BuildVariant = {},
+  { failpoints = false, instrumented = false, race = false }: BuildVariant = {},
 ): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
@@ -79,7 +81,7 @@ export async function buildEtcd(
   const repository = repositoryOf(options.environment);
   const main = version.startsWith("3.4.") ? { repository } : { source: MAIN };
   await buildGoProgram(
-    { name: "etcd", module: MODULE, version, main, failpoints, instrumented, withoutGo },
+    { name: "etcd", module: MODULE, version, main, failpoints, instrumented, race, withoutGo },
     folder,
     options,
   );
@@ -97,8 +99,10 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
   const work = mkdtempSync(join(cache, `${BUILD_PREFIX}${version}-`));
   const command = { ...options, folder: work, timeoutMs: BUILD_TIMEOUT_MS };
   const root = "repository" in main ? join(work, CHECKOUT) : work;
-  const build = { ...options, folder: root, usesCgo: program.cgoTags !== undefined, withoutGo: program.withoutGo };
+  const usesCgo = program.cgoTags !== undefined || program.race === true;
+  const build = { ...options, folder: root, usesCgo, withoutGo: program.withoutGo };
   try {
+    const flags = program.race === true ? [...(await raceFlags({ ...build, folder: work }))] : [];
     if ("source" in main) writeFileSync(join(work, "main.go"), main.source);
     if ("repository" in main) await clone(main.repository, `v${version}`, command);
     // `go mod init` makes the module require the Go that runs it, so that must not be newer than the compiler.
@@ -108,7 +112,7 @@ export async function buildGoProgram(program: GoProgram, folder: string, options
     if (root === work) await go("get", `${module}@v${version}`);
     const compiler = program.instrumented === true ? await instrumentingGo(build, join(work, "overlay"), go) : go;
     const copy = program.failpoints === true ? await copyWithFailpoints(module, work, go) : null;
-    const flags = program.cgoTags === undefined ? [] : [`-tags=${program.cgoTags.join(",")}`];
+    if (program.cgoTags !== undefined) flags.push(`-tags=${program.cgoTags.join(",")}`);
     flags.push("-ldflags=-s -w", "-o", root === work ? name : join("..", name));
     await compiler("build", "-mod=mod", "-trimpath", ...flags, "path" in main ? main.path : ".");
     if (copy !== null) rmSync(copy, { recursive: true });

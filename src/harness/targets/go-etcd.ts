@@ -1,6 +1,6 @@
 /**
  * The targets `etcd`, `etcd=BINARY`, `etcd@VERSION` and `etcd@git:DIR`: Go etcd, with `+failpoints` if it is built with
- * gofail, and `+instrumented` if it is built with the hooks of go-overlay.ts.
+ * gofail, `+instrumented` with the hooks of go-overlay.ts, and `+race` with Go's race detector.
  */
 
 import { existsSync } from "node:fs";
@@ -13,7 +13,7 @@ import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
 import { knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
-import { architectureOptIn } from "./command-line.ts";
+import { architectureOptIn, raceBuildFlags } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { OFFICIAL_PROGRAM } from "./go-etcd-image.ts";
 import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
@@ -41,6 +41,7 @@ import { goEtcdActivities, goEtcdFeatures, variedFlags } from "./variations.ts";
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
 const WITH_FAILPOINTS = "+failpoints";
 const INSTRUMENTED = "+instrumented";
+const WITH_RACE_DETECTOR = "+race";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const NO_FAILPOINTS = "failpoints need etcd 3.6 or newer";
@@ -73,6 +74,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     `etcd@${NEWEST_ETCD}`,
     `etcd@${NEWEST_ETCD}+failpoints`,
     `etcd@${NEWEST_ETCD}+instrumented`,
+    `etcd@${NEWEST_ETCD}+race`,
     "etcd@git:DIR[#REVISION]",
   ],
   parse(text) {
@@ -93,11 +95,11 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     return /^[^=:]*\/[^=:]*$/.test(text) ? `etcd=${text}` : null;
   },
   format(target) {
-    const { source, failpoints } = target;
+    const { source } = target;
     const suffix = suffixOf(target);
     if (source.kind === "git") return `${formatSource("etcd", source)}${suffix}`;
     if ("version" in source) return `etcd@${source.version}${suffix}`;
-    return source.binary === "etcd" && !failpoints ? "etcd" : `etcd=${source.binary}${suffix}`;
+    return source.binary === "etcd" && suffix === "" ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
   async resolve(target, context) {
     const etcd = await findGoEtcd(target.source, context, target);
@@ -105,7 +107,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   },
   whyMissing: (target, context) => whyGoEtcdMissing(target.source, context, target),
   describe(target, identity) {
-    const { source, failpoints, instrumented } = target;
+    const { source, failpoints, instrumented, race } = target;
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
     const [, minor = 0, patch = 0] = (version ?? "").split(".").map(Number);
     const capabilities: ServerCapability[] = [
@@ -115,6 +117,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       "cpu-profiles",
       "peer-tls",
       "force-new-cluster",
+      "health",
     ];
     // An unknown version is asked about again once the binary has been found.
     if (version === undefined || canBumpRevision(minor, patch)) capabilities.push("revision-bump");
@@ -125,7 +128,9 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       dataFormat: GO_ETCD_FORMAT,
       ...(version === undefined ? {} : { version }),
       ...(version !== undefined && source.kind !== "git" && { release: version }),
-      ...(instrumented && { stock: { kind: "etcd", source } }),
+      // Without the detector, no race could show there.
+      ...(instrumented && { stock: { kind: "etcd", source, ...(race && { race }) } }),
+      ...(race && { flags: raceBuildFlags }),
       capabilities,
       knownIssues: knownIssuesOf(version),
       variations: {
@@ -146,6 +151,7 @@ function parseVariant(text: string): GoEtcdTarget | null {
   for (const [suffix, variant] of [
     [WITH_FAILPOINTS, { failpoints: true }],
     [INSTRUMENTED, { instrumented: true }],
+    [WITH_RACE_DETECTOR, { race: true }],
   ] as const) {
     if (!text.endsWith(suffix)) continue;
     const rest = parseVariant(text.slice(0, -suffix.length));
@@ -163,8 +169,8 @@ function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): stri
   return failpoints && !HAS_FAILPOINTS.test(source.version) ? NO_FAILPOINTS : null;
 }
 
-function suffixOf({ failpoints, instrumented }: BuildVariant): string {
-  return `${failpoints ? WITH_FAILPOINTS : ""}${instrumented ? INSTRUMENTED : ""}`;
+function suffixOf({ failpoints, instrumented, race }: BuildVariant): string {
+  return `${failpoints ? WITH_FAILPOINTS : ""}${instrumented ? INSTRUMENTED : ""}${race ? WITH_RACE_DETECTOR : ""}`;
 }
 
 function parsePlain(text: string): GoEtcdTarget | null {

@@ -1,7 +1,7 @@
 /** Runs Go for a build: the user's own, or for an instrumented build one that the hooks were written for. */
 import { chmodSync, copyFileSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { runCommand } from "../host/exec.ts";
+import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { type CacheSection, cached } from "./cache.ts";
 import { GO_VARIABLES, type GoEnvironment, refuseUnsupported, toolchainFor, writeOverlay } from "./go-overlay.ts";
 import { type ResolveContext, TargetError } from "./target.ts";
@@ -37,6 +37,18 @@ export function goFor(build: GoBuild, variables: NodeJS.ProcessEnv = {}, program
     if (output === null) throw new TargetError(build.withoutGo);
     return output;
   };
+}
+
+/**
+ * The flags that build with the race detector, which needs cgo. `-race` also switches on checkptr, whose checks of
+ * alignment the bbolt of older releases fails at its first write. Rejects with `TargetError` without a C compiler.
+ */
+export async function raceFlags(build: GoBuild): Promise<readonly string[]> {
+  const [compiler = ""] = (await goFor(build)("env", "CC")).trim().split(" ");
+  const found = compiler.includes("/") ? programIn(["."], compiler) : onPath(compiler, build.environment);
+  if (found === null)
+    throw new TargetError(`+race needs a C compiler, and there is no ${compiler}: install gcc, or name another in CC`);
+  return ["-race", "-gcflags=all=-d=checkptr=0"];
 }
 
 /**

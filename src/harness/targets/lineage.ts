@@ -65,7 +65,7 @@ function sourceOf(target: LaunchedTarget): EtcdSource | null {
 }
 
 function variantOf(target: LaunchedTarget): string {
-  return [target.kind, "failpoints" in target, "instrumented" in target].join();
+  return [target.kind, "failpoints" in target, "instrumented" in target, "race" in target].join();
 }
 
 /**

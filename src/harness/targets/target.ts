@@ -102,6 +102,8 @@ export type ServerCapability =
   | "lock-sites"
   /** The server takes the size of its WAL segments from FAULTLINE_WAL_SEGMENT_BYTES. */
   | "wal-segments"
+  /** The server has etcd's `/health` on its client port, which must agree with its reads after the load. */
+  | "health"
   /** The server accepts `--peer-auto-tls`. */
   | "peer-tls"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */

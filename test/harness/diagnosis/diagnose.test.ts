@@ -179,6 +179,11 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
   20426: ["3.7.5", [crash(6, "consistent_index isn't equal to snapshot index"), SNAPSHOT], restart(1, "n2")],
   20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
+  13144: [
+    "3.5.0",
+    [{ outage: outageOf("health endpoint") }],
+    [event(6, "health-probed", { mismatches: [{ member: "n1", reason: "RANGE ERROR:auth: user name is empty" }] })],
+  ],
   20874: [
     "3.6.4",
     [{ outage: outageOf("MemberPromote") }, event(6, "admin-unserved", { member: "n2", method: "MemberPromote" })],

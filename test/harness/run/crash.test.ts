@@ -29,7 +29,9 @@ test("a crashed member is recorded with its crash signature, and a killed member
   const runtime = { label: "etcd", launch: async () => ({ cluster, machine: {}, place: "here" }) };
   const logged: string[] = [];
   const journal = new Journal({ log: (text) => logged.push(text), status: () => undefined, end: () => undefined });
-  await launchMembers(runtime as unknown as Runtime, {} as Plan, folder, new Prng(1), journal);
+  const plan = { target: { kind: "etcd" } } as Plan;
+  const { logs } = await launchMembers(runtime as unknown as Runtime, plan, folder, new Prng(1), journal);
+  await logs?.finish();
   exit({ member: "n1", code: 2, signal: null, planned: false, crashed: true });
   exit({ member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false });
   const exits = journal.events.filter((event) => event.kind === "member-exited");

@@ -171,6 +171,17 @@ test("an instrumented build is refused with an unknown Go, and is never the etcd
   assert.deepEqual(readdirSync(machine.cache), []);
 });
 
+test("a build with the race detector needs a C compiler, and has cgo but no checkptr", { timeout }, async (t) => {
+  const machine = new Machine(t);
+  const find = () => findGoEtcd({ kind: "version", version: "3.7.5" }, machine.context, { race: true });
+  machine.script("etcd", "echo etcd Version: 3.7.5");
+  machine.script("go", `case $1 in env) echo "own-cc -m64";; build) echo "cgo $CGO_ENABLED $*" >&2; exit 1;; esac`);
+  await assert.rejects(find(), fails(/^\+race needs a C compiler, and there is no own-cc: install gcc[^\n]*$/));
+  machine.script("own-cc", "");
+  await assert.rejects(find(), fails(/cgo 1 build .* -race -gcflags=all=-d=checkptr=0 /));
+  assert.deepEqual(readdirSync(machine.cache), []);
+});
+
 test("a missing or failing Go toolchain is reported, and the cache stays clean", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.environment["PATH"] = machine.bin;

@@ -245,7 +245,10 @@ export function benchEvidence(
 ): Pick<BenchResult, "reasons" | "waived"> {
   const exits = events.flatMap(crashEvidence);
   const ofRun = evidenceOf(outcome)
-    .filter(({ kind, source }) => source?.type !== "threshold" && (kind !== "crash" || exits.length === 0))
+    .filter(
+      ({ kind, source }) =>
+        source?.type !== "threshold" && (kind !== "crash" || source?.type !== "run" || exits.length === 0),
+    )
     .map((evidence) => (evidence.cause === "nothing-to-check" ? waive("partial-run", evidence) : evidence));
   const reasons = [...exits, ...ofRun.filter(({ kind }) => statusOf(kind) !== "PASS")];
   if (capacityPerSecond === 0) {

@@ -33,6 +33,7 @@ import {
 import { type ClassTotal, classTotals, gapRates } from "./error-rates.ts";
 import { checkFloor, excusedOutages, type FloorState, followWrites } from "./floor.ts";
 import { checkGenerator, countDrops, type Drops } from "./generator.ts";
+import { checkHealth } from "./health.ts";
 import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
@@ -125,6 +126,7 @@ export function checkLiveness(
     ...checkFloor(state.floor, disruptions.floor.recoveryNs, stalls),
     ...late.evidence,
     ...admin.found,
+    ...checkHealth(events, stallsOf(options)),
     ...checkGenerator(state.drops, stalls),
   ];
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];

@@ -44,7 +44,12 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
     leads: async (member) => (await askLeader(member.upgradedRole ?? found, member, false)).leads,
     waitForOneLeader: (members) => waitForOneLeader(found, members),
     metricsAt: (instance) => metricsAt(found, instance),
+    healthAt: (member) => healthAt(member.upgradedRole ?? found, member.instance),
   }));
+}
+
+function healthAt(found: FoundRole, instance: Instance): { port: number; path: string } | null {
+  return found.health === undefined ? null : { ...metricsAt(found, instance), path: found.health };
 }
 
 function metricsAt(found: FoundRole, { metricsPort, clientPort }: Instance): { port: number; path: string } {

@@ -53,6 +53,8 @@ export interface LaunchRole extends Role {
   waitForOneLeader?(members: readonly RoleMember[]): Promise<void>;
   /** Where a process serves its metrics. Default: /metrics on its client port. */
   metricsAt?(instance: Instance): { readonly port: number; readonly path: string };
+  /** Where a process serves its health endpoint. Null, the default, if that is not to be checked. */
+  healthAt?(member: RoleMember): { readonly port: number; readonly path: string } | null;
 }
 
 /** The addresses of one process of a role. */

@@ -26,6 +26,8 @@ export function serverRole(
     peerDialing: peerDialing === "routes" ? "direct" : "socks5",
     peerScheme: peerTls === true ? "https" : "http",
     command,
+    healthAt: ({ server, instance }) =>
+      server.capabilities.includes("health") ? { port: instance.clientPort, path: "/health" } : null,
   };
 }
 

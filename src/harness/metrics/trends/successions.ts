@@ -7,7 +7,7 @@ import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../
 import { BASELINE_MIN } from "./baseline.ts";
 
 /** A path or a checkout, with its store and its suffixes. Bare `ts` and `etcd`, and releases, do not match. */
-const OWN_BUILD = /^(etcd|ts)(?:=|@git:).*?((?:\+failpoints|\+instrumented)*)$/s;
+const OWN_BUILD = /^(etcd|ts)(?:=|@git:).*?((?:\+failpoints|\+instrumented|\+race)*)$/s;
 
 type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard">;
 

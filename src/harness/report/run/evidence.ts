@@ -48,7 +48,8 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
       operations.push(operationText(record));
   const events = readEvents(folder);
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
-  const atNs = Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
+  const logged = events.filter(({ kind }) => kind === "failure-logged");
+  const atNs = Math.min(...[...findings, ...crashes, ...logged].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
   const logs: Record<string, readonly string[]> = {};
   // Members that joined during the run are not in the history's header.
   const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));

@@ -3,7 +3,7 @@ import { findingLines } from "../../checks/findings.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
 import { type KnownBug, matchText } from "../../model/known-bug.ts";
-import { type Evidence, failuresIn, isFailure, sourceName } from "../../model/outcome.ts";
+import { type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
@@ -73,11 +73,19 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
   if (check !== undefined) return checkLines(check);
   const threshold = verdict.thresholds?.find(({ text }) => text === sourceName(reason, "threshold"));
   if (threshold !== undefined) return [thresholdSentence(threshold)];
+  if (isOfLogs(reason)) return loggedLines(reason, verdict);
   const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
   return [
     ...(verdict.headline.includes(summary) ? [] : [besideStatus("INCONCLUSIVE", summary)]),
     ...more.slice(0, 1).map((line) => `Also: ${line}`),
   ];
+}
+
+/** The start of the first report. Further ones get only their summaries. */
+function loggedLines({ summary, details = [] }: Evidence, { headline }: Verdict): readonly string[] {
+  if (!headline.includes(summary)) return [summary];
+  const lines = details.filter((line) => line.trim() !== "");
+  return lines.slice(0, FINDING_LINES_MAX).map((line) => `  ${line}`);
 }
 
 /** The check's summary, and its first finding. */

@@ -2,7 +2,7 @@
 import { adminFailureText } from "../../model/admin.ts";
 
 import type { RunEvent } from "../../model/events.ts";
-import { refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
+import { loggedText, refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
 import { formatCounts, formatDuration, formatFaultMetric, formatRoughDuration, plural } from "../../model/format.ts";
 import { mismatchText } from "../../model/metadata.ts";
 import type { RestoreCost } from "../../model/restore.ts";
@@ -29,26 +29,6 @@ export function eventText(event: RunEvent): string {
       return `a slice of phase "${event.phase}" begins`;
     case "slice-ended":
       return `a slice of phase "${event.phase}" ends`;
-    case "member-started":
-      return `${event.member} started (pid ${event.pid})`;
-    case "member-exited":
-      return exitText(event);
-    case "member-refused":
-      return refusalText(event);
-    case "stop-timed-out":
-      return stopTimeoutText(event);
-    case "member-added":
-      return `${event.member} was added as a ${event.isLearner ? "learner" : "voter"}`;
-    case "member-promoted":
-      return `${event.member} was promoted to a voter`;
-    case "member-removed":
-      return `${event.member} was removed from the cluster`;
-    case "leader":
-      return `${event.member} leads term ${event.term}`;
-    case "election":
-      return `${event.member} is in term ${event.term} without a leader`;
-    case "snapshot-sent":
-      return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
     case "cluster-lost":
       return event.sinceNs === undefined
         ? "the cluster is lost"
@@ -63,6 +43,12 @@ export function eventText(event: RunEvent): string {
       return event.caughtUp ? "every watcher has caught up" : "a watcher has not caught up";
     case "recovery-probed":
       return recoveryProbeText(event);
+    case "health-probed":
+      return event.mismatches.length === 0
+        ? "the health endpoints agree with the reads"
+        : `the health endpoint of ${event.mismatches.map(({ member }) => member).join(", ")} disagrees with the reads`;
+    case "log-unchecked":
+      return `the logs are not checked in full: ${event.reason}`;
     case "leases-revoked":
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "relist-started":
@@ -74,8 +60,6 @@ export function eventText(event: RunEvent): string {
       return `the audit's ${event.part} took ${formatDuration(event.atNs - event.startNs)}`;
     case "audit-skipped":
       return `the audit's ${event.part} were left out`;
-    case "list-unanswered":
-      return `${event.member} did not answer an unpaginated list`;
     case "observed":
       return event.text;
     case "check-denied":
@@ -87,7 +71,43 @@ export function eventText(event: RunEvent): string {
     case "note":
       return event.text;
     default:
-      return faultEventText(event);
+      return isOfMember(event) ? memberEventText(event) : faultEventText(event);
+  }
+}
+
+/** The events of a fault's own requests name a member too. */
+type MemberEvent = Exclude<Extract<RunEvent, { member: string }>, { fault: string }>;
+
+function isOfMember(event: RunEvent): event is MemberEvent {
+  return event.kind === "member-refused" || ("member" in event && !("fault" in event));
+}
+
+function memberEventText(event: MemberEvent): string {
+  switch (event.kind) {
+    case "member-started":
+      return `${event.member} started (pid ${event.pid})`;
+    case "member-exited":
+      return exitText(event);
+    case "member-refused":
+      return refusalText(event);
+    case "failure-logged":
+      return loggedText(event);
+    case "stop-timed-out":
+      return stopTimeoutText(event);
+    case "member-added":
+      return `${event.member} was added as a ${event.isLearner ? "learner" : "voter"}`;
+    case "member-promoted":
+      return `${event.member} was promoted to a voter`;
+    case "member-removed":
+      return `${event.member} was removed from the cluster`;
+    case "leader":
+      return `${event.member} leads term ${event.term}`;
+    case "election":
+      return `${event.member} is in term ${event.term} without a leader`;
+    case "list-unanswered":
+      return `${event.member} did not answer an unpaginated list`;
+    case "snapshot-sent":
+      return `${event.member} is sending a snapshot to ${event.to ?? "a peer"}`;
   }
 }
 

@@ -240,5 +240,6 @@ export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Regis
 
 function titleOf(failure: Failure): string {
   if (failure.kind === "liveness") return capitalize(failureText(failure));
+  if (failure.kind === "crash" && failure.isLogged) return `A member logs a failure: ${failure.site}`;
   return `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}`;
 }

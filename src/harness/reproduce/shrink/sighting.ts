@@ -1,11 +1,11 @@
 /** Reads from a run folder when a failure first showed, and what the faults chose at random. */
 
-import type { RunEvent } from "../../model/events.ts";
+import { loggedFailures, type RunEvent } from "../../model/events.ts";
 import type { Failure } from "../../model/failure.ts";
 import { firstOutage } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { violationOf } from "../../policy/identify.ts";
+import { loggedWith, violationOf } from "../../policy/identify.ts";
 import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
@@ -52,5 +52,6 @@ function provenNs(
     check.findings.filter((finding) => includesFailure([violationOf(check, finding)], failure)),
   );
   const crashes = events.filter((event) => includesFailure(crashOf(event), failure));
-  return Math.min(...[...findings, ...crashes].map((one) => one.atNs ?? Infinity));
+  const logged = loggedFailures(events).filter(({ signature }) => includesFailure([loggedWith(signature)], failure));
+  return Math.min(...[...findings, ...crashes, ...logged].map((one) => one.atNs ?? Infinity));
 }

@@ -3,6 +3,7 @@
  * a generated one although the application is correct, for example because another load has slowed it down.
  */
 import { APP_VERIFY } from "../../apps/checks/verify.ts";
+import { isLogged } from "../../model/failure.ts";
 import { isFailure, sourceName } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -66,10 +67,11 @@ export class Controls {
   async #runControl(control: Plan): Promise<ControlResult> {
     const record = await this.#run(control);
     const { failures } = record;
-    if (!failures.some(({ kind }) => kind === "crash")) return resultIn(record);
-    // The crash was a fault, so this run does not tell how `verify` ends without one.
+    const crashes = failures.filter(({ kind }) => kind === "crash");
+    if (crashes.length === 0) return resultIn(record);
     this.#crashed.push(failures.some(isOfVerify) ? withVerifyWaived(record) : record);
-    return "undecided";
+    // A crash was a fault, so this run does not tell how `verify` ends without one.
+    return crashes.every(isLogged) ? resultIn(record) : "undecided";
   }
 }
 

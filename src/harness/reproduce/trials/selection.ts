@@ -30,7 +30,7 @@ function patternsOf(name: string | undefined): readonly FailurePattern[] {
   if (name === undefined) return [{}];
   const { bare, ...anomaly } = splitName(name);
   const words = { prefix: `${bare} `, ...anomaly };
-  return name.startsWith("crash ") ? [words, { prefix: name.replace(/(?:\.{3})?\)$/, "") }] : [words];
+  return /^(?:crash|logged) /.test(name) ? [words, { prefix: name.replace(/(?:\.{3})?\)$/, "") }] : [words];
 }
 
 /**
@@ -43,7 +43,7 @@ export function splitName(name: string): { readonly bare: string } & Pick<Failur
   if (stuck !== undefined) return { bare: failureName(ANY_OUTAGE), stuck: stuckOfLabel(stuck) };
   const liveness = broadFailures([]).find((failure) => failureText(failure) === name);
   if (liveness !== undefined) return { bare: failureName(liveness) };
-  const [, bare, anomaly] = /^(?!crash\b)([^\s,]+(?: \(.*?\))?), (.+?)(?: in a .+)?$/.exec(name) ?? [];
+  const [, bare, anomaly] = /^(?!(?:crash|logged)\b)([^\s,]+(?: \(.*?\))?), (.+?)(?: in a .+)?$/.exec(name) ?? [];
   return bare === undefined ? { bare: name } : { bare, class: anomaly };
 }
 
@@ -57,7 +57,7 @@ export function selectRecorded(folder: string, failures: readonly Failure[], nam
 
 /** Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean. */
 export function requireSelectable(name: string, checks: readonly string[]): void {
-  if (name.startsWith("crash (")) return;
+  if (/^(?:crash|logged) \(/.test(name)) return;
   const check = checks.find((planned) => name.startsWith(`${planned} (`));
   const kind = CHECK_KINDS.find((builtIn) => builtIn.name === check);
   // A plugin's findings may name rules that it does not declare.
@@ -82,6 +82,7 @@ function broadFailures(checks: readonly string[]): readonly Failure[] {
   return [
     ...checks.map((check): Failure => ({ kind: "violation", check })),
     { kind: "crash", site: null },
+    { kind: "crash", site: null, isLogged: true },
     ...LIVENESS_CAUSES.map((cause): Failure => ({ kind: "liveness", cause })),
   ];
 }

@@ -31,7 +31,7 @@ const STALL_REACH_NS = 15 * 60e9;
 const STALLS_MAX = 100_000;
 const STOP_REASONS: Readonly<Record<StopCause, string>> = {
   violation: "a check found a violation",
-  crash: "a member crashed",
+  crash: "a member crashed or logged a failure",
   liveness: "the cluster had a liveness failure",
   threshold: "a threshold can no longer be met",
 };

@@ -9,7 +9,14 @@ import { Periods } from "../../metrics/periods.ts";
 import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { isFileTarget, isIdle, occurrencesOf, type Plan, type PlannedFault } from "../../model/plan.ts";
+import {
+  hasRaceDetector,
+  isFileTarget,
+  isIdle,
+  occurrencesOf,
+  type Plan,
+  type PlannedFault,
+} from "../../model/plan.ts";
 import { promisedLoss } from "../../model/roles.ts";
 import { longestRttMs } from "../../model/topology.ts";
 import { settingsOf } from "../../plan/workloads.ts";
@@ -79,7 +86,7 @@ function livenessOptionsOf(
     lacksPromise: roles.some((role) => promisedLoss(role, roles) === undefined),
     deadlineMs: plan.clients.deadlineMs,
     topologyRttMs: longestRttMs(plan.topology),
-    mayOverload: plan.clients.mayOverload,
+    mayOverload: hasRaceDetector(plan.target) || plan.clients.mayOverload,
     hasQuota: hasQuota(plan, registry),
     hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,
     starvation,

@@ -17,16 +17,19 @@ const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" }
 
 /**
  * Returns the verdict with the threshold results added and its outcome updated. A result that `isStalled` attributes to
- * the host is inconclusive. `metrics` supply the caveats of the measured values.
+ * the host is inconclusive. `metrics` supply the caveats of the measured values. `isSlowed` says that the build has the
+ * race detector.
  */
 export function gate(
   verdict: Verdict,
   results: readonly ThresholdResult[],
   isStalled: (result: ThresholdResult) => boolean = () => false,
   metrics: readonly Metric[] = [],
+  isSlowed = false,
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
+    if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
     const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
     return concludeThreshold(result, { isStalled: isStalled(result), caveat });
   });
@@ -48,6 +51,15 @@ export function concludeThreshold(
   return {
     result: { ...result, verdict: "inconclusive", reason },
     evidence: waive("stalled-metric", { ...evidence, summary }),
+  };
+}
+
+function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeThreshold> {
+  const evidence = thresholdEvidence(result);
+  const reason = "the race detector slows the store down";
+  return {
+    result: { ...result, verdict: "inconclusive", reason },
+    evidence: waive("race-detector", { ...evidence, summary: `${evidence.summary}, but ${reason}` }),
   };
 }
 

@@ -5,7 +5,7 @@ import { measuredIntervals } from "../../metrics/intervals.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
-import type { Plan } from "../../model/plan.ts";
+import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { skippedAuditWarnings } from "./audit-warnings.ts";
@@ -47,5 +47,6 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
     results,
     (result) => isExplainedByStall(result, stability),
     results.length === 0 ? [] : metricsOf(measured, checked),
+    hasRaceDetector(plan.target),
   );
 }

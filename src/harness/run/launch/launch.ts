@@ -16,8 +16,10 @@ import { logTail } from "../../host/managed-process.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
+import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
 import type { Journal } from "../journal.ts";
+import { LogWatch } from "../observe/logged-failures.ts";
 import type { Runtime } from "./model.ts";
 
 /** Credentials for an external cluster. */
@@ -45,6 +47,8 @@ export interface SystemUnderTest {
   readonly cluster: Cluster;
   /** Absent if the plan has none. */
   readonly apps?: AppDeployment | undefined;
+  /** Absent for an external cluster, and without a journal. */
+  readonly logs?: LogWatch | undefined;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
@@ -65,8 +69,8 @@ const LAST_LINES = 5;
 const UNKNOWN_STORAGE = { filesystem: "unknown", fsyncP99Ns: null, warnings: [] } as const;
 
 /**
- * Launches the cluster in the run folder, and records each start and unrequested exit in the journal. Rejects as
- * `Runtime.launch` does.
+ * Launches the cluster in the run folder, and records each start, unrequested exit and logged failure in the journal.
+ * Rejects as `Runtime.launch` does.
  */
 export async function launchMembers(
   runtime: Runtime,
@@ -82,6 +86,7 @@ export async function launchMembers(
   return {
     cluster,
     apps,
+    logs: journal && watchLogs(cluster, plan, folder, journal),
     network: nodeStreams,
     plan,
     description,
@@ -89,6 +94,11 @@ export async function launchMembers(
     buildName: runtime.label,
     machine,
   };
+}
+
+function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: Journal): LogWatch {
+  const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
+  return new LogWatch({ files, patterns: logPatternsOf(plan), nowNs, record });
 }
 
 function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {

@@ -71,8 +71,8 @@ export function withClusters<Result>(
 }
 
 /** The applications stop first, while they can still release their leases. */
-async function stop({ apps, cluster }: SystemUnderTest): Promise<void> {
-  await (apps?.close() ?? Promise.resolve()).finally(() => cluster.stop());
+async function stop({ apps, cluster, logs }: SystemUnderTest): Promise<void> {
+  await (apps?.close() ?? Promise.resolve()).finally(() => cluster.stop()).finally(() => logs?.finish());
 }
 
 /** Like `Promise.all`, but waits for every promise before it rejects, so that no work continues unobserved. */

@@ -42,6 +42,7 @@ import { launchedSettings } from "../launch/extra-targets.ts";
 import { runAudits } from "./audits.ts";
 import { watchCatchUp } from "./catch-up.ts";
 import type { DegradationContext } from "./degradation.ts";
+import { verifyHealth } from "./health.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
 import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
@@ -350,6 +351,7 @@ async function afterLoad(
   const isProbed = areStreamsServed && !hasFailedPreload(journal.events);
   const hadErrors = isProbed && (await verifyRecovery(context, driver, members, endedNs));
   if (isExternal(plan.target) && hadErrors) await lateWrites(plan, progress);
+  await verifyHealth(context);
   return appRecords;
 }
 

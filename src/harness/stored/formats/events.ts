@@ -52,6 +52,8 @@ export const EVENT: Format<StoredEvent> = format(
       reason: text.optional(),
       uptimeNs: number.optional(),
     }),
+    ofMember.extend({ kind: z.literal("failure-logged"), signature: text, lines: texts }),
+    event.extend({ kind: z.literal("log-unchecked"), reason: text }),
     ofMember.extend({ kind: z.literal("stop-timed-out"), afterNs: number }),
     ofMember.extend({ kind: z.literal("leader"), term: number, isProbed: z.literal(true).optional() }),
     ofMember.extend({ kind: z.literal("election"), term: number }),
@@ -175,6 +177,12 @@ export const EVENT: Format<StoredEvent> = format(
           slowdowns: z.array(z.object({ subject: text, beforeNs: number, afterNs: number })),
         })
         .optional(),
+    }),
+    event.extend({
+      kind: z.literal("health-probed"),
+      startNs: number,
+      members: texts,
+      mismatches: z.array(z.object({ member: text, isHealthy: z.boolean(), reason: text, hasTimedOut: z.boolean() })),
     }),
     event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "quota", ...STOP_CAUSES]), reason: text }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),

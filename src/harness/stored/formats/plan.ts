@@ -67,4 +67,5 @@ export const PLAN_OUTLINE: z.ZodType = z.object({
   faults: z.array(fault),
   checks: texts,
   thresholds: texts.optional(),
+  failOnLog: texts.optional(),
 });

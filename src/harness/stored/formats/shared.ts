@@ -43,7 +43,7 @@ export const FAILURE: Format<Failure> = format(
       class: text.optional(),
       shape: text.optional(),
     }),
-    z.object({ kind: z.literal("crash"), site: text.nullable() }),
+    z.object({ kind: z.literal("crash"), site: text.nullable(), isLogged: z.literal(true).optional() }),
     z.object({ kind: z.literal("liveness"), cause: z.enum(LIVENESS_CAUSES), stuck: text.optional() }),
   ]),
 );

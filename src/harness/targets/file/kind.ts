@@ -28,7 +28,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
     if (named === null || whyInvalid(text) !== null) return null;
     const source = SHIPPED_TARGETS.includes(named.source) ? named.source : resolve(named.source);
     const { description, sha256 } = read(named.source);
-    const { name, profile, deviations, lacks = [], availability, members, disposable = false } = description;
+    const { name, profile, deviations, lacks = [], availability, failOnLog, members, disposable = false } = description;
     // Each role has its own part of `mayLose`.
     const { mayLose: _, ...timing } = availability ?? {};
     const endpoints = members?.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
@@ -43,6 +43,7 @@ export const TARGET_FILE: TargetKind<FileTarget> = {
       traits: { profile, deviations, ...(lacks.length > 0 && { lacks }) },
       roles: rolesOf(description),
       ...(availability && { availability: timing }),
+      ...(failOnLog && { failOnLog }),
       ...(endpoints && { endpoints, disposable }),
     };
   },

@@ -151,8 +151,15 @@ function lackErrors(traits: StoreTraits): readonly ValidationError[] {
   return [{ path: ["lacks"], message: "faultline needs range.key, and either put or txn.update, to test a store" }];
 }
 
-function memberErrors({ roles, members = [], commands = {} }: TargetDescription): readonly ValidationError[] {
+function memberErrors({
+  roles,
+  members = [],
+  commands = {},
+  failOnLog,
+}: TargetDescription): readonly ValidationError[] {
   if (roles.length > 0) return [{ path: ["members"], message: "a target file has `roles` or `members`, not both" }];
+  if (failOnLog !== undefined)
+    return [{ path: ["failOnLog"], message: "applies only to `roles`: faultline has no logs of running `members`" }];
   const endpoints = members.map(({ endpoint }) => normalizedEndpoint(endpoint, "http"));
   return [
     ...endpoints.flatMap((_, index) => {
@@ -188,6 +195,8 @@ function roleErrors({ roles, version }: TargetDescription, index: number): reado
     reject("managed", "the last role serves the clients, so it is the store under test");
   if (role.leader !== undefined && role.ready === "leader")
     reject("leader", "`ready: leader` already finds the leader through Status; remove one of the two");
+  if (role.health !== undefined && index < roles.length - 1 && role.ready !== "range" && role.ready !== "leader")
+    reject("health", "is compared with a linearizable read, so the role needs `ready: range` or `ready: leader`");
   if (errors.length === 0 && !uses(role, "client"))
     reject("command", "must tell the program where to listen, with {client} or {client.port}");
   const hasPeers = placeholdersOf(role).includes("peers");

@@ -18,6 +18,7 @@ import {
 } from "../../plan/commands.ts";
 import { duration } from "../../plan/duration.ts";
 import { jsonSchemaOf } from "../../plan/json-schema.ts";
+import { logPatterns } from "../../plan/log-patterns.ts";
 
 /** A version may become part of a path, so it has no slash and does not start with a dot. */
 export const VERSION: RegExp = /^\w[\w.+-]{0,39}$/;
@@ -52,6 +53,7 @@ export interface RoleDescription {
   readonly stopSignal: (typeof STOP_SIGNALS)[number];
   readonly peerDialing: "direct" | "socks5" | "redirect";
   readonly metrics: string;
+  readonly health?: string | undefined;
 }
 
 /** A target file as parsed. */
@@ -60,6 +62,7 @@ export interface TargetDescription extends StoreTraits {
   readonly description: string;
   readonly version?: string | undefined;
   readonly availability?: (StatedAvailability & { readonly mayLose?: Readonly<Record<string, Loss>> }) | undefined;
+  readonly failOnLog?: readonly string[] | undefined;
   /** Empty if the file lists `members`. */
   readonly roles: readonly RoleDescription[];
   /** The members of a cluster that is already running. The remaining keys apply only to such a cluster. */
@@ -137,6 +140,13 @@ const role = z.strictObject({
     .regex(/^\/[\w./-]{0,200}$/, "must be a path such as /metrics")
     .default("/metrics")
     .describe("The path of Prometheus metrics: at `{metrics}` if the role uses it, or else at `{client}`."),
+  health: z
+    .string()
+    .regex(/^\/[\w./?=&-]{0,200}$/, "must be a path such as /health")
+    .describe(
+      "The path of a health endpoint, at the same address as `metrics`. After the load, it must agree with a linearizable read. Default: not checked.",
+    )
+    .optional(),
 });
 
 const member = z.strictObject({
@@ -225,6 +235,7 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
     .optional(),
   deviations: z.array(z.enum(DEVIATIONS)).default([]).describe("Where the store differs from etcd by design."),
   availability: availability.describe("The store's promise: what it may lose, and how fast it recovers.").optional(),
+  failOnLog: logPatterns.optional(),
   roles: z
     .array(role)
     .max(ROLES_MAX)

@@ -8,7 +8,7 @@ import { cached, cacheRoot, SOURCE_BUILDS } from "../cache.ts";
 import type { BuildVariant } from "../go-etcd-build.ts";
 import { embedFailpoints, enableFailpoints } from "../go-etcd-failpoints.ts";
 import { overlayDigest } from "../go-overlay.ts";
-import { goFor, instrumentingGo } from "../go-toolchain.ts";
+import { goFor, instrumentingGo, raceFlags } from "../go-toolchain.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
 import { DEPENDENCY_PATHS, goModulesOf, refuseOuterWorkspace } from "./go-modules.ts";
 import { type Project, type Snapshot, type SourceIdentity, withSnapshot } from "./snapshot.ts";
@@ -60,7 +60,7 @@ export function buildGoTool(
 async function buildProgram(
   source: GitSource,
   { root, identity, extract }: Snapshot,
-  { failpoints = false, instrumented = false, tool }: BuildVariant & { readonly tool?: string },
+  { failpoints = false, instrumented = false, race = false, tool }: BuildVariant & { readonly tool?: string },
   context: ResolveContext,
 ): Promise<Built> {
   const { environment, log } = context;
@@ -71,7 +71,9 @@ async function buildProgram(
   if (source.revision === undefined && allowed.workspace) refuseOuterWorkspace(root, environment["GOWORK"]);
   const variant = [JSON.stringify(allowed), String(failpoints), instrumented ? overlayDigest() : ""];
   const inputs = [identity.tree, settings, ...FLAGS, ...variant, ...(tool === undefined ? [] : [tool])];
+  if (race) inputs.push("race");
   const entry = await cached(SOURCE_BUILDS, inputs, environment, async (work) => {
+    const flags = race ? [...FLAGS, ...(await raceFlags({ ...context, folder: work, withoutGo }))] : FLAGS;
     const scratch = join(work, "scratch");
     const checkout = join(scratch, "checkout");
     await extract(checkout);
@@ -82,13 +84,13 @@ async function buildProgram(
       log(
         `warning: Go does not use ${vendor}/ for ${tool ?? "the server"}, so this build lacks any change in that folder`,
       );
-    const build = { ...context, folder, workspace, withoutGo };
+    const build = { ...context, folder, workspace, usesCgo: race, withoutGo };
     if (failpoints && mode === "mod") await enableFailpoints(folder, goFor(build));
     else if (failpoints) await embedFailpoints(build, join(scratch, "gofail"));
     const compiler = instrumented ? await instrumentingGo(build, join(scratch, "overlay")) : goFor(build);
     // In 3.4, the tool is a package of the server's module.
     const main = tool === undefined || basename(folder) === tool ? "." : `./${tool}`;
-    await compiler("build", `-mod=${mode}`, ...FLAGS, "-o", join(work, name), main);
+    await compiler("build", `-mod=${mode}`, ...flags, "-o", join(work, name), main);
     rmSync(scratch, { recursive: true });
   });
   return { binary: join(entry, name), identity };

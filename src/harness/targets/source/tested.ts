@@ -8,7 +8,7 @@ import type { GitSource, Target } from "../../model/plan.ts";
 import { isSourceTarget } from "./spec.ts";
 
 /** The revision of a source target, up to its suffixes. */
-const REVISION = /#.+?(?=(?:\+failpoints|\+instrumented)*$)/;
+const REVISION = /#.+?(?=(?:\+failpoints|\+instrumented|\+race)*$)/;
 
 /** Null unless the target is built from a repository. */
 export function gitSourceOf(target: Target): GitSource | null {
@@ -25,9 +25,9 @@ export function targetAtCommit(text: string, build: BuildIdentity | undefined): 
 /** Applies `targetAtCommit` to each word of a command line that is `target`, with whichever suffixes. */
 export function commandAtCommit(command: string, target: string, build: BuildIdentity | undefined): string {
   // A word with a revision is always quoted, because of its "#".
-  const start = (text: string): string => shellWord(text).replace(/(?:\+failpoints|\+instrumented)*'$/, "");
+  const start = (text: string): string => shellWord(text).replace(/(?:\+failpoints|\+instrumented|\+race)*'$/, "");
   const pinned = start(targetAtCommit(target, build));
-  return ["'", "+failpoints", "+instrumented"].reduce(
+  return ["'", "+failpoints", "+instrumented", "+race"].reduce(
     (line, next) => line.replaceAll(`${start(target)}${next}`, () => `${pinned}${next}`),
     command,
   );

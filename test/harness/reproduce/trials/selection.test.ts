@@ -48,14 +48,14 @@ test("--check must name a failure that the plan can have", () => {
   for (const check of ["watch", "watch (Ordered)", "crash (no room)", "liveness", "a member did not come back"])
     requireSelectable(check, ["watch"]);
   for (const check of ["wat", "watches", "linearizable", ""])
-    assert.throws(() => requireSelectable(check, ["watch"]), /expected one of watch, crash, liveness$/);
+    assert.throws(() => requireSelectable(check, ["watch"]), /expected one of watch, crash, logged, liveness$/);
 });
 
 test("--check must name a rule that its check has, unless that is a plugin's", () => {
   const follow = (check: string) => () => requireSelectable(check, ["watch", "linearizable"]);
   assert.throws(follow("watch (Orderd)"), /expected one of watch, watch \(Filter\), watch \(Ordered\)/);
   assert.throws(follow("linearizable (Ordered)"), /expected one of linearizable$/);
-  assert.throws(follow("lease (Expiry)"), /expected one of watch, linearizable, crash, liveness$/);
+  assert.throws(follow("lease (Expiry)"), /expected one of watch, linearizable, crash, logged, liveness$/);
   requireSelectable("own (Balance)", ["own"]);
 });
 

@@ -100,6 +100,17 @@ test("a member being removed may exit cleanly and stays down, but its crash stil
   }
 });
 
+test("the exit code 66 after races is a clean exit, but a crash without their summary", { timeout }, async (t) => {
+  for (const isClean of [true, false]) {
+    const script = `echo "${isClean ? "Found 2 data race(s)" : "stopping"}"; exit 66`;
+    const { supervisor, exits } = supervise(t, ["sh", "-c", script]);
+    supervisor.removalExpected = true;
+    await supervisor.start();
+    await eventually(() => exits.length === 1);
+    assert.deepEqual(exits, [{ member: "n1", code: 66, signal: null, planned: isClean, crashed: !isClean }]);
+  }
+});
+
 test("an allowed crash counts as planned, and the member stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
   supervisor.crashAllowed = true;

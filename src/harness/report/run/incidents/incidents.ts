@@ -1,6 +1,7 @@
-/** Lists what went wrong in a run at some moment: one incident per class of anomaly, and one per crash signature. */
+/** Lists what went wrong in a run at some moment: one incident per class of anomaly, and one per signature. */
 import { CHECK_KINDS } from "../../../checks/catalogue.ts";
-import type { RunEvent } from "../../../model/events.ts";
+import { type LoggedFailure, loggedFailures, type RunEvent } from "../../../model/events.ts";
+import { loggedText } from "../../../model/exit-texts.ts";
 import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 
@@ -13,10 +14,12 @@ export interface Incident {
   readonly title: string;
   /** The time of the occurrence that is shown. */
   readonly atNs: number | null;
-  /** The check that found it; null for a crash. */
+  /** The check that found it; null for a crash or a logged failure. */
   readonly check: CheckResult | null;
   /** The exit, if it is a crash. */
   readonly crash?: { readonly member: string; readonly atNs: number; readonly reason?: string };
+  /** What the member logged: a failure that it survived, or the sanitizer's report of its crash. */
+  readonly logged?: LoggedFailure | undefined;
   readonly finding: Finding;
   /** Further findings of the same rule and class, or further crashes with the same signature. */
   readonly similar: readonly Finding[];
@@ -40,12 +43,17 @@ export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonl
       title: rest.length === 0 ? `${first.member} crashed` : "crash",
       check: null,
       crash: first,
+      logged: events.filter((event) => event.kind === "failure-logged").find((one) => one.signature === first.reason),
       finding: findingOf(first),
       similar: rest.map(findingOf),
     };
   });
+  const logged = loggedFailures(events).map((event) => {
+    const finding: Finding = { text: loggedText(event), operations: [], atNs: event.atNs };
+    return { title: `${event.member} logged a failure`, check: null, logged: event, finding, similar: [] };
+  });
   const time = ({ atNs }: Finding): number => atNs ?? Number.MAX_SAFE_INTEGER;
-  return [...violations, ...crashes]
+  return [...violations, ...crashes, ...logged]
     .sort((a, b) => time(a.finding) - time(b.finding))
     .map((one, i) => ({
       ...one,

@@ -3,12 +3,14 @@
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
 import type { RunEvent } from "../../../model/events.ts";
+import { failureName } from "../../../model/failure.ts";
 import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
-import { clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
+import { capitalize, clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
 import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
 import type { Finding, Verdict } from "../../../model/verdict.ts";
+import { loggedWith } from "../../../policy/identify.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import type { Section } from "../../document/frame.ts";
 import { type Html, html } from "../../document/html.ts";
@@ -63,8 +65,7 @@ export function incidentParts(run: IncidentContext, incidents: Incidents): Incid
 
 function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, share: number): IncidentParts {
   const { all, problems, folder } = incidents;
-  const kinds = new Set(all.map(({ check }) => (check === null ? "crashes" : "violations")));
-  const title = kinds.size > 1 ? "Violations and crashes" : kinds.has("crashes") ? "Crashes" : "Violations";
+  const title = titleOf(all);
   const entries = incidents.details.slice(0, detailed).map((details, i) => ({ ...(all[i] as Incident), ...details }));
   const first = entries.find(({ check }) => check !== null) ?? entries[0];
   const articles = entries.map((entry) => {
@@ -83,11 +84,21 @@ ${others.length === 0 ? null : html`<p>Also found: ${incidentLinks(others)}</p>`
   return { lead: { figure, replacesProof: true, shrink: shrinkCommand(run, folder, first) }, section };
 }
 
+function titleOf(all: readonly Incident[]): string {
+  const kinds = [
+    ...(all.some(({ check }) => check !== null) ? ["violations"] : []),
+    ...(all.some(({ crash }) => crash !== undefined) ? ["crashes"] : []),
+    ...(all.some(({ check, crash }) => check === null && crash === undefined) ? ["logged failures"] : []),
+  ];
+  return capitalize(new Intl.ListFormat("en-GB").format(kinds)) || "Violations";
+}
+
 type Entry = Incident & IncidentDetails;
 
-/** What happened: a violation's counterexample, or a crashed member's last lines. */
+/** What happened: a violation's counterexample, a sanitizer's report, or a crashed member's last lines. */
 function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
-  const { id, finding, proof, surroundings, lastLines = [] } = entry;
+  const { id, finding, proof, surroundings, logged } = entry;
+  const lastLines = logged?.lines ?? entry.lastLines ?? [];
   const around = {
     bands: faultBands(run.events, run.samples.durationNs),
     marks: leaderMarks(run.events),
@@ -206,7 +217,8 @@ export function shrinkCommand(run: IncidentContext, folder: string, incident?: I
   return commandLine(run, ["shrink", folder, ...failure, ...plugins]);
 }
 
-function failureOf({ check, finding: { rule } }: Incident): string {
+function failureOf({ check, crash, logged, finding: { rule } }: Incident): string {
+  if (logged !== undefined && crash === undefined) return failureName(loggedWith(logged.signature));
   if (check === null) return "crash";
   return rule !== undefined && check.rules?.includes(rule) ? `${check.check} (${rule})` : check.check;
 }

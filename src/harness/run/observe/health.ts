@@ -1,0 +1,126 @@
+/** Compares the members' health endpoints, on which a kubelet acts, with what their clients get. */
+import { namedPrng } from "../../../base/named-prng.ts";
+import type { Clock } from "../../../env/clock.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
+import { clientOf } from "../../cluster/client.ts";
+import type { Cluster, ClusterMember, LaunchedCluster } from "../../cluster/cluster.ts";
+import type { HttpResponse } from "../../cluster/member-http.ts";
+import { readSection } from "../../cluster/metadata/read.ts";
+import { votersOf } from "../../faults/members/learners.ts";
+import { isRefusedCall } from "../../load/outcomes.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
+import type { HealthMismatch } from "../../model/events.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
+import type { Journal } from "../journal.ts";
+import { whyUnlisted } from "./metadata.ts";
+import { recoveryMsOf } from "./recovery.ts";
+
+/** A kubelet's default timeout. The read gets the same, so that slowness alone fails both or neither. */
+const TIMEOUT_MS = 1000;
+const POLL_MS = 250;
+const REASON_MAX_CHARACTERS = 200;
+
+interface HealthContext {
+  readonly plan: Plan;
+  readonly registry: Registry;
+  readonly cluster: Cluster;
+  readonly journal: Journal;
+  readonly signal: AbortSignal;
+}
+
+/** The requests to one member. */
+export interface HealthQueries {
+  readonly member: string;
+  /** Rejects if no response arrives. */
+  health(): Promise<HttpResponse>;
+  /** Resolves with the error of a linearizable read, or with null. */
+  read(): Promise<Error | null>;
+  hasAlarm(): Promise<boolean>;
+}
+
+interface Waiting {
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+/** Probes each running voter that has a health endpoint, and records the result unless the run is interrupted. */
+export async function verifyHealth(context: HealthContext): Promise<void> {
+  const { plan, registry, cluster, journal, signal } = context;
+  if (cluster.launched === null || signal.aborted) return;
+  // The endpoint of etcd 3.4 makes a write, and is right to fail on a member that serves only reads.
+  const unserved = journal.events.find((event) => event.kind === "converged")?.unserved ?? {};
+  const all = [...(cluster.launched.roles?.values() ?? [cluster.launched])].flatMap((role) =>
+    votersOf(role)
+      .filter(({ name, pid }) => pid !== null && unserved[name] !== "writes")
+      .flatMap((member) => queriesOf(role, member, context) ?? []),
+  );
+  if (all.length === 0) return;
+  const startNs = journal.nowNs();
+  const waiting = { clock: nodeClock, timeoutMs: recoveryMsOf(plan, registry), signal };
+  const results = await Promise.all(all.map((queries) => lastingMismatch(queries, waiting)));
+  if (signal.aborted) return;
+  const members = all.map(({ member }) => member);
+  const mismatches = results.filter((result) => result !== null);
+  journal.record({ atNs: journal.nowNs(), kind: "health-probed", startNs, members, mismatches });
+}
+
+/** Resolves with null as soon as the endpoint agrees with a read, or with the last mismatch at the timeout. */
+export async function lastingMismatch(queries: HealthQueries, waiting: Waiting): Promise<HealthMismatch | null> {
+  let last: HealthMismatch | null = null;
+  const agrees = async (): Promise<boolean> => {
+    last = await mismatchOf(queries);
+    // An alarm of any member makes every member unhealthy by design, although NOSPACE leaves the reads working.
+    return last === null || (await queries.hasAlarm());
+  };
+  return (await pollUntil(agrees, { ...waiting, intervalMs: POLL_MS })) ? null : last;
+}
+
+async function mismatchOf({ member, health, read }: HealthQueries): Promise<HealthMismatch | null> {
+  const [response, readError] = await Promise.all([health().catch((error: Error) => error), read()]);
+  // A kubelet reads only the status.
+  const isHealthy = !(response instanceof Error) && response.status >= 200 && response.status < 400;
+  if (isHealthy === (readError === null)) return null;
+  const mismatch = (text: string, hasTimedOut: boolean): HealthMismatch => {
+    return { member, isHealthy, reason: text.replace(/\s+/g, " ").trim().slice(0, REASON_MAX_CHARACTERS), hasTimedOut };
+  };
+  if (readError !== null) return mismatch(readError.message, !isRefusedCall(readError));
+  if (response instanceof Error) return mismatch(response.message, !("code" in response));
+  // etcd gives up on its own request with 503, and in 3.4 does not say why.
+  const body = response.body.toString();
+  const mayBeTimeout = response.status === 503 && (!body.includes('"reason"') || classifyError(body) === "timeout");
+  return mismatch(`HTTP ${response.status} ${body}`, mayBeTimeout);
+}
+
+function queriesOf(role: LaunchedCluster, member: ClusterMember, context: HealthContext): HealthQueries | null {
+  const { name } = member;
+  const request = role.healthEndpoint?.(name) ?? null;
+  if (request === null) return null;
+  return {
+    member: name,
+    health: () => request(TIMEOUT_MS),
+    async read() {
+      let failure: Error | null = null;
+      await role.servesLinearizable(name, TIMEOUT_MS, (error) => {
+        failure = error;
+      });
+      return failure;
+    },
+    hasAlarm: () => hasAlarm(role, member, context),
+  };
+}
+
+async function hasAlarm(role: LaunchedCluster, member: ClusterMember, { plan }: HealthContext): Promise<boolean> {
+  if (whyUnlisted("alarms", plan) !== null) return false;
+  const settings = { tls: role.tls, prng: namedPrng(plan.seed, "health"), user: role.logins?.operator, pinned: true };
+  const client = clientOf([member.directClientEndpoint], settings);
+  try {
+    return (await readSection(client, "alarms", { timeoutMs: TIMEOUT_MS })).size > 0;
+  } catch {
+    return false;
+  } finally {
+    client.close();
+  }
+}

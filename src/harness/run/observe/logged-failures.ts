@@ -1,0 +1,154 @@
+/** Follows the members' logs for the failures that they report themselves: sanitizers' reports, and `failOnLog`. */
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { StringDecoder } from "node:string_decoder";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import type { RunEvent } from "../../model/events.ts";
+import { siteOf } from "../../model/failure.ts";
+import { redact } from "../../secrets/known.ts";
+import { type SanitizerReport, SanitizerReports } from "../../targets/sanitizer-reports.ts";
+import { LogPatterns } from "./log-patterns.ts";
+
+const READ_INTERVAL_MS = 250;
+/** The load generator shares this thread, so it gets a turn after each chunk. */
+const CHUNK_BYTES = 128 * 1024;
+/** The rest of a longer line is not searched. */
+const LINE_MAX_CHARACTERS = 16 * 1024;
+const QUOTED_MAX_CHARACTERS = 500;
+/** For the sanitizers, and for each pattern, so that one cannot crowd out the others. */
+export const SIGNATURES_MAX = 50;
+const SANITIZERS = "the sanitizers";
+
+interface LogWatchOptions {
+  /** Each member's log, which need not exist yet. */
+  readonly files: ReadonlyMap<string, string>;
+  readonly patterns: readonly string[];
+  readonly nowNs: () => number;
+  readonly record: (event: RunEvent) => void;
+  /** For one pattern on one chunk. Default: that of `LogPatterns`. */
+  readonly patternTimeoutMs?: number;
+}
+
+/** Records the first occurrence of each signature. The creator must call `finish`. */
+export class LogWatch {
+  readonly #options: LogWatchOptions;
+  readonly #logs: readonly FollowedLog[];
+  readonly #patterns: LogPatterns;
+  readonly #chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+  /** The signatures so far, by what has found them. */
+  readonly #seen = new Map<string, Set<string>>();
+  readonly #doubts = new Set<string>();
+  readonly #finishing = new AbortController();
+  readonly #following: Promise<void>;
+
+  constructor(options: LogWatchOptions) {
+    this.#options = options;
+    this.#logs = [...options.files].map(([member, file]) => new FollowedLog(member, file));
+    const onSlow = (pattern: string): void => this.#doubt(`the pattern ${pattern} of failOnLog is too slow`);
+    this.#patterns = new LogPatterns(options.patterns, onSlow, options.patternTimeoutMs);
+    this.#following = this.#follow();
+  }
+
+  /** Call it once the members have stopped, since a sanitizer also reports at the exit. Never rejects. */
+  async finish(): Promise<void> {
+    this.#finishing.abort();
+    await this.#following;
+    await this.#catchUp();
+    for (const log of this.#logs) {
+      this.#search(log, [log.lastLine]);
+      this.#addReports(log, log.reports.end());
+    }
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#finishing;
+    while (await delay(READ_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) await this.#catchUp();
+  }
+
+  /** Reads each log up to its present end. What is appended meanwhile waits, so a busy log cannot starve the others. */
+  async #catchUp(): Promise<void> {
+    for (const log of this.#logs)
+      try {
+        for (let chunks = Math.ceil(log.unreadBytes() / CHUNK_BYTES); chunks > 0; chunks--) {
+          this.#search(log, log.read(this.#chunk));
+          if (chunks > 1) await nextTurn();
+        }
+      } catch (error) {
+        this.#doubt(`${log.member}'s log cannot be read (${(error as Error).message})`);
+      }
+  }
+
+  #search(log: FollowedLog, lines: readonly string[]): void {
+    for (const line of lines) this.#addReports(log, log.reports.add(line));
+    // A secret is redacted first, because it would not be recognized without its digits.
+    for (const { pattern, text, line } of this.#patterns.matchesIn(lines))
+      this.#add(log, `the pattern ${pattern}`, siteOf(printable(redact(text)).trim() || pattern), [line]);
+  }
+
+  #addReports(log: FollowedLog, reports: readonly SanitizerReport[]): void {
+    for (const { signature, lines } of reports) this.#add(log, SANITIZERS, signature, lines);
+  }
+
+  #add({ member }: FollowedLog, finder: string, signature: string, lines: readonly string[]): void {
+    const seen = this.#seen.get(finder) ?? new Set();
+    this.#seen.set(finder, seen);
+    if (seen.has(signature)) return;
+    // The run has failed by then, but a suite may list all the recorded signatures as known.
+    if (seen.size === SIGNATURES_MAX) {
+      this.#doubt(`${finder} found more than ${SIGNATURES_MAX} different failures`);
+      return;
+    }
+    seen.add(signature);
+    const quoted = lines.map((line) => printable(redact(line)).slice(0, QUOTED_MAX_CHARACTERS));
+    this.#options.record({ atNs: this.#options.nowNs(), kind: "failure-logged", member, signature, lines: quoted });
+  }
+
+  #doubt(reason: string): void {
+    if (!this.#doubts.has(reason)) this.#options.record({ atNs: this.#options.nowNs(), kind: "log-unchecked", reason });
+    this.#doubts.add(reason);
+  }
+}
+
+function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, " ");
+}
+
+/** Its methods throw system errors. */
+class FollowedLog {
+  readonly member: string;
+  readonly reports = new SanitizerReports();
+  /** What has been read after the last newline. */
+  lastLine = "";
+  readonly #file: string;
+  readonly #decoder = new StringDecoder();
+  #position = 0;
+
+  constructor(member: string, file: string) {
+    this.member = member;
+    this.#file = file;
+  }
+
+  unreadBytes(): number {
+    const size = statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
+    // Trimming the log of a long run moves its unread lines forward, so it is read again from its start.
+    if (size < this.#position) {
+      this.#position = 0;
+      this.lastLine = "";
+    }
+    return size - this.#position;
+  }
+
+  /** Returns the lines that the next chunk completes. */
+  read(chunk: Buffer): readonly string[] {
+    const file = openSync(this.#file, "r");
+    try {
+      const bytes = readSync(file, chunk, 0, chunk.length, this.#position);
+      this.#position += bytes;
+      const text = this.lastLine + this.#decoder.write(chunk.subarray(0, bytes));
+      const lines = text.split(/\r?\n/).map((line) => line.slice(0, LINE_MAX_CHARACTERS));
+      this.lastLine = lines.pop() ?? "";
+      return lines;
+    } finally {
+      closeSync(file);
+    }
+  }
+}

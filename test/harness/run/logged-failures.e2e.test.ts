@@ -1,0 +1,58 @@
+/** Runs the commands on a store that prints sanitizers' reports. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { failureName } from "../../../src/harness/model/failure.ts";
+import { failuresIn } from "../../../src/harness/model/outcome.ts";
+import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { faultline } from "../../support/faultline.ts";
+
+const FOLDER = mkdtempSync(join(tmpdir(), "logged-"));
+after(() => rmSync(FOLDER, { recursive: true }));
+
+const LOGS = resolve("test/harness/targets/sanitizer-logs");
+const SERVER = [
+  process.execPath,
+  fileURLToPath(new URL("../../../src/etcd/main.js", import.meta.url)),
+  "--data-dir={data}",
+  "--listen-client-urls=http://{client}",
+  "--advertise-client-urls=http://{client}",
+  "--listen-peer-urls=http://{peer}",
+];
+const PHASES = [{ name: "a", open: { ratePerSecond: 50 }, duration: "1s", mix: { put: 1 } }];
+
+function write(name: string, content: object): string {
+  const file = join(FOLDER, `${name}.yaml`);
+  writeFileSync(file, JSON.stringify({ name, ...content }));
+  return file;
+}
+
+/** A server that has a race at its start, and that leaks and exits with 23 when it is stopped. */
+function store(): string {
+  const script = `head -n 26 "$0/go-race.txt"; echo "BUG: entry 17 lost"; echo "odd state"; "$@" &
+trap 'kill -9 $!; cat "$0/lsan.txt"; exit 23' TERM; wait`;
+  const role = { name: "server", count: 1, command: ["sh", "-c", script, LOGS, ...SERVER], health: "/health" };
+  return write("store", { failOnLog: ["BUG: .*"], roles: [role] });
+}
+
+for (const [layout, settings] of Object.entries({ whole: {}, epochs: { epochs: { every: "1s" } } }))
+  test(`reports and patterns fail a run (${layout}), also at the shutdown and when it is checked again`, async () => {
+    const plan = write(layout, { seed: 1, phases: PHASES, failOnLog: ["^odd"], ...settings });
+    const out = join(FOLDER, layout);
+    const run = await faultline("run", plan, "--target", store(), "--trust", "--out", out);
+    equal(run.code, 1, run.stdout + run.stderr);
+    match(run.stdout, /n1 logged a failure \(data race between main/);
+    const folder = join(out, readdirSync(out).find((name) => name.includes(layout)) as string);
+    match(readFileSync(join(folder, "report.html"), "utf8"), /Previous write at 0x/);
+    deepEqual(readEvents(folder).find(({ kind }) => kind === "health-probed").members, ["n1"]);
+    equal((await faultline("check", folder)).code, 1);
+    deepEqual(failuresIn(readVerdict(folder).outcome.reasons).map(failureName), [
+      "logged (data race between main.(*store).get and main.(*store).put)",
+      "logged (odd)",
+      "logged (BUG: entry N lost)",
+      "logged (LeakSanitizer: memory leak in open_segment)",
+    ]);
+  });

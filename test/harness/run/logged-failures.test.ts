@@ -1,0 +1,103 @@
+/** What the verdict, suites, hunts and `shrink` make of a failure that a member has logged. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { verdictOf } from "../../../src/harness/checks/run-checks.ts";
+import { diagnose } from "../../../src/harness/diagnosis/diagnose.ts";
+import { failureName, unavailable } from "../../../src/harness/model/failure.ts";
+import { failuresIn } from "../../../src/harness/model/outcome.ts";
+import { concessionsOf } from "../../../src/harness/plan/concessions.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { loggedWith } from "../../../src/harness/policy/identify.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { momentOf } from "../../../src/harness/reproduce/shrink/sighting.ts";
+import { crashOf } from "../../../src/harness/reproduce/trials/runner.ts";
+import { requireSelectable, selectFailure } from "../../../src/harness/reproduce/trials/selection.ts";
+import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { withKnown } from "../../../src/harness/suite/known.ts";
+import { parseTargetFile } from "../../../src/harness/targets/file/parse.ts";
+import { describeTarget } from "../../../src/harness/targets/resolve.ts";
+
+const RACE = "data race between mvcc.(*store).Put and mvcc.(*store).Range";
+const OVERFLOW = "AddressSanitizer: heap-buffer-overflow in copy_key";
+const PLAN = "name: a\nphases: [{ name: a, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]\n";
+
+const logged = (signature: string) => ({ atNs: 3e9, kind: "failure-logged", member: "n2", signature, lines: [] });
+const crash = (reason: string) => ({ atNs: 4e9, kind: "member-exited", member: "n2", crashed: true, reason });
+const planWith = (keys: string) => parsePlan(PLAN + keys, "p", () => 1, BUILT_IN);
+
+function verdictWith(...events: readonly object[]) {
+  const checks = [{ check: "watch", verdict: "valid", summary: "", findings: [] }];
+  return verdictOf({ checks, liveness: [] }, { header: { run: "r" }, events }, { checks: [], interruptedBy: null });
+}
+
+function kindsIfKnown(crashes: readonly string[], ...events: readonly object[]): string {
+  const run = { plan: "a", target: "ts" };
+  const entries = crashes.map((text) => ({ ...run, check: null, crash: text, rules: [], issue: null }));
+  const attempt = { ...run, crashes: [], rules: {}, evidence: verdictWith(...events).outcome.reasons };
+  return withKnown(attempt, entries, BUILT_IN)
+    .map(({ kind }) => kind)
+    .join();
+}
+
+test("a logged failure fails a run with exit code 1, and one that crashed the member counts once", () => {
+  const { exitCode, crashed, headline } = verdictWith(logged(RACE));
+  assert.deepEqual([exitCode, crashed, headline], [1, [], `n2 logged a failure (${RACE})`]);
+  const { outcome } = verdictWith(logged(RACE), logged(OVERFLOW), crash(OVERFLOW));
+  assert.deepEqual(failuresIn(outcome.reasons).map(failureName), [`crash (${OVERFLOW})`, `logged (${RACE})`]);
+});
+
+test("a known entry covers its own signature, and no other failure or doubt of the run", () => {
+  assert.equal(kindsIfKnown(["mvcc.(*store).Put"], logged(RACE), logged(OVERFLOW)), "known,crash");
+  assert.equal(kindsIfKnown(["data race"], logged(RACE), crash("data race")), "crash,known");
+  const doubts = [
+    { atNs: 5e9, kind: "log-unchecked", reason: "too many" },
+    { atNs: 5e9, kind: "fault-unproven", fault: "kill" },
+  ];
+  assert.equal(kindsIfKnown(["data race"], logged(RACE), ...doubts), "known,inconclusive,inconclusive");
+});
+
+test("a race ends no trial, is followed by its name and time, and explains no later outage", () => {
+  const race = loggedWith(RACE);
+  assert.deepEqual(crashOf(logged(RACE)), []);
+  for (const name of ["logged", "logged (data race betw)", failureName(race)]) {
+    requireSelectable(name, []);
+    assert.equal(selectFailure([{ kind: "crash", site: "boom" }, race], name), race);
+  }
+  assert.equal(selectFailure([race], "crash"), null);
+  const events = [{ atNs: 1e9, kind: "phase-started", phase: "a" }, logged(RACE)];
+  const verdict = verdictWith(...events);
+  assert.deepEqual(momentOf(race, verdict, events), { phase: "a", afterMs: 2000, faults: [] });
+  const causes = diagnose([race, unavailable("put")], { verdict, events }, []).map(({ cause }) => cause);
+  assert.deepEqual(causes, [failureName(race), "liveness failure of put"]);
+});
+
+test("an invalid pattern is refused, and a new target file may not drop one", () => {
+  assert.throws(() => planWith("failOnLog: ['(']"), /failOnLog.*Invalid regular expression/);
+  assert.throws(() => planWith("failOnLog: ['a|']"), /failOnLog.*matches an empty line/);
+  const running = "name: a\nfailOnLog: [a]\nmembers: [{ endpoint: '127.0.0.1:1' }]";
+  assert.throws(() => parseTargetFile(running, "a"), /failOnLog.*has no logs/);
+  const target = { kind: "target-file", roles: [] };
+  assert.deepEqual(concessionsOf({ ...target, failOnLog: ["BUG"] }, target), ["pattern BUG of failOnLog"]);
+});
+
+test("a build with the race detector hashes passwords cheaply, unless the plan sets the cost", () => {
+  const { flags } = describeTarget(planWith("target: etcd@3.7.5+race").target, BUILT_IN.targets);
+  const member = { initialCluster: new Map(), logLevel: "info", extraFlags: [] };
+  const lastCost = (settings: object) => flags({ ...member, ...settings }).findLast((flag) => /bcrypt/.test(flag));
+  assert.equal(lastCost({}), "--bcrypt-cost=4");
+  assert.equal(lastCost({ extraFlags: ["--bcrypt-cost=9"] }), "--bcrypt-cost=9");
+  assert.equal(lastCost({ environment: { ETCD_BCRYPT_COST: "9" } }), undefined);
+});
+
+test("the race detector's slowness fails no run, but what is not a matter of time does", () => {
+  const mayOverload = (target: string) =>
+    checkSettingsOf(planWith(`target: ${target}`), BUILT_IN, { events: [], durationNs: 0 }).liveness.mayOverload;
+  assert.deepEqual(["etcd@3.7.5+race+instrumented", "etcd@3.7.5"].map(mayOverload).map(Boolean), [true, false]);
+  const missed = { text: "< 1ms", figure: "put.a.p99", verdict: "missed", value: 9e6, unit: "ns", samples: 5000 };
+  const statusOf = (result: object, isSlowed: boolean) =>
+    gate(verdictWith(), [result], () => false, [], isSlowed).outcome.status;
+  assert.equal(statusOf(missed, true), "PASS");
+  assert.equal(statusOf(missed, false), "FAIL");
+  assert.equal(statusOf({ ...missed, beyondTiming: true }, true), "FAIL");
+});

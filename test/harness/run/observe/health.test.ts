@@ -1,0 +1,62 @@
+/** When a member's health endpoint and its reads disagree, and what the liveness check makes of it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { checkHealth } from "../../../../src/harness/checks/liveness/health.ts";
+import { Stalls } from "../../../../src/harness/checks/liveness/stalls.ts";
+import type { HealthMismatch } from "../../../../src/harness/model/events.ts";
+import { type HealthQueries, lastingMismatch } from "../../../../src/harness/run/observe/health.ts";
+
+const HEALTHY = { status: 200, body: Buffer.from('{"health":"true"}') };
+const NO_LEADER = { status: 503, body: Buffer.from('{"health":"false","reason":"RAFT NO LEADER"}\n') };
+const TIMEOUT = new Error("no response within 1000 ms");
+
+/** Probes a healthy member with some other responses, on a clock that skips every pause. */
+async function probe(changes: (nowMs: () => number) => Partial<HealthQueries>) {
+  let nowMs = 0;
+  const after = (delayMs: number, action: () => void) => {
+    nowMs += delayMs;
+    setImmediate(action);
+    return { cancel() {} };
+  };
+  const clock = { monotonicMs: () => nowMs, after };
+  const queries = { member: "n1", health: async () => HEALTHY, read: async () => null, hasAlarm: async () => false };
+  const waiting = { clock, timeoutMs: 20_000, signal: new AbortController().signal };
+  const mismatch = await lastingMismatch({ ...queries, ...changes(clock.monotonicMs) }, waiting);
+  return { mismatch, waitedMs: nowMs };
+}
+
+function evidenceOf(mismatch: HealthMismatch | null, starvation: readonly object[] = []) {
+  const event = { kind: "health-probed", startNs: 0, atNs: 20e9, members: ["n1"], mismatches: [mismatch] };
+  return checkHealth([event], new Stalls(starvation, 10e9))[0];
+}
+
+test("agreement either way, or an alarm, ends the probe without a wait", async () => {
+  for (const changes of [
+    {},
+    { health: async () => NO_LEADER, read: async () => TIMEOUT },
+    { health: async () => NO_LEADER, hasAlarm: async () => true },
+  ])
+    assert.deepEqual(await probe(() => changes), { mismatch: null, waitedMs: 0 });
+});
+
+test("a mismatch counts only if it lasts for the whole recovery time", async () => {
+  const healthyFrom = (ms: number) => probe((nowMs) => ({ health: async () => (nowMs() < ms ? NO_LEADER : HEALTHY) }));
+  assert.equal((await healthyFrom(20_000)).mismatch, null);
+  const { kind, summary, outages } = evidenceOf((await healthyFrom(20_001)).mismatch);
+  assert.deepEqual([kind, outages[0].what], ["liveness", "health endpoint"]);
+  assert.match(summary, /n1's health endpoint failed for 20\.0 s .* it served reads: HTTP 503 .*RAFT NO LEADER"}$/);
+});
+
+test("a healthy endpoint on a member that serves no reads is a mismatch too", async () => {
+  const { mismatch } = await probe(() => ({ read: async () => TIMEOUT }));
+  assert.match(evidenceOf(mismatch).summary, /endpoint succeeded for 20\.0 s .* its reads failed: no response/);
+});
+
+test("a stalled host explains timeouts, but no other response", async () => {
+  const stall = [{ resource: "cpu", cause: "busy", startNs: 0, endNs: 20e9, worstNs: 1e9 }];
+  const kindOf = async (health: HealthQueries["health"]) =>
+    evidenceOf((await probe(() => ({ health }))).mismatch, stall).kind;
+  assert.equal(await kindOf(() => Promise.reject(TIMEOUT)), "inconclusive");
+  assert.equal(await kindOf(async () => NO_LEADER), "liveness");
+  assert.equal(await kindOf(async () => ({ status: 404, body: Buffer.from("") })), "liveness");
+});

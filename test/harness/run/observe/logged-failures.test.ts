@@ -1,0 +1,78 @@
+/** How a run follows its members' logs for the failures that they report. */
+import assert from "node:assert/strict";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { LogWatch, SIGNATURES_MAX } from "../../../../src/harness/run/observe/logged-failures.ts";
+import { addSecrets } from "../../../../src/harness/secrets/known.ts";
+import { eventually, temporaryDirectory } from "../../cluster/support.ts";
+
+const overflowIn = (file: string): string => `${file}:1:2: runtime error: signed integer overflow: 1 + 2\n`;
+
+function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutMs = 60_000) {
+  const folder = temporaryDirectory(t);
+  const file = join(folder, "n1.log");
+  const files = new Map(Object.entries({ n1: file, spare: join(folder, "spare.log") }));
+  const events: RunEvent[] = [];
+  const logs = new LogWatch({ files, patterns, patternTimeoutMs, nowNs: () => 0, record: (one) => events.push(one) });
+  const finish = async (): Promise<readonly string[]> => {
+    await logs.finish();
+    return events.map((event) => event.signature ?? event.reason);
+  };
+  return { file, events, finish };
+}
+
+test("thousands of reports with one signature are one event, and a last line needs no newline", async (t) => {
+  const { file, finish } = watch(t);
+  writeFileSync(file, `${overflowIn("a.c").repeat(5000)}WARNING: DATA RACE`);
+  assert.deepEqual(await finish(), ["UndefinedBehaviorSanitizer: signed integer overflow in a.c", "data race"]);
+});
+
+test("a pattern's signature is what it matches, without numbers and secrets", async (t) => {
+  addSecrets(["open-sesame-1234"]);
+  const { file, events, finish } = watch(t, ["BUG: .*", "^(?=gap)"]);
+  writeFileSync(file, "12:00 BUG: entry 17 lost\r\n12:01 BUG: entry 18 lost\nBUG: login open-sesame-1234\ngap\n");
+  const [lost, login, gap, ...others] = await finish();
+  assert.deepEqual([lost, gap, others], ["BUG: entry N lost", "^(?=gap)", []]);
+  assert.match(login, /^BUG: login /);
+  assert.deepEqual(events[0].lines, ["12:00 BUG: entry 17 lost"]);
+  assert.doesNotMatch(JSON.stringify(events), /sesame/);
+});
+
+test("a pattern with too many signatures is a doubt, and hides no report", async (t) => {
+  const { file, finish } = watch(t, ["key-\\w+"]);
+  const lines = Array.from({ length: 10 * SIGNATURES_MAX }, (_, i) => `key-x${i}\n`);
+  writeFileSync(file, `${lines.join("")}WARNING: DATA RACE\n`);
+  assert.deepEqual((await finish()).slice(SIGNATURES_MAX), [
+    "the pattern key-\\w+ found more than 50 different failures",
+    "data race",
+  ]);
+});
+
+test("a pattern that backtracks for ever is given up with a doubt", async (t) => {
+  const { file, finish } = watch(t, ["^(a+)+b"], 20);
+  writeFileSync(file, `${"a".repeat(100)}\nWARNING: DATA RACE\n`);
+  assert.deepEqual(await finish(), ["the pattern ^(a+)+b of failOnLog is too slow", "data race"]);
+});
+
+test("a report is recorded while the run goes on, and one is found after the log was trimmed", async (t) => {
+  const { file, events, finish } = watch(t);
+  writeFileSync(file, `${overflowIn("a.c")}${"entry\n".repeat(100)}`);
+  await eventually(() => events.length === 1);
+  writeFileSync(file, `${overflowIn("a.c")}${overflowIn("b.c")}`);
+  assert.deepEqual(
+    (await finish()).map((signature) => signature.slice(-3)),
+    ["a.c", "b.c"],
+  );
+});
+
+test("a huge line hides nothing after it, and an unreadable log is a doubt", async (t) => {
+  const huge = watch(t);
+  writeFileSync(huge.file, "x".repeat(1_000_000));
+  appendFileSync(huge.file, "\nWARNING: DATA RACE\n");
+  assert.deepEqual(await huge.finish(), ["data race"]);
+  const unreadable = watch(t);
+  mkdirSync(join(unreadable.file, "folder"), { recursive: true });
+  assert.match((await unreadable.finish()).join(), /^n1's log cannot be read \(EISDIR/);
+});
