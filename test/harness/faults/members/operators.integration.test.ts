@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Prng } from "../../../../src/base/prng.ts";
 import { EtcdClient } from "../../../../src/client/client.ts";
+import { readMetrics } from "../../../../src/client/metrics.ts";
 import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../src/env/node/streams.ts";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
@@ -189,4 +190,26 @@ test("a member that fell behind catches up even if the writes exceed its bandwid
   t.after(heal);
   await (await effect).sustain?.(AbortSignal.abort());
   assert.ok(metrics.has("back after"));
+});
+
+test("a member that is restarted right after its snapshot is not left behind a second time", { timeout }, async (t) => {
+  await eventually(async () => (await cluster.leader()) !== null);
+  const serves = cluster.servesLinearizable.bind(cluster);
+  const terminate = t.mock.method(cluster, "terminate");
+  const received = "etcd_network_snapshot_receive_success";
+  let stopsBefore: number | null = null;
+  t.mock.method(cluster, "servesLinearizable", async (member: string, timeoutMs: number) => {
+    const isBack = await serves(member, timeoutMs);
+    if (!isBack || stopsBefore !== null) return isBack;
+    const endpoint = cluster.members.find(({ name }) => name === member)?.directClientEndpoint ?? "";
+    if (((await readMetrics(endpoint, [received]))?.get(received) ?? 0) === 0) return true;
+    stopsBefore = terminate.mock.callCount();
+    await cluster.kill(member);
+    await cluster.restart(member);
+    return false;
+  });
+  const { effect, heal } = begin({ kind: "fall-behind", member: "follower", transferMs: 50 }, cluster);
+  t.after(heal);
+  await (await effect).sustain?.(AbortSignal.abort());
+  assert.equal(terminate.mock.callCount(), stopsBefore);
 });
