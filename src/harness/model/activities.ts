@@ -7,6 +7,7 @@ export const BACKUP = "backup";
 export const SENDING_SNAPSHOT = "sending a snapshot";
 export const RECEIVING_SNAPSHOT = "receiving a snapshot";
 export const MEMBERSHIP_CHANGE = "membership change";
+export const JOINING = "joining";
 export const LAGGING_CLIENT = "lagging client";
 
 export const MEMBER_DOWN = "member down";

@@ -81,9 +81,9 @@ export interface FaultRanges<Settings = unknown> extends Ranges<Settings> {
   readonly countsOn?: MemberPool;
   /** What the fault needs for itself for an unknown time. A plan has at most one injection with each claim. */
   claim?(settings: Settings): string;
-  /** For a fault that acts at one lock site: the settings to add so that it tries these sites first. */
+  /** For a fault that acts at one site: the settings to add so that it tries these sites first. */
   sweep?(untried: readonly string[]): object;
-  /** For such a fault: the settings to add so that it restarts its member, and acts during the start. */
+  /** For a fault at sites: the settings to add so that it restarts its member, and acts during the start. */
   readonly atStart?: object;
   /** The fault crashes its `member`, and needs no other setting. */
   readonly crashes?: true;

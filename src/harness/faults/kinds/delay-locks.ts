@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { plural } from "../../model/format.ts";
 import { MEMBER_ROLES } from "../../model/plan.ts";
-import { duration } from "../../plan/duration.ts";
+import { durationOrZero } from "../../plan/duration.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
@@ -11,6 +11,7 @@ import {
   armOn,
   chooseInstrumented,
   FILE_SITES,
+  innermost,
   lockSites,
   recordedSites,
   restartSetting,
@@ -25,6 +26,8 @@ const SLEEP_MAX_MS = 2000;
 const TURN_MS = 150;
 /** At least this many listed sites sleep in a turn, so a race shows more often as shrinking shortens the list. */
 const LISTED_PER_TURN = 32;
+/** The most characters in the names that `shrink` pins, since the size of a plan's file is limited. */
+const PINNED_MAX_LENGTH = 80_000;
 
 interface Settings extends SiteOwner {
   readonly sleep: number;
@@ -39,10 +42,12 @@ const settings: z.ZodType<Settings> = z.strictObject({
       "The affected member: its role when the fault starts, its name, `all`, all in `{ site: NAME }`, or the next `spare` that joins.",
     )
     .default("all"),
-  sleep: duration
+  sleep: durationOrZero
     .refine((ms) => ms <= SLEEP_MAX_MS, "must be at most 2s")
     .prefault("30ms")
-    .describe("The longest sleep. The shortest is 1/64 of it."),
+    .describe(
+      "The longest sleep. The shortest is 1/64 of it. With `0s`, the fault only records the sites that are visited.",
+    ),
   percent: z
     .int()
     .min(1)
@@ -62,6 +67,7 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
   ranges: {
     weight: 8,
     durationMs: "phase",
+    atStart: { restart: true },
     settings: (draw) => ({ sleep: draw.duration(5, 80), percent: draw.integer(4, 20) }),
   },
   usesInstruments: () => true,
@@ -70,7 +76,7 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
   refuse: (_, builds) => whyNotInstrumented("lock-sites", builds),
   pinned(fault, events) {
     const sites = recordedSites(events);
-    return sites.length === 0 ? null : { ...fault, sites };
+    return sites.length === 0 || fault.sleep === 0 ? null : { ...fault, sites: shortened(sites) };
   },
   async inject(fault, context) {
     const { member: choice, sleep: sleepMs, percent, sites, restart = false } = fault;
@@ -85,10 +91,15 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
         return rule;
       }),
     );
+    const delays = sleepMs > 0;
+    const what = delays ? `sleeps of up to ${sleepMs} ms at ${sitesText(sites)}` : "a record of the visited sites";
     return {
       members,
-      consequence: { demands: "floor", impaired: members, ...(restart && { members }) },
-      description: `sleeps of up to ${sleepMs} ms at ${sitesText(sites)} of ${who}${restart ? ", from a restart on" : ""}`,
+      consequence: {
+        ...(delays && { demands: "floor", impaired: members }),
+        ...(restart && { demands: "floor", members }),
+      },
+      description: `${what} of ${who}${restart ? ", from a restart on" : ""}`,
       async sustain(ended) {
         while (!ended.aborted) {
           await delay(TURN_MS, undefined, { signal: ended }).catch(() => undefined);
@@ -96,13 +107,21 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
         }
         const sleeps = rules.flatMap((rule) => [...rule.sleeps()]);
         if (sleeps.length === 0) throw new Error(`none of the selected sites was reached on ${who}`);
-        metric({ name: "sleeps", value: sleeps.reduce((sum, [, count]) => sum + count, 0), unit: "count" });
+        if (delays) metric({ name: "sleeps", value: sleeps.reduce((sum, [, count]) => sum + count, 0), unit: "count" });
         // Sorted, so that a half of the list is a few packages.
         recordSites([...new Set(sleeps.map(([site]) => site))].sort());
       },
     };
   },
 };
+
+/** The sites, without as many of their outer callers as it takes to fit them into a plan. */
+function shortened(sites: readonly string[]): readonly string[] {
+  let names = sites;
+  for (let frames = 8; frames >= 1 && names.join("").length > PINNED_MAX_LENGTH; frames /= 2)
+    names = [...new Set(names.map((name) => innermost(name, frames)))];
+  return names;
+}
 
 function sitesText(sites: Settings["sites"]): string {
   if (sites === undefined) return "random sites";

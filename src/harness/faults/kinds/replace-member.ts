@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
+import { JOINING } from "../../model/activities.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -36,7 +37,11 @@ export const REPLACE_MEMBER: BuiltInFault<ReplaceMember> = {
     countsOn: "voters",
     repeats: 1,
     settings: (draw) => ({ member: draw.pick(["leader", "follower"]), learner: draw.chance(0.5) }),
-    activities: [CHANGING_MEMBERS],
+    activities: [
+      CHANGING_MEMBERS,
+      // The new member has the name of the old one, so other faults can aim at its first start.
+      { ...CHANGING_MEMBERS, name: JOINING, settings: (draw, member) => ({ member, learner: draw.chance(0.5) }) },
+    ],
   },
   minMembers: () => 3,
   refuse: (_, builds) => whyNoMembershipChange(builds),

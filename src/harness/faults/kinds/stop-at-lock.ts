@@ -14,6 +14,8 @@ import { keepDown } from "../members/down.ts";
 import {
   armOn,
   chooseInstrumented,
+  innermost,
+  isFileSite,
   lockSite,
   lockSites,
   recordedSites,
@@ -32,8 +34,8 @@ const EXIT_TIMEOUT_MS = 10_000;
 const DESCRIBED_FRAMES = 3;
 /** The share of the fault's duration after which any site will do. A pause needs the rest to outlast an election. */
 const SELECTIVE_SHARE: Readonly<Record<SiteStop, number>> = { process: 0.7, goroutine: 0.5 };
-/** The share of that time in which only the preferred sites will do. */
-const PREFERRED_SHARE = 0.6;
+/** The share of that time in which only the preferred sites will do. No other site can stand in for a file site. */
+const PREFERRED_SHARE = { locks: 0.6, files: 0.95 } as const;
 
 interface Settings extends SiteOwner {
   readonly member: MemberChoice | typeof SPARE;
@@ -199,8 +201,8 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
 
 /** A file site's name without its outer callers. The fault's event has all of it. */
 function abridged(site: string): string {
-  const frames = site.split(" < ");
-  return frames.length > DESCRIBED_FRAMES ? [...frames.slice(0, DESCRIBED_FRAMES), "..."].join(" < ") : site;
+  const start = innermost(site, DESCRIBED_FRAMES);
+  return start === site ? site : `${start} < ...`;
 }
 
 /**
@@ -212,7 +214,7 @@ export function randomSelection(
   progress: number,
   seed: number,
 ): SiteSelection | null {
-  const start = prefer === undefined ? 0 : PREFERRED_SHARE;
+  const start = prefer === undefined ? 0 : PREFERRED_SHARE[prefer.every(isFileSite) ? "files" : "locks"];
   if (site !== undefined || progress < start) return null;
   const heat = (progress - start) / (1 - start);
   return heat >= 1 ? { seed, chance: 1 } : { seed, chance: 1 / 8, visitsMax: visit * Math.ceil(4096 ** heat) };

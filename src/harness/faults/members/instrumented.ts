@@ -95,6 +95,16 @@ export function recordedSites(events: readonly RunEvent[]): readonly string[] {
 /** As a list of sites, this stands for all file sites. */
 export const FILE_SITES: readonly string[] = FILE_MOMENTS;
 
+/** Takes a site's whole name. */
+export function isFileSite(name: string): boolean {
+  return FILE_MOMENTS.some((moment) => name.startsWith(`${moment} `));
+}
+
+/** The start of a site's name, with at most `max` functions. It stands for the sites of all further callers. */
+export function innermost(name: string, max: number): string {
+  return name.split(" < ", max).join(" < ");
+}
+
 const SITE_EXAMPLE = "mvcc.(*store).Read:42";
 const MOMENT = `(${FILE_MOMENTS.join("|")})`;
 const CALL = `(${FILE_CALLS.join("|")})`;

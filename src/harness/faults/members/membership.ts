@@ -5,7 +5,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
 import { isMember, mayHaveQuorum, memberOf, type Reconfiguration, type SpareMember } from "../../cluster/cluster.ts";
-import { MEMBERSHIP_CHANGE } from "../../model/activities.ts";
+import { JOINING, MEMBERSHIP_CHANGE } from "../../model/activities.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
 import type { Activity } from "../../plan/ranges.ts";
 import { type AdminCall, AdminSender } from "../admin/sender.ts";
@@ -33,7 +33,7 @@ export const CHANGING_MEMBERS: Activity = {
   // Go etcd otherwise refuses a change for 5 s after the previous one.
   flags: { "strict-reconfig-check": false },
   usesLinks: true,
-  excludes: [MEMBERSHIP_CHANGE],
+  excludes: [MEMBERSHIP_CHANGE, JOINING],
 };
 
 /** The state of a member that is about to be added. */

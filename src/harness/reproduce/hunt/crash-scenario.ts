@@ -4,7 +4,9 @@
  */
 
 import type { FaultKind } from "../../faults/fault.ts";
+import { DELAY_LOCKS } from "../../faults/kinds/delay-locks.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
+import { JOINING } from "../../model/activities.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { isFileTarget, memberNames, type Plan, roleOf, TRIGGER_MEMBER } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -26,14 +28,18 @@ const ACTIVITY_MS = 2000;
 /** The time for the entries that leave a member behind the others' logs. */
 const FALLING_BEHIND_MS = 7000;
 const CHANGES_MS = 1500;
+/** The most rounds of a plan that sweeps, which keeps it below a minute. */
+const SWEEP_ROUNDS_MAX = { quick: 6, slow: 3 } as const;
+/** With these settings, `delay-locks` records every site that its member visits, and delays nothing. */
+const SURVEY = { sleep: "0s", percent: 100 };
 
 export interface CrashAim {
   readonly kind: "crash";
   readonly activity: string;
   /** The number of crashes. Default: a few. */
   readonly rounds?: number;
-  /** Only faults that act at a site are used. Default: any that crashes a member. */
-  readonly atSites?: true;
+  /** For a sweep: the number of crashes at sites that it wants, in place of `rounds`. Default: any fault may crash. */
+  readonly crashesAtSites?: number;
 }
 
 /** What the phases of one plan have in common. */
@@ -41,22 +47,28 @@ interface Subject {
   readonly scenario: Scenario;
   readonly source: Source;
   readonly member: string;
+  /** The members that a fault at a site is put on. They include `member`. */
+  readonly victims: readonly string[];
 }
 
 /** Throws as `Scenario` does. */
 export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   const { ground, prng } = drawing;
   const { sources, crashes } = repertoireOf(ground);
-  const kinds = crashes.filter((kind) => aim.atSites !== true || actsAtSite(kind));
+  const kinds = crashes.filter((kind) => aim.crashesAtSites === undefined || actsAtSite(kind));
   const candidates = sourcesOf(aim.activity, ground);
   if (kinds.length === 0 || candidates.length === 0) throw new PlanError(`nothing crashes during ${aim.activity}`);
   const source = prng.pick(candidates);
   const changes = sources.filter(({ name, activity }) => activity.changesData && name !== source.name);
   const changing = changes.filter(({ workload }) => workload !== undefined);
-  const scenario = new Scenario(drawing, { members: [1, 3, 3, 3], sources: [...changing, source], flags: FLAGS });
-  const subject = { scenario, source, member: prng.pick(memberNames(scenario.draw.members)) };
-  const isQuick = (repeats(source) && source.own?.afterMs === undefined) || source.activity.shownBy === "start";
-  const { rounds = isQuick ? scenario.draw.integer(1, 3) : 1 } = aim;
+  const members = aim.crashesAtSites === undefined ? [1, 3, 3, 3] : [3];
+  const scenario = new Scenario(drawing, { members, sources: [...changing, source], flags: FLAGS });
+  const names = memberNames(scenario.draw.members);
+  const member = prng.pick(names);
+  // If all members do the work, a sweep crashes each at a site of its own.
+  const victims = aim.crashesAtSites !== undefined && isQuick(source) ? names : [member];
+  const subject = { scenario, source, member, victims };
+  const rounds = roundsOf(aim, subject);
   // A random time rarely falls between two steps of a change on disk.
   const weighted = kinds.flatMap((kind) => (actsAtSite(kind) ? [kind, kind, kind, kind] : [kind]));
   for (let round = 1; round <= rounds; round++) {
@@ -65,6 +77,16 @@ export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   }
   addRepetition(subject);
   return scenario.finish(true);
+}
+
+/** Whether every member can do the activity at once, and again within seconds. */
+function isQuick(source: Source): boolean {
+  return (repeats(source) && source.own?.afterMs === undefined) || source.activity.shownBy === "start";
+}
+
+function roundsOf({ rounds, crashesAtSites }: CrashAim, { scenario, source, victims }: Subject): number {
+  if (crashesAtSites === undefined) return rounds ?? (isQuick(source) ? scenario.draw.integer(1, 3) : 1);
+  return Math.min(Math.ceil(crashesAtSites / victims.length), SWEEP_ROUNDS_MAX[isSnapshot(source) ? "slow" : "quick"]);
 }
 
 function actsAtSite({ ranges }: FaultKind): boolean {
@@ -83,27 +105,33 @@ function windowOf({ own }: Source, phase: string): Window {
 function addCrash(subject: Subject, kind: FaultKind, phase: string): void {
   const { scenario, source } = subject;
   const window = windowOf(source, phase);
-  const crashedMs = actsAtSite(kind) ? addCrashAtSite(subject, kind, window) : addTimedCrash(subject, kind, window);
+  const crashedMs = actsAtSite(kind) ? addAtSites(subject, kind, {}, window) : addTimedCrash(subject, kind, window);
   // The next phase needs a leader, which members that were down elect within two timeouts.
   scenario.addPhase(phase, crashedMs + 500 + 2 * scenario.electionTimeoutMs);
 }
 
-/** Returns when the crash will have ended, in the time of its phase. */
-function addCrashAtSite({ scenario, source, member }: Subject, kind: FaultKind, window: Window): number {
-  const endMs = window.atMs + window.durationMs;
+/** Brings the activity about, with a fault armed at its sites. Returns when that will end, in the time of its phase. */
+function addAtSites(
+  { scenario, source, member, victims }: Subject,
+  kind: FaultKind,
+  settings: object,
+  window: Window,
+): number {
   const atStart = source.activity.shownBy === "start" ? kind.ranges?.atStart : undefined;
   if (atStart !== undefined) {
-    scenario.aimAt(source, kind, { member, ...atStart }, window);
-    return endMs;
+    for (const victim of victims) scenario.aimAt(source, kind, { member: victim, ...settings, ...atStart }, window);
+    return window.atMs + window.durationMs;
   }
   const moment = scenario.bring(source, member, window);
   // A fault whose only attempt met the crash would count as unverified, so one that repeats gets a head start.
-  const atMs = moment.before.atMs + (repeats(source) ? 200 : 0);
-  // A member needs some time to reconnect before it is sent a snapshot.
-  const durationMs = isSnapshot(source) ? 2 * ACTIVITY_MS : ACTIVITY_MS;
-  scenario.aimAt(source, kind, { member: moment.member }, { ...window, after: moment.before.after, atMs, durationMs });
+  const atMs = moment.before.atMs + (repeats(source) ? 400 : 0);
+  // A member needs some time to reconnect before it is sent a snapshot, and to be removed before it joins.
+  const durationMs = isSnapshot(source) || source.name === JOINING ? 2 * ACTIVITY_MS : ACTIVITY_MS;
+  const armed = { ...window, after: moment.before.after, atMs, durationMs };
+  for (const victim of victims)
+    scenario.aimAt(source, kind, { member: victim === member ? moment.member : victim, ...settings }, armed);
   // A fault that waits for a trigger ends with its phase.
-  return isSnapshot(source) ? FALLING_BEHIND_MS + durationMs : endMs + 200;
+  return isSnapshot(source) ? FALLING_BEHIND_MS + durationMs : Math.max(window.atMs, atMs) + durationMs + 200;
 }
 
 /** Returns when the crash will have ended, in the time of its phase. A snapshot may also be awaited after that. */
@@ -151,9 +179,15 @@ function addChanges(
   if (needsLeader) scenario.add(KILL, { member: "leader" }, { phase, atMs: CHANGES_MS, durationMs: 10 });
 }
 
-function addRepetition({ scenario, source, member }: Subject): void {
+/** On a build with sites, the sweep learns here which of them the activity reaches. */
+function addRepetition(subject: Subject): void {
+  const { scenario, source, member } = subject;
   const window = { ...windowOf(source, "again"), ...(source.fault !== undefined && { atMs: 0 }) };
-  scenario.bring(source, member, window);
-  scenario.addPhase(window.phase, window.atMs + window.durationMs + 100);
+  if (scenario.accepts(DELAY_LOCKS, SURVEY)) {
+    scenario.addPhase(window.phase, addAtSites(subject, DELAY_LOCKS, SURVEY, window) + 100);
+  } else {
+    scenario.bring(source, member, window);
+    scenario.addPhase(window.phase, window.atMs + window.durationMs + 100);
+  }
   scenario.addCatchUp();
 }

@@ -19,7 +19,8 @@ import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
 import { problemKey, type TrialProblem } from "../trials/problems.ts";
 import { type Pair, pairKey, type RunPairs } from "./pairs.ts";
-import { mergeSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
+import type { Surveys } from "./site-surveys.ts";
+import { afterRun, type RunSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
 const KEPT_MIN = 0.1;
@@ -45,8 +46,10 @@ export interface StoredFindings extends Counts {
   readonly causes?: readonly string[] | undefined;
   /** The keys of the failures that such a release recorded, without their causes. */
   readonly undiagnosed?: readonly string[] | undefined;
-  /** Absent until a fault has acted at a lock site. */
+  /** Absent until a fault has acted at a site. It has the file sites too. */
   readonly lockSites?: SiteRecord | undefined;
+  /** Which activities reach them. Absent up to 0.4.0, and for a build without sites. */
+  readonly surveys?: Surveys | undefined;
   /** By `pairKey`: the number of plans that aimed at a pair, and of runs in which it met. Absent up to 0.4.0. */
   readonly pairs?: Readonly<Record<string, { readonly tried: number; readonly met: number }>> | undefined;
 }
@@ -59,6 +62,12 @@ const stored = z.object({
   causes: z.array(z.string()).optional(),
   undiagnosed: z.array(z.string()).optional(),
   lockSites: z.record(lockSite, z.array(z.string())).optional(),
+  surveys: z
+    .object({
+      activities: z.record(z.string(), z.object({ surveys: z.int().nonnegative(), misses: z.int().nonnegative() })),
+      sites: z.record(lockSite, z.record(z.string(), z.int().nonnegative())),
+    })
+    .optional(),
   pairs: z.record(z.string(), z.object({ tried: z.int().nonnegative(), met: z.int().nonnegative() })).optional(),
 });
 const NO_RUNS: Counts = { runs: 0, ingredients: {} };
@@ -131,16 +140,12 @@ export class HuntMemory {
     return this.#now;
   }
 
-  get lockSites(): SiteRecord {
-    return this.#now.lockSites ?? {};
-  }
-
   get sweeps(): readonly SweepProgress[] {
-    return sweepProgress(this.lockSites, this.#registry.faults);
+    return sweepProgress(this.#now, this.#registry.faults);
   }
 
-  addSites(sites: SiteRecord): void {
-    if (Object.keys(sites).length > 0) this.#now = { ...this.#now, lockSites: mergeSites(this.lockSites, sites) };
+  addSites(sites: RunSites): void {
+    this.#now = { ...this.#now, ...afterRun(this.#now, sites) };
   }
 
   addPairs({ tried, met }: RunPairs): void {

@@ -8,12 +8,12 @@ import type { ShrunkPlan } from "../shrink/shrink.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntMemory } from "./findings.ts";
 import type { RunPairs } from "./pairs.ts";
-import type { SiteRecord } from "./site-sweep.ts";
+import type { RunSites } from "./site-sweep.ts";
 
 export interface DiagnosedRun extends TrialRecord {
   /** Absent if the run has no symptom, or its records could not be read. */
   readonly diagnoses?: readonly Diagnosis[];
-  readonly lockSites?: SiteRecord;
+  readonly sites?: RunSites;
   readonly pairs?: RunPairs;
 }
 

@@ -174,7 +174,7 @@ export async function huntTarget(
       const next = nextPlan(seed + index * seedStep, { ...ground, traffic, planIndex: index }, findings);
       const { ran, events, pairs } = await runDrawn(next, `plan ${index + 1}`, trials, ground);
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
-      const record = { ...confirmed, lockSites: sitesOfRun(next.plan, events), pairs };
+      const record = { ...confirmed, sites: sitesOfRun(next, events, ground), pairs };
       const { plan, folder, doubts } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);

@@ -67,7 +67,7 @@ export interface HuntResult {
    */
   readonly idle: readonly string[];
   readonly coverage: readonly Coverage[];
-  /** How far this hunt and the earlier ones have come through the lock sites. Absent if none is known. */
+  /** How far this hunt and the earlier ones have come through the sites. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
   /** How many pairs the hunt can draw, and those that have met in none of its runs or of the earlier hunts'. */
   readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
@@ -139,7 +139,7 @@ export class HuntTally {
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
     this.#findings.add(one.plan, found);
-    this.#findings.addSites(one.lockSites ?? {});
+    if (one.sites !== undefined) this.#findings.addSites(one.sites);
     if (one.pairs !== undefined) {
       this.#findings.addPairs(one.pairs);
       this.#pairs = one.pairs.possible;

@@ -8,7 +8,7 @@ import type { HuntMemory } from "./findings.ts";
 import type { Ground } from "./ground.ts";
 import { possiblePairs } from "./pairs.ts";
 import { randomPlan } from "./random-plan.ts";
-import { sweptFaults } from "./site-sweep.ts";
+import { sweepAim, sweptFaults } from "./site-sweep.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
@@ -21,17 +21,17 @@ export interface NextPlan {
 }
 
 /**
- * The seed's own plan, or another if that is likely to fail in a known way, or has a pair that has been seen. It is
- * aimed at untried lock sites.
+ * The seed's own plan, or another if that is likely to fail in a known way, has a pair that has been seen, or gives
+ * way to the sweep of the file sites. It is aimed at untried sites.
  */
 export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): NextPlan {
   const prng = namedPrng(seed, "redraw");
   const own = aimOf(seed, ground);
-  const aim = preferredAim(own, ground, findings, prng);
+  const aim = sweepAim(findings.stored, ground, prng) ?? preferredAim(own, ground, findings, prng);
   let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
     plan = randomPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
-  const faults = sweptFaults(plan, findings.lockSites, ground.registry.faults, prng);
+  const faults = sweptFaults(plan, findings.stored, ground, prng);
   return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim };
 }
 

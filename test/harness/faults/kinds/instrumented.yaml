@@ -1,5 +1,6 @@
 # Every fault that needs an instrumented Go etcd. `.ci/nightly` runs it on each minor release, where it must pass.
 name: instrumented
+flags: { strict-reconfig-check: false }
 env: { FAULTLINE_WAL_SEGMENT_BYTES: 32768 }
 keys: { count: 16 }
 leases: { count: 20, ttl: 4s, keepAliveEvery: 1s }

@@ -8,6 +8,7 @@ import { MemberInstruments } from "../../../../src/harness/cluster/instruments.t
 import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
 import { KILL_AT_LOCK, randomSelection } from "../../../../src/harness/faults/kinds/stop-at-lock.ts";
 import { lockSite } from "../../../../src/harness/faults/members/instrumented.ts";
+import { PLAN_MAX_BYTES } from "../../../../src/harness/plan/text.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
@@ -45,6 +46,16 @@ test("delay-locks arms its listed sites, and reports those that slept", async (t
   assert.deepEqual([fault.sites, fault.metrics.get("sleeps")], [[SITES[1]], 3]);
   await fault.heal();
   assert.equal(word(CONTROL.armed), 0);
+});
+
+test("delay-locks without a sleep records its sites, and explains no error", async (t) => {
+  const { cluster, act } = await setup(t);
+  const fault = begin({ kind: "delay-locks", member: "n1", sleep: 0, percent: 100 }, cluster);
+  const effect = await fault.effect;
+  act(RULE.hits, 1);
+  await effect.sustain?.(AbortSignal.abort());
+  assert.deepEqual([effect.consequence, fault.sites, [...fault.metrics]], [{}, [SITES[0]], []]);
+  await fault.heal();
 });
 
 test("kill-at-lock explains one exit, names its site, and restarts the member", async (t) => {
@@ -155,6 +166,7 @@ test("a stop waits for its preferred sites first, then for a rare one, and at la
   assert.equal(randomSelection(settings, 0.5, 7), null);
   assert.deepEqual(randomSelection(settings, 0.6, 7), { seed: 7, chance: 1 / 8, visitsMax: 1 });
   assert.deepEqual(randomSelection(settings, 1, 7), { seed: 7, chance: 1 });
+  assert.equal(randomSelection({ ...settings, prefer: ["after rename wal.Create:1"] }, 0.9, 7), null);
   assert.equal(randomSelection({ member: "n1", visit: 1, site: SITES[0] }, 2, 7), null);
 });
 
@@ -165,6 +177,15 @@ test("for shrinking, the faults pin the sites of their events", () => {
   assert.deepEqual(KILL_AT_LOCK.pinned?.({ ...kill, prefer: SITES }, events), { ...kill, site: SITES[0] });
   assert.equal(KILL_AT_LOCK.pinned?.({ ...kill, site: "after rename" }, events), null);
   assert.deepEqual([DELAY_LOCKS.pinned?.(delays, []), KILL_AT_LOCK.pinned?.(kill, [])], [null, null]);
+});
+
+test("pinned sites lose their outer callers if a plan could not hold them", () => {
+  const callers = " < etcdserver.(*EtcdServer).applyEntryNormal:100".repeat(15);
+  const sites = Array.from({ length: 300 }, (_, line) => `after fsync wal.cut:${line}${callers}`);
+  const events = [{ atNs: 0, kind: "lock-sites", fault: "f", sites }] as const;
+  const pinned = DELAY_LOCKS.pinned?.({ member: "all", sleep: 5, percent: 10 }, events)?.sites ?? [];
+  assert.ok(JSON.stringify(pinned).length < PLAN_MAX_BYTES / 2);
+  assert.ok(sites.every((site, i) => site.startsWith(`${pinned[i]} < `)));
 });
 
 test("a fault that reaches no site is unverified, whatever an earlier one reached", async (t) => {

@@ -73,9 +73,9 @@ test("a crash waits for its activity's trigger, or acts at a site", () => {
   const crashOf = (ground: Ground, aim: Aim): PlannedFault | undefined => aimedFaults(planOf(ground, aim), ground)[0];
   const sender = crashOf(TS, { kind: "crash", activity: "sending a snapshot" });
   assert.deepEqual([sender?.after, sender?.fault["member"]], ["snapshot", "leader"]);
-  const starting = crashOf(INSTRUMENTED, { kind: "crash", activity: "start", atSites: true });
+  const starting = crashOf(INSTRUMENTED, { kind: "crash", activity: "start", crashesAtSites: 1 });
   assert.deepEqual([starting?.fault.kind, starting?.fault["restart"]], ["kill-at-lock", true]);
-  assert.equal(aimedPlan(1, "aimed", TS, { kind: "crash", activity: "start", atSites: true }), null);
+  assert.equal(aimedPlan(1, "aimed", TS, { kind: "crash", activity: "start", crashesAtSites: 1 }), null);
 });
 
 test("a build without small segments gets a load that fills a large one", () => {

@@ -29,7 +29,7 @@ const REASONS: Readonly<Record<Unreached["reason"], string>> = {
 
 export const COVERAGE_STYLE = `
 .coverage { columns: 380px; } .coverage .scroll { break-inside: avoid; margin-bottom: 12px; }
-.states { columns: 300px; font-size: 14px; overflow-wrap: anywhere; }
+.states { columns: 300px; } .states, .chains { font-size: 14px; overflow-wrap: anywhere; }
 @media screen and (max-width: 820px) { .coverage .data tr { grid-template-columns: 3fr 2fr 3fr; } .coverage .data .name { grid-column: auto; } }
 `;
 
@@ -75,9 +75,10 @@ function unmetPairs(pairs: TargetHuntResult["pairs"]): Html | null {
 <ul>${lines}</ul></details>`;
 }
 
-function untriedSites({ kind, tried, untried }: SweepProgress): Html {
-  return html`<details><summary>${kind} has yet to try ${formatCount(untried.length)} of ${plural(tried + untried.length, "known lock site")}</summary>
-<ul class="states">${untried.map((site) => html`<li>${site}</li>`)}</ul></details>`;
+function untriedSites({ kind, isOfFiles, tried, untried }: SweepProgress): Html {
+  const known = plural(tried + untried.length, isOfFiles ? "known file site" : "known lock site");
+  return html`<details><summary>${kind} has yet to try ${formatCount(untried.length)} of ${known}</summary>
+<ul class="${isOfFiles ? "chains" : "states"}">${untried.map((site) => html`<li>${site}</li>`)}</ul></details>`;
 }
 
 function unreachedBlocks(unreached: readonly Unreached[]): readonly Block[] {
