@@ -28,6 +28,8 @@ const ACTIVITY_MS = 2000;
 /** The time for the entries that leave a member behind the others' logs. */
 const FALLING_BEHIND_MS = 7000;
 const CHANGES_MS = 1500;
+/** The time for a crashed member to start again. */
+const START_MS = 1500;
 /** The most rounds of a plan that sweeps, which keeps it below a minute. */
 const SWEEP_ROUNDS_MAX = { quick: 6, slow: 3 } as const;
 /** With these settings, `delay-locks` records every site that its member visits, and delays nothing. */
@@ -107,7 +109,7 @@ function addCrash(subject: Subject, kind: FaultKind, phase: string): void {
   const window = windowOf(source, phase);
   const crashedMs = actsAtSite(kind) ? addAtSites(subject, kind, {}, window) : addTimedCrash(subject, kind, window);
   // The next phase needs a leader, which members that were down elect within two timeouts.
-  scenario.addPhase(phase, crashedMs + 500 + 2 * scenario.electionTimeoutMs);
+  scenario.addPhase(phase, crashedMs + START_MS + 2 * scenario.electionTimeoutMs);
 }
 
 /** Brings the activity about, with a fault armed at its sites. Returns when that will end, in the time of its phase. */
