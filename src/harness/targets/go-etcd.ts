@@ -135,7 +135,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       knownIssues: knownIssuesOf(version),
       variations: {
         ...(minor >= 5 && { assertions: { ETCD_VERIFY: "all" } }),
-        flags: variedFlags(minor, patch),
+        flags: variedFlags(minor, patch, race),
         features: goEtcdFeatures(minor, patch),
         activities: goEtcdActivities(instrumented === true),
       },

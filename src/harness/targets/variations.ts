@@ -73,13 +73,16 @@ export const ETCD_TS_FEATURES: ServerVariations["flags"] = [
   each("max-client-queue-bytes", [2 ** 18, 2 ** 20, 2 ** 22]),
 ];
 
-/** The groups of flags that etcd 3.`minor`.`patch` accepts. */
-export function variedFlags(minor: number, patch: number): ServerVariations["flags"] {
+/**
+ * The groups of flags that etcd 3.`minor`.`patch` accepts. A build that the race detector slows keeps its election
+ * timeout, because it would miss the heartbeats of a short one.
+ */
+export function variedFlags(minor: number, patch: number, isSlowed = false): ServerVariations["flags"] {
   const stable = (name: string): string => stableName(minor, name);
   const since = (patches: Readonly<Record<number, number>>, group: readonly PlanFlags[]): ServerVariations["flags"] =>
     minor >= 6 || patch >= (patches[minor] ?? Infinity) ? [group] : [];
   return [
-    TIMEOUTS,
+    ...(isSlowed ? [] : [TIMEOUTS]),
     each("snapshot-count", [1, 2, 10, 50, 500]),
     BATCHES,
     // Saves the 5 s that etcd otherwise requires between two membership changes.

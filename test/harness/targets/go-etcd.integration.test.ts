@@ -8,7 +8,7 @@ import type { EtcdSource } from "../../../src/harness/model/plan.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { findGoEtcd, type GoEtcd } from "../../../src/harness/targets/go-etcd.ts";
 import { cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
-import { findProgram } from "../../../src/harness/targets/resolve.ts";
+import { describeTarget, findProgram } from "../../../src/harness/targets/resolve.ts";
 import type { ResolveContext } from "../../../src/harness/targets/target.ts";
 import { TargetError } from "../../../src/harness/targets/target.ts";
 import { eventually, temporaryDirectory } from "../cluster/support.ts";
@@ -180,6 +180,15 @@ test("a build with the race detector needs a C compiler, and has cgo but no chec
   machine.script("own-cc", "");
   await assert.rejects(find(), fails(/cgo 1 build .* -race -gcflags=all=-d=checkptr=0 /));
   assert.deepEqual(readdirSync(machine.cache), []);
+});
+
+test("hunts do not shorten the election timeout of a build with the race detector", () => {
+  const variesTimeout = (race: boolean): boolean => {
+    const target = { kind: "etcd", source: { kind: "version", version: "3.7.5" }, race } as const;
+    const groups = describeTarget(target, TARGET_KINDS).variations.flags;
+    return groups.flat().some((flags) => "election-timeout" in flags);
+  };
+  assert.deepEqual([variesTimeout(false), variesTimeout(true)], [true, false]);
 });
 
 test("a missing or failing Go toolchain is reported, and the cache stays clean", { timeout }, async (t) => {
