@@ -51,6 +51,7 @@ export class Histogram {
   recordSince(fromNs: number, timesNs: readonly number[]): void {
     for (let first = 0; first < timesNs.length; ) {
       const lowest = Math.max(0, (timesNs[first] as number) - fromNs);
+      assert(lowest >= 0, "a latency is a number", { lowest });
       const index = bucketOf(lowest);
       const upper = lowerEdge(index + 1);
       let highest = lowest;

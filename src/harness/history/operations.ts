@@ -1,5 +1,4 @@
 /** Columnar in-memory storage for the key-value operations of a history. */
-
 import { assert } from "../../base/assert.ts";
 import type { DigestFields } from "../model/calls.ts";
 import type {

@@ -275,7 +275,7 @@ export class Recorder {
     this.operations.setRange(id, this.#key(from), this.#key(to), count, digest);
   }
 
-  /** @internal Adds the sums of its keys' fields to that summary. */
+  /** Adds the sums of its keys' fields to that summary. */
   rangeSums(id: number, sums: DigestFields): void {
     this.operations.setRangeSums(id, sums);
   }

@@ -53,6 +53,8 @@ export interface HealthMismatch {
 /** What an audit does: it reads the keys and the metadata back, and compares the members' hashes. */
 export const AUDIT_PARTS = ["reads", "hashes"] as const;
 export type AuditPart = (typeof AUDIT_PARTS)[number];
+/** Each part may take this share of the load's time, so that slow hashes postpone no read. */
+export const AUDIT_TIME_SHARE = 0.01;
 
 export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "phase-started"; readonly phase: string }

@@ -2,6 +2,9 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
 import { WATCH } from "../../../src/harness/checks/watch.ts";
+import { packDeliveries } from "../../../src/harness/history/deliveries.ts";
+import { Operations } from "../../../src/harness/history/operations.ts";
+import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
 import type { ObservedKeyValue, WatchSelection } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
@@ -292,6 +295,22 @@ for (const name of WATCH.rules!) {
     });
   }
 }
+
+/** Checks a second watcher that receives what `wrong` did, in a history that stores equal events once. */
+function checkBeside(right: HistoryBuilder, wrong: HistoryBuilder): CheckResult {
+  const second = (record) => ({ ...record, watcher: 1 });
+  const table = WatchEvents.of([...right.watchEvents, ...wrong.watchEvents.map(second)], new Operations().texts);
+  const rows = Array.from({ length: table.length }, (_, row) => row);
+  const watchers = [...right.watchers, ...wrong.watchers.map(second)];
+  return checkOne("watch", { ...right, watchers, watchEvents: packDeliveries(table, rows), header: { watchers: 2 } });
+}
+
+test("an event that was right for one watcher is still checked for its place among another's responses", () => {
+  const whole = transaction({ 7: 6, 8: 6 });
+  equal(checkBeside(whole, whole).verdict, "valid");
+  deepEqual(checkBeside(whole, transaction({ 7: 6, 8: 7 })).rules, ["Atomic"]);
+  deepEqual(checkBeside(sent(), sent({ 6: (to) => event(6)(to.progress(0, 6, 85)) })).rules, ["Bookmarkable"]);
+});
 
 /** Revision 2 puts a, and revision 3 deletes it and puts it again. */
 function rewritten(make: Make): CheckResult {

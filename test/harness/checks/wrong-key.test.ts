@@ -8,7 +8,7 @@ import type { Profile } from "../../../src/harness/model/store-traits.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkOne } from "./check-one.ts";
 
-/** The keys a, b and d. The key c has been deleted. */
+/** The keys a, b and d. The keys c and cc have been deleted. */
 const A: DigestFields = [10, 2, 2, 1];
 const B: DigestFields = [11, 3, 3, 1];
 const C: DigestFields = [12, 4, 4, 1];
@@ -18,7 +18,8 @@ const D: DigestFields = [13, 5, 5, 1];
 function operationsWith(shown: readonly DigestFields[], sums: unknown): unknown[] {
   const history = new HistoryBuilder();
   for (const [i, key] of [..."abcd"].entries()) history.put(key, `${10 + i}`, 2 + i, { at: [2 * i, 2 * i + 1] });
-  history.delete("c", 1, 6, { at: [10, 11] }).get("a", kv("10", 2), 6, { at: [12, 13] });
+  history.delete("c", 1, 6, { at: [10, 11] }).put("cc", "14", 7, { at: [12, 13] });
+  history.delete("cc", 1, 8, { at: [14, 15] }).get("a", kv("10", 2), 8, { at: [16, 17] });
   const { outcome } = history.operations.at(-1) as OperationRecord;
   const digest = shown.reduce((before, fields) => addToDigest(before, ...fields), 0);
   const range = { from: "a", to: "z", count: shown.length, digest, sums };
@@ -38,6 +39,7 @@ test("one changed, missing or extra key is named", () => {
   assert.equal(reasonsFor([A, B, D]), "");
   assert.equal(reasonsFor([A, [2 ** 31 - 1, 3, 3, 1], D]), "for b, its value should be 11, not 2147483647");
   assert.equal(reasonsFor([A, B, [13, 4, 6, 2]]), "for d, its mod revision should be 5, not 6");
+  assert.equal(reasonsFor([A, [-1, 3, 3, 1], D]), "for b, its value is none that the run wrote");
   assert.equal(reasonsFor([A, D]), "it lacks b = 11 (mod revision 3, version 1)");
   assert.equal(reasonsFor([A, B, C, D]), "it has c, which did not exist");
 });
@@ -47,7 +49,8 @@ test("under the profile kubernetes, the key is named without create revisions an
   assert.equal(reasonsFor(bare, { profile: "kubernetes" }), "for d, its value should be 13, not 9");
 });
 
-test("two wrong keys, or a history without sums, are found and blame no key", () => {
+test("two wrong keys, a key that nobody wrote, or a history without sums, are found and blame no key", () => {
+  assert.match(reasonsFor([A, B, [77, 4, 4, 1], D]), /^count is 4 and should be 3/);
   assert.match(reasonsFor([A, [11, 3, 3, 2], [13, 5, 5, 2]]), /^the digest of its keys is/);
   assert.match(reasonsFor([A, [11, 3, 3, 2], D], { hasSums: false }), /^the digest of its keys is/);
   assert.match(reasonsFor([A]), /^count is 1 and should be 3/);

@@ -696,8 +696,8 @@ for (const workers of [1, 2])
   });
 
 test("kept watchers deliver a continued load on their old streams, outside the history", async () => {
-  // Beyond 100 on a member, a watcher shares the connection of a kept one.
-  const clients = { ...plan.clients, watchersPerMember: 101 };
+  // Beyond 100 on a member, a watcher shares the connection of a kept one. Beyond 1,000 in all, they share events too.
+  const clients = { ...plan.clients, watchersPerMember: 334 };
   await withDriver(
     async ({ driver }) => {
       driver.endWorkloads(MEMBERS);
@@ -708,7 +708,7 @@ test("kept watchers deliver a continued load on their old streams, outside the h
       );
       driver.endWorkloads();
       assert.deepEqual(recorded(), before);
-      assert.equal(driver.recorder.watchers.filter(({ what }) => what === "closed").length, 101 * MEMBERS);
+      assert.equal(driver.recorder.watchers.filter(({ what }) => what === "closed").length, 334 * MEMBERS);
     },
     { plan: { ...plan, clients } },
   );
@@ -812,7 +812,7 @@ test("a preload finds a store's limit on transactions, and its refusals are in n
 });
 
 test("above 100 per member, watchers share connections, and each gets its events", async () => {
-  const clients = { ...plan.clients, watchersPerMember: 205 };
+  const clients = { ...plan.clients, watchersPerMember: 334 };
   const loop = { kind: "open", ratePerSecond: 200, arrivals: "even" } as const;
   const puts = { ...closed, loop, durationMs: 50, mix: { put: 1 } };
   let connections = 0;
@@ -826,8 +826,10 @@ test("above 100 per member, watchers share connections, and each gets its events
       await driver.runPhase(puts);
       assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
       driver.endWorkloads();
-      assert.equal(new Set(ofType(driver, "event").map(({ watcher }) => watcher)).size, MEMBERS * 205);
-      assert.equal(ofType(driver, "watcher").filter(({ reason }) => reason === "the run ended").length, MEMBERS * 205);
+      assert.equal(new Set(ofType(driver, "event").map(({ watcher }) => watcher)).size, MEMBERS * 334);
+      assert.equal(ofType(driver, "watcher").filter(({ reason }) => reason === "the run ended").length, MEMBERS * 334);
+      const { contents, length } = driver.recorder.watchEvents;
+      assert.ok(contents.length < length / 10, "more than 1,000 watchers share their events");
     },
     { plan: { ...plan, clients, phases: [puts] }, network: { ...nodeStreams, connect } },
   );

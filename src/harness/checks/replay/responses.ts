@@ -144,9 +144,9 @@ function checkDetails(
   { unexpected = [], range, replaced }: ResponseDetails,
 ): void {
   const revision = replay.history.revision(row);
-  const add = (difference: Difference, isProven = true, exact: Explanation | null = null): void => {
+  const add = (difference: Difference, isProven = true, explainExactly?: () => Explanation | null): void => {
     if (difference.kind !== "field") return;
-    const explain = (): Explanation => exact ?? explainField(difference, null);
+    const explain = (): Explanation => explainExactly?.() ?? explainField(difference, null);
     replay.anomalies.add({
       check,
       rule: `Field ${difference.field}`,
@@ -194,7 +194,7 @@ function checkDetails(
   const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
   const lacksVersions = mayLackVersions && !range.sums?.[3];
   const omissions = { lacksCreateRevisions: isKubernetes, lacksVersions };
-  const exact = isProven ? explainWrongKey(range, keys, revision, omissions) : null;
+  const exact = (): Explanation | null => (isProven ? explainWrongKey(range, keys, revision, omissions) : null);
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven, exact);
   else if (isProven) add(wrongField("the digest of its keys", range.digest, bare, false), true, exact);
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.

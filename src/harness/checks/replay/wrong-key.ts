@@ -4,7 +4,7 @@
  */
 import { addToDigest, type DigestFields, removeFromDigest } from "../../model/calls.ts";
 import type { ResponseDetails } from "../../model/history.ts";
-import type { Key, KeyState } from "../model/store.ts";
+import { type Key, type KeyState, live } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { Explanation } from "./anomaly.ts";
 
@@ -22,6 +22,8 @@ interface Suspect {
   readonly got: DigestFields | null;
 }
 
+/** The code in a summary of every value that the run did not write. */
+const FOREIGN_VALUE = -1;
 const ZEROS: DigestFields = [0, 0, 0, 0];
 
 /** `keys` are those of the range, in order. Returns null unless exactly one of them explains the whole summary. */
@@ -33,13 +35,17 @@ export function explainWrongKey(
 ): Explanation | null {
   const states = keys.map((key) => key.at(revision));
   const expected = states.map((state) => (state === null ? null : fieldsOf(state, omissions)));
-  const [suspect, ...others] = suspectsOf(range, expected);
+  // The digest has no names, so it fits every deleted key in a gap, and also a key that the model does not know.
+  const isPlausible = ({ at, got }: Suspect): boolean =>
+    got === null || expected[at] !== null || onceHad(keys[at] as Key, got, omissions);
+  const [suspect, ...others] = suspectsOf(range, expected).filter(isPlausible);
   if (suspect === undefined || others.length > 0) return null;
   const key = keys[suspect.at] as Key;
   const right = expected[suspect.at] ?? null;
   let reason: string;
   if (suspect.got === null) reason = `it lacks ${stateText(key.name, key.at(revision))}`;
   else if (right === null) reason = `it has ${key.name}, which did not exist`;
+  else if (suspect.got[0] === FOREIGN_VALUE) reason = `for ${key.name}, its value is none that the run wrote`;
   else reason = `for ${key.name}, its ${mismatchText(stateWith(right), stateWith(suspect.got))}`;
   return { class: "wrong result", reason, against: key.lastChange(revision)?.writer };
 }
@@ -71,12 +77,18 @@ function suspectsOf(range: RangeSummary, expected: readonly (DigestFields | null
   return suspects;
 }
 
+function onceHad({ changes }: Key, got: DigestFields, omissions: Omissions): boolean {
+  return changes.some(
+    (change) => live(change) !== null && fieldsOf(change, omissions).every((field, i) => field === got[i]),
+  );
+}
+
 function combined(a: DigestFields, b: DigestFields, combine: (a: number, b: number) => number): DigestFields {
   return [combine(a[0], b[0]), combine(a[1], b[1]), combine(a[2], b[2]), combine(a[3], b[3])];
 }
 
 function fieldsOf(state: KeyState, { lacksCreateRevisions, lacksVersions }: Omissions): DigestFields {
-  const value = typeof state.value === "number" ? state.value : -1;
+  const value = typeof state.value === "number" ? state.value : FOREIGN_VALUE;
   return [value, lacksCreateRevisions ? 0 : state.createRevision, state.modRevision, lacksVersions ? 0 : state.version];
 }
 

@@ -1,9 +1,7 @@
 /** Warns when the lists of Kubernetes' API servers have not tested what the plan asked for. */
 
-import { sum } from "../../../base/sum.ts";
-import type { KnownShape } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { formatCount, formatDuration, plural } from "../../model/format.ts";
+import { formatDuration, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { mayRelist, type Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -13,8 +11,6 @@ const NONE =
 const UNMEASURED = "The relist was not measured: it arose outside the measured phases";
 const INCOMPLETE =
   "No list of the relist completed: each failed, had a page that exceeded clients.deadline, or outlasted the load";
-/** The only other request of these shapes is a paged stream at a compacted revision, which never succeeds. */
-const UNPAGINATED: readonly string[] = ["range", "range-stream"] satisfies KnownShape[];
 
 export function relistWarnings(plan: Plan, { relists, stretches = [] }: Samples): readonly Evidence[] {
   if (relists?.completed === 0) return [{ subject: "relist", kind: "warning", summary: INCOMPLETE }];
@@ -25,16 +21,13 @@ export function relistWarnings(plan: Plan, { relists, stretches = [] }: Samples)
 /** Large lists are too rare for the limit on the error rate, and one without a response is not checked. */
 export function unansweredListWarnings(
   { keys, clients }: Pick<Plan, "keys" | "clients">,
-  { account = [] }: Pick<Samples, "account">,
   events: readonly RunEvent[],
 ): readonly Evidence[] {
   const unanswered = events.filter(({ kind }) => kind === "list-unanswered").length;
   if (unanswered === 0) return [];
-  const totals = account.filter(({ workload, shape }) => workload === "kubernetes" && UNPAGINATED.includes(shape));
-  const sent = unanswered + sum(totals.map(({ outcomes }) => outcomes.ok));
   const deadline = formatDuration(clients.deadlineMs * 1e6);
   const summary =
-    `${formatCount(unanswered)} of ${plural(sent, "unpaginated list")} timed out or broke off, and went unchecked; ` +
+    `${plural(unanswered, "unpaginated list")} timed out or broke off, and went unchecked; ` +
     `${plural(keys.count, "key")} may need a clients.deadline above ${deadline}`;
   return [{ subject: "lists", kind: "warning", summary }];
 }

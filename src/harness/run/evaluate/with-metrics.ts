@@ -40,7 +40,7 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
       ...(run.isUnfinished ? [] : relistWarnings(plan, samples)),
-      ...unansweredListWarnings(plan, samples, events),
+      ...unansweredListWarnings(plan, events),
       ...skippedAuditWarnings(events),
       ...stabilityWarnings(stability),
     ]),

@@ -6,7 +6,7 @@
 import type { Clock } from "../../../env/clock.ts";
 import { Pauses } from "../../load/pause.ts";
 import type { ReadBack } from "../../load/read-back.ts";
-import type { AuditPart, RunEvent } from "../../model/events.ts";
+import { AUDIT_TIME_SHARE, type AuditPart, type RunEvent } from "../../model/events.ts";
 import {
   compactionOf,
   HASH_AUDIT_ENTRY,
@@ -21,9 +21,7 @@ import type { Availability } from "../../policy/availability.ts";
 const POLL_MS = 250;
 /** A compaction that overtakes a comparison leaves hashes missing or incomparable, so it is tried this often. */
 const HASH_ATTEMPTS = 5;
-/** The reads and the hashes may each take this share of the load's time, so that slow hashes postpone no read. */
-const TIME_SHARE = 0.01;
-/** Each may take this long in all, however short the load, which is too little to show in a long run's metrics. */
+/** Each part may take this long in all, however short the load, which is too little to show in a long run's metrics. */
 const TIME_ALLOWANCE_NS = 2e9;
 
 interface AuditOptions {
@@ -60,7 +58,7 @@ class Pace {
   admit(): boolean {
     const { record, nowNs } = this.#options;
     const atNs = nowNs();
-    const budgetNs = Math.max(TIME_ALLOWANCE_NS, TIME_SHARE * (atNs - this.#sinceNs));
+    const budgetNs = Math.max(TIME_ALLOWANCE_NS, AUDIT_TIME_SHARE * (atNs - this.#sinceNs));
     const hasTime = this.#spentNs + this.#last.countedNs <= budgetNs;
     if (!hasTime) record({ atNs, kind: "audit-skipped", part: this.#part });
     return hasTime;

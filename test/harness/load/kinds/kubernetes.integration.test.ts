@@ -130,13 +130,17 @@ test("a relist that the load cuts short ends with its last page, however late th
   assert.ok(context.recorder.lists().lists.at(-1).endNs <= endNs && endNs <= loadEndNs);
 });
 
-test("of the lists without a response, only the unpaginated ones are reported", async (t) => {
-  const { server, workload, events } = await start(t, 5001, { listEveryMs: LONG_MS });
-  const ended = new AbortController();
-  server.onRange = ({ countOnly }) => {
-    if (countOnly) ended.abort();
-    throw new GrpcError(StatusCode.DEADLINE_EXCEEDED, "context deadline exceeded");
-  };
-  await workload.during?.(0, ended.signal);
-  assert.equal(events.filter(({ kind }) => kind === "list-unanswered").length, 1);
-});
+for (const [keys, reported] of [
+  [5000, 0],
+  [5001, 1],
+])
+  test(`of a page, a whole list and a count of ${keys} keys without a response, ${reported} is reported`, async (t) => {
+    const { server, workload, events } = await start(t, keys, { listEveryMs: LONG_MS });
+    const ended = new AbortController();
+    server.onRange = ({ countOnly }) => {
+      if (countOnly) ended.abort();
+      throw new GrpcError(StatusCode.DEADLINE_EXCEEDED, "context deadline exceeded");
+    };
+    await workload.during?.(0, ended.signal);
+    assert.equal(events.filter(({ kind }) => kind === "list-unanswered").length, reported);
+  });

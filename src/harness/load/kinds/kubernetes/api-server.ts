@@ -18,7 +18,7 @@ import { compact } from "../../compact.ts";
 import type { Keys } from "../../keys.ts";
 import { type KvWorkload, UPDATE } from "../../kv.ts";
 import { type Connection, Link, type LinkOptions } from "../../link.ts";
-import { outcomeOf, reasonOf } from "../../outcomes.ts";
+import { CancelledInFlight, outcomeOf, reasonOf } from "../../outcomes.ts";
 import { leaseName } from "../../values.ts";
 import type { Watcher } from "../../watch.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
@@ -371,7 +371,8 @@ export class ApiServer {
 
 /** A request that faultline has cancelled itself does not count. */
 function isUnanswered(result: EncodedList | GrpcError): boolean {
-  return result instanceof GrpcError && outcomeOf(result) === "unknown" && result.code !== StatusCode.CANCELLED;
+  if (!(result instanceof GrpcError) || result instanceof CancelledInFlight) return false;
+  return outcomeOf(result) === "unknown" && result.code !== StatusCode.CANCELLED;
 }
 
 function listOutcome(result: ListSummary | GrpcError, { kvs }: ListedResponse): ListRecord["outcome"] {
