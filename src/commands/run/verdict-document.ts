@@ -83,17 +83,11 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
         },
       ]
     : [];
-  const isLogged = (verdict.crashed ?? []).length === 0;
   switch (kind) {
     case "violation":
       return [{ text: "Open the report for the counterexample and the logs around it." }, ...shrink];
     case "crash":
-      return [
-        {
-          text: `Read the ${isLogged ? "" : "crashed "}member's log, in the report or in ${join(folder, RUN_FILES.logs)}`,
-        },
-        ...shrink,
-      ];
+      return [{ text: `Read the member's log, in the report or in ${join(folder, RUN_FILES.logs)}` }, ...shrink];
     case "liveness":
       return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":

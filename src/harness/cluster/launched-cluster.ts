@@ -21,7 +21,7 @@ import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
 import { type Claims, LeaderPoll } from "./leader-poll.ts";
 import { Member } from "./member.ts";
-import { MemberHttp } from "./member-http.ts";
+import { type HttpResponse, requestOnce } from "./member-http.ts";
 import { MetadataLedger } from "./metadata/ledger.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
@@ -254,19 +254,16 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const { instance } = this.member(member);
     const metrics = this.#role.metricsAt?.(instance);
     if (metrics === undefined) return await super.scrape(member, timeoutMs, signal);
-    const http = new MemberHttp(`http://${authority(instance.host, metrics.port)}`, {});
-    const response = await http.get(metrics.path, timeoutMs, signal).finally(() => http.close());
+    const address = authority(instance.host, metrics.port);
+    const response = await requestOnce(address, metrics.path, timeoutMs, signal).catch(() => null);
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
-  healthEndpoint(name: string): ReturnType<NonNullable<LaunchedCluster["healthEndpoint"]>> {
+  healthEndpoint(name: string): ((timeoutMs: number) => Promise<HttpResponse>) | null {
     const member = this.member(name);
     const endpoint = this.#role.healthAt?.(member) ?? null;
     if (endpoint === null) return null;
-    return (timeoutMs) => {
-      const http = new MemberHttp(`http://${authority(member.instance.host, endpoint.port)}`, {});
-      return http.request(endpoint.path, timeoutMs).finally(() => http.close());
-    };
+    return (timeoutMs) => requestOnce(authority(member.instance.host, endpoint.port), endpoint.path, timeoutMs);
   }
 
   processUsage(member: string): ProcessUsage | null {

@@ -62,3 +62,14 @@ export class MemberHttp {
     this.#agent.destroy();
   }
 }
+
+/** Sends one request without TLS, on a connection of its own. Rejects as `MemberHttp.request` does. */
+export function requestOnce(
+  address: string,
+  path: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+): Promise<HttpResponse> {
+  const http = new MemberHttp(`http://${address}`, {});
+  return http.request(path, timeoutMs, signal).finally(() => http.close());
+}

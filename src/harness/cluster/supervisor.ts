@@ -245,7 +245,7 @@ export class Supervisor {
     const reason = isServerCrash || acceptPanic !== undefined ? crashSignature(log) : null;
     const isArmedKill = exit.signal === "SIGKILL" && acceptKill?.() === true;
     // A sanitizer's reports are logged failures, so the error code that it then exits with counts as 0.
-    const isGraceful = isServerCrash && exit.signal === null && exitedOverReports(log);
+    const isGraceful = isServerCrash && exit.signal === null && exitedOverReports(log, wasAskedToExit);
     const isExplained = explanation !== null || (isGraceful && wasAskedToExit);
     const planned = acceptPanic?.(reason) === true || isArmedKill || expected || isExplained;
     const crashed = !planned && !isGraceful && (await this.#isFailure(exit, reason));

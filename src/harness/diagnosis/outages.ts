@@ -1,14 +1,6 @@
 /** The rules for liveness failures: which of them have one cause, and what that is called. */
 import type { RunEvent } from "../model/events.ts";
-import {
-  DUTIES,
-  type Failure,
-  failureText,
-  HEALTH_ENDPOINT,
-  SERVICES,
-  stuckOf,
-  unavailable,
-} from "../model/failure.ts";
+import { DUTIES, type Failure, failureText, SERVICES, stuckOf, unavailable } from "../model/failure.ts";
 
 /** `wait` is a fault that waited in vain for the cluster. */
 type OutageKind = "service" | "shape" | "method" | "duty" | "wait";
@@ -18,7 +10,7 @@ function kindOf(failure: Failure): OutageKind | null {
   const { cause, stuck } = failure;
   if (cause !== "unavailable") return "wait";
   if (stuck === undefined || SERVICES.includes(stuck)) return "service";
-  if (DUTIES.includes(stuck) || stuck === HEALTH_ENDPOINT) return "duty";
+  if (DUTIES.includes(stuck)) return "duty";
   // gRPC's methods are capitalized, and shapes are not.
   return /^[A-Z]/.test(stuck) ? "method" : "shape";
 }

@@ -31,6 +31,10 @@ export function isRefusedCall(error: unknown): boolean {
   return error instanceof GrpcError && error.reached && isRefusal(reasonOf(error));
 }
 
+export function isUnimplementedCall(error: unknown): boolean {
+  return error instanceof GrpcError && error.code === StatusCode.UNIMPLEMENTED;
+}
+
 /** Formats an error for the history: the status code's name, then the message. */
 export function reasonOf(error: GrpcError): string {
   if (error instanceof CancelledInFlight) return CANCELLED_REASON;

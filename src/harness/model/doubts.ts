@@ -53,8 +53,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     advice: "The summary names what is missing. If a member did not respond, read its log.",
   },
   "log-unchecked": {
-    meaning: "The members' logs were not searched in full: a pattern was too slow, or there were too many failures.",
-    advice: "Simplify the pattern of `failOnLog`, or make it match only the part of a line that stays the same.",
+    meaning:
+      "The members' logs were not searched in full: one could not be read, a pattern was too slow, or there were too many different failures.",
+    advice:
+      "The summary says which. Simplify a pattern of `failOnLog`, or make it match only the part of a line that stays the same. If a sanitizer has too many reports, fix or suppress some.",
   },
   "watch-refused": {
     meaning: "A member refused or cancelled a watch until the end, so the last events could not be checked.",

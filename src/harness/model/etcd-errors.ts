@@ -136,6 +136,11 @@ export function isDenied(reason: string): boolean {
   return errorClass === "permission-denied" || errorClass === "no-user";
 }
 
+/** Whether the store did not accept the client's password, token or rights. */
+export function isLoginRefused(reason: string): boolean {
+  return isDenied(reason) || classifyError(reason) === "expired-login" || reason.endsWith(ETCD_MESSAGES.authFailed);
+}
+
 /** Whether the `errors` of a Status response include the alarm of a full store. */
 export function hasNoSpaceAlarm(statusErrors: readonly string[]): boolean {
   return statusErrors.some((text) => text.includes("NOSPACE"));

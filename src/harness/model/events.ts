@@ -3,6 +3,7 @@
 import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 import type { AdminFailure } from "./admin.ts";
 import type { Consequence, Standing } from "./consequence.ts";
+import { isPartOfRace } from "./failure.ts";
 import type { MetadataComparison, MetadataSection } from "./metadata.ts";
 import type { RestoreCost } from "./restore.ts";
 
@@ -48,6 +49,8 @@ export interface HealthMismatch {
   readonly reason: string;
   /** Whether that was a timeout, which a slow host can cause. */
   readonly hasTimedOut: boolean;
+  /** The alarms could not be listed, and one would explain why the endpoint failed. */
+  readonly isAlarmUnknown?: true | undefined;
 }
 
 /** What an audit does: it reads the keys and the metadata back, and compares the members' hashes. */
@@ -279,11 +282,17 @@ export function deniedChecks(events: readonly RunEvent[]): readonly DeniedCheck[
 
 export type LoggedFailure = Extract<RunEvent, { kind: "failure-logged" }>;
 
-/** The failures that members have logged, except those that are the signature of a crash, and count as that. */
+/**
+ * The failures that members have logged. One that is the signature of a crash counts as that crash, and an incomplete
+ * report of a race as the complete one.
+ */
 export function loggedFailures(events: readonly RunEvent[]): readonly LoggedFailure[] {
   const crashes = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event.reason] : []));
   const logged = events.filter((event) => event.kind === "failure-logged");
-  return logged.filter(({ signature }) => !crashes.includes(signature));
+  return logged.filter(
+    ({ signature }) =>
+      !crashes.includes(signature) && !logged.some((other) => isPartOfRace(signature, other.signature)),
+  );
 }
 
 /** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */

@@ -22,8 +22,8 @@ interface LivenessFailure {
   readonly kind: "liveness";
   readonly cause: LivenessCause;
   /**
-   * For `unavailable`: a shape of request ("put"), a fault's method ("MemberPromote"), one of `DUTIES`, one of
-   * `SERVICES`, or `HEALTH_ENDPOINT`. Absent up to 0.4.0, and the failure then stands for any.
+   * For `unavailable`: a shape of request ("put"), a fault's method ("MemberPromote"), one of `DUTIES`, or one of
+   * `SERVICES`. Absent up to 0.4.0, and the failure then stands for any.
    */
   readonly stuck?: string | undefined;
 }
@@ -35,10 +35,9 @@ export const SERVICES: readonly string[] = [ALL_WRITES, "reads", "writes"];
 export const LEASE_EXPIRY = "lease expiry";
 export const LOCK_HANDOVER = "lock handover";
 export const PROGRESS_REQUESTS = "progress requests";
-/** What a cluster must do in time, although no request fails if it does not. */
-export const DUTIES: readonly string[] = [LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS];
-
 export const HEALTH_ENDPOINT = "health endpoint";
+/** What a cluster must do in time, although no request fails if it does not. */
+export const DUTIES: readonly string[] = [LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS, HEALTH_ENDPOINT];
 
 /** The shapes under which the recovery probe and the account record a duty. */
 const DUTY_OF_SHAPE: ReadonlyMap<string, string> = new Map([
@@ -122,6 +121,12 @@ export function followedName(failure: Failure): string {
 /** Whether a member has logged this failure without crashing. */
 export function isLogged(failure: Failure): boolean {
   return failure.kind === "crash" && failure.isLogged === true;
+}
+
+/** Whether a report of the race with the signature `whole` can have the signature `part` if it lacks a stack. */
+export function isPartOfRace(part: string, whole: string): boolean {
+  const [, ...accesses] = /^data race between (.+) and (.+)$/.exec(whole) ?? [];
+  return accesses.some((name) => part === "data race" || part === `data race in ${name}`);
 }
 
 /** What is stuck; undefined for any other failure. */

@@ -159,6 +159,11 @@ export interface FileTarget {
   readonly failOnLog?: readonly string[];
 }
 
+/** What may follow a target's text, in any order, to ask for a special build. */
+export const BUILD_SUFFIXES: readonly string[] = ["+failpoints", "+instrumented", "+race"];
+/** Matches any number of them, as part of a regular expression. */
+export const SUFFIXES_PATTERN: string = `(?:${BUILD_SUFFIXES.map((suffix) => `\\${suffix}`).join("|")})*`;
+
 /** Whether the target is built with Go's race detector, which makes it several times slower. */
 export function hasRaceDetector(target: Target): boolean {
   return "race" in target && target.race === true;

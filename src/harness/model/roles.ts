@@ -27,6 +27,8 @@ export interface Role {
   readonly hasLeader: boolean;
   /** The target file says how to find that leader, because Status does not name it. */
   readonly hasLeaderProbe?: true;
+  /** The target file names a health endpoint, which is then checked. */
+  readonly hasHealthEndpoint?: true;
   /** What the target file promises. Absent in every role of a file that has no `availability.mayLose`. */
   readonly mayLose?: Loss;
   /** The role stands for a managed service, which only a plan's own faults disrupt. */

@@ -29,6 +29,7 @@ export function concessionsOf(old: Target, changed: Target): readonly string[] {
     ...lostTolerance(old, changed),
     ...lostRecoveryTime(old, changed),
     ...lostPatterns(old, changed),
+    ...lostHealthChecks(old, changed),
   ];
 }
 
@@ -36,6 +37,16 @@ function lostPatterns(old: Target, changed: Target): readonly string[] {
   const kept = logPatternsOf({ target: changed });
   const lost = logPatternsOf({ target: old }).filter((pattern) => !kept.includes(pattern));
   return lost.map((pattern) => `pattern ${pattern} of failOnLog`);
+}
+
+function lostHealthChecks(old: Target, changed: Target): readonly string[] {
+  // A built-in target is checked without saying so.
+  if (!isFileTarget(changed)) return [];
+  const before = promisesOf(old);
+  const after = promisesOf(changed);
+  const isLost = (role: Promised): boolean =>
+    role.hasHealthEndpoint === true && successorsOf(role, before, after).some((other) => !other.hasHealthEndpoint);
+  return before.filter(isLost).map(({ name }) => `check of ${name}'s health endpoint`);
 }
 
 function lostTraits(old: Target, changed: Target): readonly string[] {
@@ -52,7 +63,7 @@ function lostTraits(old: Target, changed: Target): readonly string[] {
 }
 
 /** A role as far as its promise goes. */
-interface Promised extends Pick<Role, "name" | "count" | "isManaged"> {
+interface Promised extends Pick<Role, "name" | "count" | "isManaged" | "hasHealthEndpoint"> {
   readonly loss: Loss;
 }
 

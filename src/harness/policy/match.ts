@@ -2,7 +2,7 @@
  * The one matcher of failures. A suite's `known` entry, a bug of the catalogue, `--check` and a failure to reproduce
  * are each written as patterns.
  */
-import { type Failure, failureName, type LivenessCause } from "../model/failure.ts";
+import { type Failure, failureName, isLogged, type LivenessCause } from "../model/failure.ts";
 
 /** A set of failures. An absent field stands for any value, and null for none. */
 export interface FailurePattern {
@@ -37,8 +37,9 @@ export function matchesAny(failure: Failure, patterns: readonly FailurePattern[]
 /**
  * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any, and so does a
  * liveness failure without `stuck`. The shapes of violations are not compared, because a simpler plan may expose the
- * same bug through another request.
+ * same bug through another request. A member that has only logged the signature of a crash does not reproduce it.
  */
 export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
-  return failures.some((failure) => matches(failure, { ...wanted, shape: undefined }));
+  const candidates = isLogged(wanted) ? failures : failures.filter((failure) => !isLogged(failure));
+  return candidates.some((failure) => matches(failure, { ...wanted, shape: undefined }));
 }

@@ -146,7 +146,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "warning",
     needs:
-      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. A target with `+race` counts as overloaded. A run that ended at the quota of an external cluster counts as having set it.",
+      "The plan sets a quota, has a threshold on `errors`, sets `clients.mayOverload`, or deliberately overloads a store that still responds. With `+race`, `clients.mayOverload` is the default. A run that ended at the quota of an external cluster counts as having set it.",
     limit:
       "It covers the errors of a full or overloaded store, and other errors only as far as the threshold allows. A store that is measured to be far below its quota is not full.",
   },
@@ -296,12 +296,12 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   "unrelated-result": {
     shown: "a result that is unrelated to the bisected failure",
     scope: "series",
-    covers: ["violation", "threshold", ...WAIVABLE_CAUSES],
+    covers: ["violation", "crash", "threshold", ...WAIVABLE_CAUSES],
     becomes: "warning",
     needs:
-      "`bisect` follows one failure, and the result is that of another check or of a threshold, so it cannot have hidden that failure.",
+      "`bisect` follows one failure, and the result is that of another check or of a threshold, or is another logged failure, so it cannot have hidden that failure.",
     limit:
-      "A run is not clean if it has a crash, a liveness failure, a doubt about the run as a whole, a check that threw, or any other violation or doubt in the followed check.",
+      "A run is not clean if a member has really crashed, or if it has a liveness failure, a doubt about the run as a whole, a check that threw, or any other violation or doubt in the followed check.",
   },
   "discarded-run": {
     shown: "a build or a run that was neither good nor bad",

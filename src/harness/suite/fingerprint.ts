@@ -11,7 +11,7 @@ import { type PlanKinds, planSchemas } from "../plan/schema.ts";
 import { BUILT_IN } from "../registry.ts";
 
 /** The keys that label or evaluate a run without changing its load. Each target has its own series anyway. */
-const UNMEASURED_KEYS = ["name", "description", "target", "seed", "checks", "thresholds", "plugins"];
+const UNMEASURED_KEYS = ["name", "description", "target", "seed", "checks", "failOnLog", "thresholds", "plugins"];
 
 /** The ids of the plans that shipped in `e8000bac`, the last release whose histories have no fingerprints. */
 const RELEASED_IDS = `

@@ -1,8 +1,9 @@
 /** Extracts a member's crash signature from its log: the fatal message, in one line. */
 import { statSync } from "node:fs";
-import { logTail, readLogEnd } from "../host/managed-process.ts";
+import { logTail, type ProcessExit, readLogEnd } from "../host/managed-process.ts";
 import { classifyError } from "../model/etcd-errors.ts";
-import { fatalReport, isExitSummary, isLogEntry } from "./sanitizer-reports.ts";
+import { isLogEntry, withoutMajorVersion } from "./log-lines.ts";
+import { fatalReport, haltingReport, isExitSummary } from "./sanitizer-reports.ts";
 
 /**
  * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
@@ -47,11 +48,13 @@ export class CrashReasons {
   }
 
   /**
-   * Call after every exit of a member. Returns null if it did not crash, or if its log is missing or names no cause.
+   * Call after every exit of a member, with that exit if it was a crash. Returns null if it was not, or if the log is
+   * missing or names no cause.
    */
-  ended(logFile: string, crashed: boolean): string | null {
+  ended(logFile: string, crash: ProcessExit | null): string | null {
     const log = this.takeLog(logFile);
-    return crashed ? this.#signatureOf(log) : null;
+    if (crash === null) return null;
+    return this.#signatureOf(log) ?? haltingReport(log, crash)?.signature ?? null;
   }
 
   /** In place of `ended`: returns the end of what the process that has just exited logged. */
@@ -91,8 +94,9 @@ export function crashSignature(log: string): string | null {
 }
 
 /** Whether the process exited normally, and has an error code only because a sanitizer has reported something. */
-export function exitedOverReports(log: string): boolean {
-  return log.trimEnd().split("\n").slice(-EXIT_LINES_MAX).some(isExitSummary) && lastCrashIn(log) === null;
+export function exitedOverReports(log: string, wasAskedToExit: boolean): boolean {
+  const lastLines = log.trimEnd().split("\n").slice(-EXIT_LINES_MAX);
+  return lastLines.some((line) => isExitSummary(line, wasAskedToExit)) && lastCrashIn(log) === null;
 }
 
 /**
@@ -115,8 +119,7 @@ function shortLine(message: string): string {
 
 /** The innermost functions of the store's own code in the stack trace of the crash that `crashSignature` names. */
 export function crashFrames(log: string): readonly string[] {
-  // A module's major version is not the name of its package: "raft/v3.stepFollower".
-  const frames = panickingFrames(lastCrashIn(log)?.stack ?? []).map((line) => line.replace(/\/v\d+\./, "."));
+  const frames = panickingFrames(lastCrashIn(log)?.stack ?? []).map(withoutMajorVersion);
   const names = frames.flatMap((line) => (OWN_GO_CODE.test(line) ? GO_FRAME : OWN_NODE_FRAME).exec(line)?.[1] ?? []);
   return [...new Set(names)].slice(0, FRAMES_MAX);
 }

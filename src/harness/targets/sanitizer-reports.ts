@@ -3,6 +3,8 @@
  * log. A report begins only at the start of a line, where no key, value or flag that a member quotes can stand.
  */
 import { stripVTControlCharacters } from "node:util";
+import type { ProcessExit } from "../host/managed-process.ts";
+import { isLogEntry, withoutMajorVersion } from "./log-lines.ts";
 
 export interface SanitizerReport {
   /** The kind of error and where it happened. It has no address or line number, so it is the same in every run. */
@@ -31,16 +33,22 @@ const FATAL_HEADER = /^(?:==[\w.-]+)?==\d+== ?(?:ERROR|WARNING): (\w+Sanitizer):
 const LEAK_HEADER = /^Direct leak of \d+ byte\(s\) in \d+ object\(s\) allocated from:/;
 const UNDEFINED_HEADER = /^([\w./+@~-]+):\d+(?::\d+)?: runtime error: (.+)/;
 const REPORT_END = /^(?:={18}$|SUMMARY: \w+Sanitizer: )/;
-/** What a sanitizer prints last when it replaces the status of a normal exit: with 66 after races, or after leaks. */
-const EXIT_SUMMARY =
-  /^(?:Found \d+ data race\(s\)|ThreadSanitizer: reported \d+ warnings|SUMMARY: \w+Sanitizer: \d+ byte\(s\) leaked)/;
+/** What Go prints last when it replaces the exit code 0, and no other, with 66. */
+const GO_SUMMARY = /^Found \d+ data race\(s\)/;
+/** What TSan and LSan print last when they replace an exit code, whichever that was. */
+const NATIVE_SUMMARY = /^(?:ThreadSanitizer: reported \d+ warnings|SUMMARY: \w+Sanitizer: \d+ byte\(s\) leaked)/;
+/** The exit codes after a report, if an option such as halt_on_error makes it fatal: of TSan and Go, and of UBSan. */
+const THREAD_EXIT_CODE = 66;
+const UNDEFINED_EXIT_CODE = 1;
 
 const ACCESS = /^ *(?:previous )?(?:atomic )?(?:read|write) (?:at 0x|of size )/i;
 const GO_FRAME = /^ {2}(\S.*)\(\)$/;
 const NATIVE_FRAME = /^ +#\d+ (?:0x[0-9a-f]+ +(?:in )?)?(.+)/;
-/** Unrelated bugs meet in the same function of a standard library, so a signature names its caller. */
-const GO_LIBRARY =
-  /^(?:runtime|internal|sync|reflect|bytes|strings|strconv|sort|slices|maps|container|bufio|encoding|fmt|io|os|syscall|time|math|context|net|crypto|hash)[./]/;
+/**
+ * Unrelated bugs meet in the same function of a standard library, so a signature names its caller. By Go's own rule,
+ * the first element of a standard package's path has no dot.
+ */
+const GO_LIBRARY = /^(?!main\.)(?:[^./]+\/|[^/]+$)/;
 const NATIVE_LIBRARY =
   /^(?:__|<?(?:std|core|alloc)::|(?:malloc|calloc|realloc|free|new|delete|mem(?:cpy|move|set|cmp)|str(?:n?cpy|n?cmp|len|dup)|pthread_\w+)\b)/;
 const SANITIZER_SOURCE = /libsanitizer\/|compiler-rt\/|\blib(?:[almt]|ub)san\.so|libclang_rt\./;
@@ -92,25 +100,39 @@ export class SanitizerReports {
   }
 }
 
-/** The report over which the process that wrote `log` has ended; null if there is none. */
+/** The last report of `log`, if it is of a kind that ends the process; null otherwise. */
 export function fatalReport(log: string): SanitizerReport | null {
-  const lines = log.trimEnd().split("\n");
+  const last = lastReportIn(log);
+  return last?.isFatal === true ? last : null;
+}
+
+/**
+ * The report at which an option such as halt_on_error has ended the process; null if there is none. A quiet program
+ * may die of something else long after its last report, so the exit must be that of the sanitizer too.
+ */
+export function haltingReport(log: string, { code, signal }: ProcessExit): SanitizerReport | null {
+  const lastLine = stripVTControlCharacters(log.trimEnd().split("\n").at(-1) ?? "");
+  // Leaks are reported because the process exits, and are never why it does.
+  if (NATIVE_SUMMARY.test(lastLine)) return null;
+  const isUndefined = UNDEFINED_HEADER.test(lastLine) || lastLine.startsWith("SUMMARY: UndefinedBehaviorSanitizer");
+  if (!isUndefined && !REPORT_END.test(lastLine)) return null;
+  const isOwnExit = signal === "SIGABRT" || code === (isUndefined ? UNDEFINED_EXIT_CODE : THREAD_EXIT_CODE);
+  return isOwnExit ? lastReportIn(log) : null;
+}
+
+function lastReportIn(log: string): SanitizerReport | null {
   const reader = new SanitizerReports();
-  const last = [...lines.flatMap((line) => reader.add(line)), ...reader.end()].at(-1);
-  if (last === undefined) return null;
-  // An option such as halt_on_error makes any report fatal, and then nothing follows it.
-  const lastLine = stripVTControlCharacters(lines.at(-1) ?? "");
-  return last.isFatal || REPORT_END.test(lastLine) || UNDEFINED_HEADER.test(lastLine) ? last : null;
+  const lines = log.trimEnd().split("\n");
+  return [...lines.flatMap((line) => reader.add(line)), ...reader.end()].at(-1) ?? null;
 }
 
-/** Whether a sanitizer sums up its reports in this line, as it does when the program exits. */
-export function isExitSummary(line: string): boolean {
-  return EXIT_SUMMARY.test(stripVTControlCharacters(line));
-}
-
-/** Whether the line is an entry of etcd's log, as opposed to part of a stack trace. */
-export function isLogEntry(line: string): boolean {
-  return /^\{"level":|^(?:raft)?\d{4}[-/]\d\d[-/]\d\d /.test(line);
+/**
+ * Whether a sanitizer sums up its reports in this line, as it does at a normal exit. TSan and LSan do so at a failed
+ * one too, and hide its code, so their summary counts only if the process `wasAskedToExit`.
+ */
+export function isExitSummary(line: string, wasAskedToExit: boolean): boolean {
+  const plain = stripVTControlCharacters(line);
+  return GO_SUMMARY.test(plain) || (wasAskedToExit && NATIVE_SUMMARY.test(plain));
 }
 
 /** UBSan prints one line and by default no stack, so the file stands for the function. */
@@ -167,9 +189,8 @@ function frameIn(line: string): Frame | null {
   }
   const [, qualified] = GO_FRAME.exec(line) ?? [];
   if (qualified === undefined) return null;
-  // A module's major version is not the name of its package: "raft/v3.stepFollower".
-  const path = qualified.replace(/\[.*\]/, "").replace(/\/v\d+\./, ".");
-  return { name: path.replace(/.*\//, ""), isLibrary: GO_LIBRARY.test(path) };
+  const path = qualified.replace(/\[.*\]/, "");
+  return { name: withoutMajorVersion(path).replace(/.*\//, ""), isLibrary: GO_LIBRARY.test(path) };
 }
 
 /** The function without its return type and arguments. In a program without symbols, the program's name. */

@@ -1,6 +1,6 @@
 /** Tests how a run records the exits of members. */
 import assert from "node:assert/strict";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
@@ -34,10 +34,12 @@ test("a crashed member is recorded with its crash signature, and a killed member
   await logs?.finish();
   exit({ member: "n1", code: 2, signal: null, planned: false, crashed: true });
   exit({ member: "n1", code: null, signal: "SIGKILL", planned: false, crashed: false });
+  appendFileSync(log, "WARNING: DATA RACE\n==================\n");
+  exit({ member: "n1", code: 66, signal: null, planned: false, crashed: true });
   const exits = journal.events.filter((event) => event.kind === "member-exited");
   assert.deepEqual(
     exits.map(({ reason }) => reason),
-    ["out of room", undefined],
+    ["out of room", undefined, "data race"],
   );
   assert.equal(logged[0], "n1 exited with code 2: crashed (out of room)");
 });

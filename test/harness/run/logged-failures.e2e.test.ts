@@ -47,7 +47,8 @@ for (const [layout, settings] of Object.entries({ whole: {}, epochs: { epochs: {
     match(run.stdout, /n1 logged a failure \(data race between main/);
     const folder = join(out, readdirSync(out).find((name) => name.includes(layout)) as string);
     match(readFileSync(join(folder, "report.html"), "utf8"), /Previous write at 0x/);
-    deepEqual(readEvents(folder).find(({ kind }) => kind === "health-probed").members, ["n1"]);
+    const { members, mismatches } = readEvents(folder).find(({ kind }) => kind === "health-probed");
+    deepEqual([members, mismatches], [["n1"], []]);
     equal((await faultline("check", folder)).code, 1);
     deepEqual(failuresIn(readVerdict(folder).outcome.reasons).map(failureName), [
       "logged (data race between main.(*store).get and main.(*store).put)",

@@ -7,15 +7,17 @@ import { failureName, unavailable } from "../../../src/harness/model/failure.ts"
 import { failuresIn } from "../../../src/harness/model/outcome.ts";
 import { concessionsOf } from "../../../src/harness/plan/concessions.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
-import { loggedWith } from "../../../src/harness/policy/identify.ts";
+import { crashWith, loggedWith } from "../../../src/harness/policy/identify.ts";
+import { includesFailure } from "../../../src/harness/policy/match.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
 import { momentOf } from "../../../src/harness/reproduce/shrink/sighting.ts";
 import { crashOf } from "../../../src/harness/reproduce/trials/runner.ts";
 import { requireSelectable, selectFailure } from "../../../src/harness/reproduce/trials/selection.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
-import { parseTargetFile } from "../../../src/harness/targets/file/parse.ts";
+import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
 
 const RACE = "data race between mvcc.(*store).Put and mvcc.(*store).Range";
@@ -72,6 +74,43 @@ test("a race ends no trial, is followed by its name and time, and explains no la
   assert.deepEqual(causes, [failureName(race), "liveness failure of put"]);
 });
 
+test("a report that lacks a stack counts as the complete report of a race in its function, and as no other", () => {
+  const parts = ["data race", "data race in mvcc.(*store).Range", "data race in mvcc.(*store).Ran"].map(logged);
+  const namesOf = (...events: readonly object[]) => failuresIn(verdictWith(...events).outcome.reasons).map(failureName);
+  assert.deepEqual(namesOf(...parts, logged(RACE)), ["logged (data race in mvcc.(*store).Ran)", `logged (${RACE})`]);
+  assert.equal(namesOf(...parts).length, 3);
+});
+
+test("a logged failure does not reproduce a crash, but a crash over its report reproduces it", () => {
+  assert.equal(includesFailure([loggedWith(RACE)], crashWith(RACE)), false);
+  assert.equal(includesFailure([crashWith(RACE)], loggedWith(RACE)), true);
+});
+
+test("a bisection takes a run with another logged failure for clean, but not one with a crash", () => {
+  const kindOf = (event: object, wanted: object | null, check?: string) => {
+    const evidence = verdictWith(event).outcome.reasons;
+    return observationOf({ failures: failuresIn(evidence), doubts: [], evidence }, wanted, check).kind;
+  };
+  assert.equal(kindOf(logged(RACE), unavailable("put")), "clean");
+  assert.equal(kindOf(logged(OVERFLOW), loggedWith(RACE)), "clean");
+  assert.equal(kindOf(logged(RACE), null, "watch"), "clean");
+  assert.equal(kindOf(logged(RACE), loggedWith(RACE)), "failed");
+  assert.equal(kindOf(logged(RACE), null), "inconclusive");
+  assert.equal(kindOf(logged("data race in mvcc.(*store).Put"), loggedWith(RACE)), "inconclusive");
+  assert.equal(kindOf(crash(OVERFLOW), loggedWith(RACE)), "inconclusive");
+});
+
+test("a new target file may not drop a role's health endpoint", () => {
+  const targetWith = (keys: string) => {
+    const description = parseTargetFile(`name: a\nroles: [{ name: api, command: [a, "{client}"]${keys} }]`, "a");
+    return { kind: "target-file", roles: rolesOf(description) };
+  };
+  const checked = targetWith(", health: /health");
+  assert.deepEqual(concessionsOf(checked, targetWith("")), ["check of api's health endpoint"]);
+  assert.deepEqual(concessionsOf(targetWith(""), checked), []);
+  assert.deepEqual(concessionsOf(checked, checked), []);
+});
+
 test("an invalid pattern is refused, and a new target file may not drop one", () => {
   assert.throws(() => planWith("failOnLog: ['(']"), /failOnLog.*Invalid regular expression/);
   assert.throws(() => planWith("failOnLog: ['a|']"), /failOnLog.*matches an empty line/);
@@ -90,10 +129,11 @@ test("a build with the race detector hashes passwords cheaply, unless the plan s
   assert.equal(lastCost({ environment: { ETCD_BCRYPT_COST: "9" } }), undefined);
 });
 
-test("the race detector's slowness fails no run, but what is not a matter of time does", () => {
+test("waiver race-detector stops at what is not a matter of time, and a plan may refuse overload", () => {
   const mayOverload = (target: string) =>
     checkSettingsOf(planWith(`target: ${target}`), BUILT_IN, { events: [], durationNs: 0 }).liveness.mayOverload;
   assert.deepEqual(["etcd@3.7.5+race+instrumented", "etcd@3.7.5"].map(mayOverload).map(Boolean), [true, false]);
+  assert.equal(mayOverload("etcd@3.7.5+race\nclients: { mayOverload: false }"), false);
   const missed = { text: "< 1ms", figure: "put.a.p99", verdict: "missed", value: 9e6, unit: "ns", samples: 5000 };
   const statusOf = (result: object, isSlowed: boolean) =>
     gate(verdictWith(), [result], () => false, [], isSlowed).outcome.status;

@@ -56,6 +56,7 @@ env: {}
 keys: { count: 64 }
 seed: 7
 checks: [linearizable]
+failOnLog: [BUG]
 thresholds: [put.steady.p99 < 1s]
 `;
   assert.deepEqual(of(same), of(PLAN));

@@ -112,7 +112,7 @@ test("a crash never gets the signature of an earlier process", (t) => {
   const reasons = new CrashReasons();
   const endsWith = (line: string, crashed: boolean) => {
     appendFileSync(file, `${line}\n`);
-    return reasons.ended(file, crashed);
+    return reasons.ended(file, crashed ? { code: 2, signal: null } : null);
   };
   assert.equal(endsWith("panic: the first", true), "the first");
   assert.equal(endsWith("panic: the second", true), "the second");
@@ -130,9 +130,9 @@ test("long messages and control characters become one short line", () => {
 
 test("only the end of a large log is read, and a missing log has no signature", (t) => {
   const file = join(temporaryDirectory(t), "n1.log");
-  assert.equal(new CrashReasons().ended(file, true), null);
+  assert.equal(new CrashReasons().ended(file, { code: 2, signal: null }), null);
   writeFileSync(file, `${`${info("\u{e9}".repeat(1000))}\n`.repeat(5000)}panic: at last\n`);
-  assert.equal(new CrashReasons().ended(file, true), "at last");
+  assert.equal(new CrashReasons().ended(file, { code: 2, signal: null }), "at last");
 });
 
 test("ETCD_VERIFY's exit after a failed start has the cause of that start, and any other is a crash", () => {

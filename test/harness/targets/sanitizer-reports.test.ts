@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { siteOf } from "../../../src/harness/model/failure.ts";
 import { crashSignature, exitedOverReports } from "../../../src/harness/targets/crash-signature.ts";
-import { SanitizerReports } from "../../../src/harness/targets/sanitizer-reports.ts";
+import { haltingReport, SanitizerReports } from "../../../src/harness/targets/sanitizer-reports.ts";
 
 const logOf = (name: string): string => readFileSync(`test/harness/targets/sanitizer-logs/${name}.txt`, "utf8");
 const ENTRY = '{"level":"info","msg":"applied"}';
@@ -62,7 +62,14 @@ test("log entries between the lines of a report, and colours, do not change its 
 });
 
 test("a race is the unordered pair of its accesses, outside Go's library", () => {
-  const raft = ["runtime.growslice", "bytes.(*Buffer).Write", "go.etcd.io/raft/v3.(*raft).Step", "main.run"];
+  const raft = [
+    "runtime.growslice",
+    "bytes.(*Buffer).Write",
+    "database/sql.(*DB).Ping",
+    "log.Print",
+    "go.etcd.io/raft/v3.(*raft).Step",
+    "main.run",
+  ];
   const index = ["go.etcd.io/etcd/server/v3/mvcc.(*tree[go.shape.struct { a/b.C int }]).Get"];
   const expected = ["data race between mvcc.(*tree).Get and raft.(*raft).Step"];
   assert.deepEqual(signaturesIn(goRace(raft, index)), expected);
@@ -104,14 +111,21 @@ test("a key, value or flag that a member quotes is no report, and neither is a s
 test("a report is the signature of a crash only if it has ended the process", () => {
   assert.equal(crashSignature(logOf("asan-use-after-free")), SIGNATURES["asan-use-after-free"]);
   const race = logOf("go-race").replace(/Found .*\n/, "");
-  assert.equal(crashSignature(race), GO_RACE);
-  assert.equal(crashSignature(`${race}${ENTRY}\n`), null);
+  const haltedAt = (log: string, code: number | null, signal: NodeJS.Signals | null = null) =>
+    crashSignature(log) ?? haltingReport(log, { code, signal })?.signature;
+  assert.equal(haltedAt(race, 66), GO_RACE);
+  assert.equal(haltedAt(race, null, "SIGABRT"), GO_RACE);
+  assert.equal(haltedAt(logOf("ubsan"), 1), SIGNATURES.ubsan);
+  assert.equal(haltedAt(`${race}${ENTRY}\n`, 66), undefined);
+  assert.equal(haltedAt(race, 1), undefined);
+  for (const log of [race, logOf("ubsan")]) assert.equal(haltedAt(log, null, "SIGSEGV"), undefined);
+  for (const code of [1, 23, 66]) assert.equal(haltedAt(logOf("lsan"), code), undefined);
   assert.equal(crashSignature(`${race}panic: out of range\n`), "out of range");
 });
 
 test("only a sanitizer's summary, without a fatal message, explains an exit code", () => {
-  const explained = Object.keys(SIGNATURES).filter((name) => exitedOverReports(logOf(name)));
+  const explained = Object.keys(SIGNATURES).filter((name) => exitedOverReports(logOf(name), true));
   assert.deepEqual(explained, ["go-race", "tsan-race", "tsan-lock-order", "lsan"]);
-  assert.equal(exitedOverReports(`fatal error: no WAL\n${logOf("lsan")}`), false);
-  assert.equal(exitedOverReports(logOf("go-race").replace(/Found .*\n/, "")), false);
+  assert.equal(exitedOverReports(`fatal error: no WAL\n${logOf("lsan")}`, true), false);
+  assert.equal(exitedOverReports(logOf("go-race").replace(/Found .*\n/, ""), true), false);
 });

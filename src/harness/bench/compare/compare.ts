@@ -7,7 +7,7 @@ import { percentilesIn } from "../../metrics/thresholds.ts";
 import { preloadMs } from "../../model/data-set.ts";
 import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
+import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { whyPromisesLess } from "../../plan/concessions.ts";
@@ -219,6 +219,7 @@ class ComparisonRunner {
       pairs: this.#pairs,
       discarded: this.#discarded,
       thresholdRuns: this.#thresholdRuns,
+      isSlowed: hasRaceDetector(this.#options.b.target),
       units: this.#units,
       pairsMs: this.#series.runningMs,
     };

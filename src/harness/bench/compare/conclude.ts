@@ -29,6 +29,8 @@ export interface ComparisonFindings {
   readonly discarded: readonly SeriesRun[];
   /** The thresholds' results in each of B's runs. */
   readonly thresholdRuns: readonly (readonly ThresholdResult[])[];
+  /** Whether B has the race detector. Default: false. */
+  readonly isSlowed?: boolean;
   /** The unit of every metric that any run had. */
   readonly units: ReadonlyMap<string, MetricUnit>;
   /** The total duration of the pairs. */
@@ -55,9 +57,10 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   const judged = evaluateLimits(pairs, limits, units, findings.looks);
   const resultsOf = (index: number): readonly ThresholdResult[] =>
     findings.thresholdRuns.flatMap((run) => run[index] ?? []);
-  const concluded = findings.thresholds.map((threshold, i) =>
-    concludeThreshold(evaluateOverRuns(threshold, resultsOf(i))),
-  );
+  const concluded = findings.thresholds.map((threshold, i) => {
+    const isSlowed = findings.isSlowed === true && !resultsOf(i).some(({ beyondTiming }) => beyondTiming);
+    return concludeThreshold(evaluateOverRuns(threshold, resultsOf(i)), { isSlowed });
+  });
   const thresholds = concluded.map(({ result }) => result);
   const outcome = decideOutcome(
     [

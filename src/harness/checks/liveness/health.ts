@@ -2,18 +2,33 @@
 import type { HealthMismatch, RunEvent } from "../../model/events.ts";
 import { HEALTH_ENDPOINT } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import type { Disruptions } from "./disruptions.ts";
+import { unhealedExcuse } from "./recovery.ts";
 import type { Stalls } from "./stalls.ts";
-import { failure, seconds } from "./texts.ts";
+import { doubt, failure, seconds } from "./texts.ts";
 
-/** Returns a failure, or a doubt if a stalled host can explain it. A run without the probe has neither. */
-export function checkHealth(events: readonly RunEvent[], stalls: Stalls): readonly Evidence[] {
+/**
+ * Returns a failure, or a doubt if a stalled host, an unhealed fault or an alarm may explain it. A run without the
+ * probe has neither.
+ */
+export function checkHealth(
+  events: readonly RunEvent[],
+  disruptions: Pick<Disruptions, "unhealed">,
+  stalls: Stalls,
+): readonly Evidence[] {
   const probe = events.find((event) => event.kind === "health-probed");
   if (probe === undefined || probe.mismatches.length === 0) return [];
   const wait = { startNs: probe.startNs, endNs: probe.atNs };
-  const symptoms = probe.mismatches.map((mismatch) => symptomOf(mismatch, seconds(wait.endNs - wait.startNs)));
-  const isStalled = probe.mismatches.every(({ hasTimedOut }) => hasTimedOut) && stalls.explainsWait(wait);
-  const stuck = [{ what: HEALTH_ENDPOINT, sinceNs: wait.startNs }];
-  return [failure(stuck, symptoms, isStalled ? stalls.excuse : null, wait)];
+  const mismatches = probe.mismatches.filter(({ isAlarmUnknown }) => isAlarmUnknown !== true);
+  if (mismatches.length === 0) {
+    const members = probe.mismatches.map(({ member }) => member).join(", ");
+    const fact = `the health endpoint of ${members} failed, and the alarms that may explain it could not be listed`;
+    return [doubt("missing-data", `Liveness is inconclusive: ${fact}`)];
+  }
+  const symptoms = mismatches.map((mismatch) => symptomOf(mismatch, seconds(wait.endNs - wait.startNs)));
+  const isStalled = mismatches.every(({ hasTimedOut }) => hasTimedOut) && stalls.explainsWait(wait);
+  const excuse = unhealedExcuse(disruptions) ?? (isStalled ? stalls.excuse : null);
+  return [failure([{ what: HEALTH_ENDPOINT, sinceNs: wait.startNs }], symptoms, excuse, wait)];
 }
 
 function symptomOf({ member, isHealthy, reason }: HealthMismatch, duration: string): string {

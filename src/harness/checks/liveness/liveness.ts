@@ -126,7 +126,7 @@ export function checkLiveness(
     ...checkFloor(state.floor, disruptions.floor.recoveryNs, stalls),
     ...late.evidence,
     ...admin.found,
-    ...checkHealth(events, stallsOf(options)),
+    ...checkHealth(events, disruptions, stallsOf(options)),
     ...checkGenerator(state.drops, stalls),
   ];
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];

@@ -23,8 +23,8 @@ export function checkRecovery(
   stalls: Stalls,
 ): Evidence[] {
   const excuse = (isStalled: boolean, isProgressing = false): Excuse | null => {
-    if (disruptions.unhealed.length > 0)
-      return { waiver: "unsettled-cluster", fact: `Fault ${disruptions.unhealed.join(", ")} was not healed` };
+    const unhealed = unhealedExcuse(disruptions);
+    if (unhealed !== null) return unhealed;
     if (isProgressing) return { waiver: "unsettled-cluster", fact: "The members were still catching up" };
     return isStalled ? stalls.excuse : null;
   };
@@ -57,6 +57,12 @@ export function checkRecovery(
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
     return symptoms.length === 0 ? [] : [failure(outages, symptoms, excuse(isStalled), { startNs, endNs })];
   });
+}
+
+/** Excuses any probe after the load; null if every fault was healed. */
+export function unhealedExcuse({ unhealed }: Pick<Disruptions, "unhealed">): Excuse | null {
+  if (unhealed.length === 0) return null;
+  return { waiver: "unsettled-cluster", fact: `Fault ${unhealed.join(", ")} was not healed` };
 }
 
 /** The error of a restore that has left every member down, such as that of `snapshot restore`. Null if none has. */

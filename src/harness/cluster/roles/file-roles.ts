@@ -10,7 +10,7 @@ import { expand } from "../../targets/file/placeholders.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
 import type { CommandTemplate } from "../../targets/file/schema.ts";
 import { LaunchError } from "../cluster.ts";
-import { MemberHttp } from "../member-http.ts";
+import { requestOnce } from "../member-http.ts";
 import { MemberProbe } from "../probe.ts";
 import { exitText, pollStartup } from "../ready.ts";
 import type { Command } from "../supervisor.ts";
@@ -72,8 +72,7 @@ async function askLeader(found: FoundRole, member: RoleMember, isLogged: boolean
     return exit === null || late.aborted ? silent : { leads: exit.code === 0, text: `${leader[0]} ${exitText(exit)}` };
   }
   const { port, path } = metricsAt(found, member.instance);
-  const http = new MemberHttp(`http://${authority(member.instance.host, port)}`, {});
-  const response = await http.get(path, LEADER_TIMEOUT_MS).finally(() => http.close());
+  const response = await requestOnce(authority(member.instance.host, port), path, LEADER_TIMEOUT_MS).catch(() => null);
   if (response?.status !== 200) return { leads: null, text: `${path} could not be read` };
   const metrics = new Exposition(response.body.toString("latin1"), [leader.metric]);
   const values = metrics.series(leader.metric, leader.labels).map(({ value }) => value);

@@ -3,11 +3,12 @@
  * a new commit. A new path or checkout continues the series of the one of its kind that has gone, if there is exactly
  * one of each. A target that returns is still part of that series, unless it must stay apart from one that ran since.
  */
+import { SUFFIXES_PATTERN } from "../../model/plan.ts";
 import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { BASELINE_MIN } from "./baseline.ts";
 
 /** A path or a checkout, with its store and its suffixes. Bare `ts` and `etcd`, and releases, do not match. */
-const OWN_BUILD = /^(etcd|ts)(?:=|@git:).*?((?:\+failpoints|\+instrumented|\+race)*)$/s;
+const OWN_BUILD = new RegExp(`^(etcd|ts)(?:=|@git:).*?(${SUFFIXES_PATTERN})$`, "s");
 
 type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard">;
 

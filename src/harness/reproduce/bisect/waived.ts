@@ -1,10 +1,10 @@
 /** What a bisection forgives: evidence that is unrelated to its failure, and runs that count for neither side. */
-import type { Failure } from "../../model/failure.ts";
+import { type Failure, isPartOfRace } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import { type Evidence, isOfLogs } from "../../model/outcome.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
-import { splitName } from "../trials/selection.ts";
+import { selectFailure, splitName } from "../trials/selection.ts";
 import type { Observation } from "./record.ts";
 
 /**
@@ -16,7 +16,14 @@ export function waiveUnrelated(
   wanted: Failure | null,
   check?: string,
 ): readonly Evidence[] {
-  const isUnrelated = ({ source }: Evidence): boolean => {
+  const mayBeWanted = (logged: Failure): boolean => {
+    if (wanted === null) return selectFailure([logged], check) !== null;
+    return logged.kind === "crash" && wanted.kind === "crash" && isPartOfRace(logged.site ?? "", wanted.site ?? "");
+  };
+  const isUnrelated = (piece: Evidence): boolean => {
+    const { kind, source, failures = [] } = piece;
+    // Unlike a crash, a logged failure ends nothing, so the run has gone on to show whatever it would have.
+    if (kind === "crash") return isOfLogs(piece) && !failures.some(mayBeWanted);
     if (source?.type !== "check") return source?.type === "threshold";
     if (wanted === null) return check !== undefined && !`${splitName(check).bare} `.startsWith(`${source.name} `);
     return wanted.kind !== "violation" || wanted.check !== source.name;

@@ -112,7 +112,10 @@ export class Scenario {
     const load = {
       // Values of several sizes would write less than an activity may need.
       keys: { ...randomKeys(draw, size.count, size.bytes), valueBytes: size.bytes },
-      clients: isModest ? { ...clients, deadline: MODEST.deadline, mayOverload: false, cancel: undefined } : clients,
+      // Without `mayOverload`, availability is checked, unless the race detector slows the build down.
+      clients: isModest
+        ? { ...clients, deadline: MODEST.deadline, mayOverload: undefined, cancel: undefined }
+        : clients,
     };
     this.#drawing = drawing;
     this.#load = { open: { ratePerSecond: size.ratePerSecond }, mix: drawMix(draw, needs) };

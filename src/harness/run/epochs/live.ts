@@ -9,7 +9,7 @@ import type { EarlyEnd, StopCause } from "../../model/events.ts";
 import { EXIT } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
 import type { HistoryHeader } from "../../model/history.ts";
-import { statusOf } from "../../model/outcome.ts";
+import { isOfLogs, statusOf } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { knownSecrets } from "../../secrets/known.ts";
@@ -31,7 +31,7 @@ const STALL_REACH_NS = 15 * 60e9;
 const STALLS_MAX = 100_000;
 const STOP_REASONS: Readonly<Record<StopCause, string>> = {
   violation: "a check found a violation",
-  crash: "a member crashed or logged a failure",
+  crash: "a member crashed",
   liveness: "the cluster had a liveness failure",
   threshold: "a threshold can no longer be met",
 };
@@ -166,7 +166,9 @@ export class LiveEpochs {
       if (!this.#announced.has(subject)) journal.note(`FAIL in epoch ${epoch}: ${summary}`);
       this.#announced.add(subject);
     }
-    const cause = plan.stopEarly?.find((wanted) => failures.some(({ kind }) => kind === wanted));
+    // A member goes on after a logged failure, and a build with the race detector may log a known one at its start.
+    const stopping = failures.filter((failure) => !isOfLogs(failure));
+    const cause = plan.stopEarly?.find((wanted) => stopping.some(({ kind }) => kind === wanted));
     if (cause !== undefined) this.#endEarly(cause, `${STOP_REASONS[cause]}, and the plan has stopEarly`);
     else if (obstacle !== null) this.#endEarly("limit", obstacle);
   }

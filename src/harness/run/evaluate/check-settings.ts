@@ -86,7 +86,7 @@ function livenessOptionsOf(
     lacksPromise: roles.some((role) => promisedLoss(role, roles) === undefined),
     deadlineMs: plan.clients.deadlineMs,
     topologyRttMs: longestRttMs(plan.topology),
-    mayOverload: hasRaceDetector(plan.target) || plan.clients.mayOverload,
+    mayOverload: plan.clients.mayOverload ?? hasRaceDetector(plan.target),
     hasQuota: hasQuota(plan, registry),
     hasMemoryBudget: launchedSettings(plan, registry).hasMemoryBudget,
     starvation,

@@ -29,19 +29,26 @@ export function gate(
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
-    if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
     const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
-    return concludeThreshold(result, { isStalled: isStalled(result), caveat });
+    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, caveat });
   });
   const evidence = checked.map((threshold) => threshold.evidence);
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
 }
 
-/** A threshold's final result and its evidence. Both are inconclusive if stalls of the host explain the miss. */
+interface Circumstances {
+  readonly isStalled?: boolean;
+  /** The build has the race detector. */
+  readonly isSlowed?: boolean;
+  readonly caveat?: string | undefined;
+}
+
+/** A threshold's final result and its evidence. A miss is waived if a stalled host or a slowed build explains it. */
 export function concludeThreshold(
   result: ThresholdResult,
-  { isStalled = false, caveat }: { readonly isStalled?: boolean; readonly caveat?: string | undefined } = {},
+  { isStalled = false, isSlowed = false, caveat }: Circumstances = {},
 ): { readonly result: ThresholdResult; readonly evidence: Evidence } {
+  if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
   const evidence = thresholdEvidence(result);
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
   if (!isStalled && !isMissedInStalls)

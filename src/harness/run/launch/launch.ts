@@ -116,7 +116,7 @@ function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journa
     const atNs = journal.nowNs();
     exitsNs.set(member, atNs);
     const log = memberLogFile(folder, member);
-    const reason = reasons.ended(log, crashed) ?? explanation ?? null;
+    const reason = reasons.ended(log, crashed ? { code, signal } : null) ?? explanation ?? null;
     if (killedAfterMs !== undefined)
       journal.record({ atNs, kind: "stop-timed-out", member, afterNs: killedAfterMs * 1e6 });
     if (planned && explanation === undefined) return;

@@ -8,8 +8,8 @@ import type { Cluster, ClusterMember, LaunchedCluster } from "../../cluster/clus
 import type { HttpResponse } from "../../cluster/member-http.ts";
 import { readSection } from "../../cluster/metadata/read.ts";
 import { votersOf } from "../../faults/members/learners.ts";
-import { isRefusedCall } from "../../load/outcomes.ts";
-import { classifyError } from "../../model/etcd-errors.ts";
+import { isRefusedCall, isUnimplementedCall } from "../../load/outcomes.ts";
+import { classifyError, isLoginRefused } from "../../model/etcd-errors.ts";
 import type { HealthMismatch } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -37,7 +37,8 @@ export interface HealthQueries {
   health(): Promise<HttpResponse>;
   /** Resolves with the error of a linearizable read, or with null. */
   read(): Promise<Error | null>;
-  hasAlarm(): Promise<boolean>;
+  /** Resolves with null if the alarms cannot be listed. */
+  hasAlarm(): Promise<boolean | null>;
 }
 
 interface Waiting {
@@ -69,13 +70,23 @@ export async function verifyHealth(context: HealthContext): Promise<void> {
 
 /** Resolves with null as soon as the endpoint agrees with a read, or with the last mismatch at the timeout. */
 export async function lastingMismatch(queries: HealthQueries, waiting: Waiting): Promise<HealthMismatch | null> {
-  let last: HealthMismatch | null = null;
+  let last = await mismatchOf(queries);
+  if ((await unlessAlarmed(last, queries)) === null) return null;
   const agrees = async (): Promise<boolean> => {
     last = await mismatchOf(queries);
-    // An alarm of any member makes every member unhealthy by design, although NOSPACE leaves the reads working.
-    return last === null || (await queries.hasAlarm());
+    return last === null;
   };
-  return (await pollUntil(agrees, { ...waiting, intervalMs: POLL_MS })) ? null : last;
+  await pollUntil(agrees, { ...waiting, intervalMs: POLL_MS });
+  // An alarm may have been raised meanwhile.
+  return await unlessAlarmed(last, queries);
+}
+
+/** An alarm of any member makes every member unhealthy by design, although NOSPACE leaves the reads working. */
+async function unlessAlarmed(mismatch: HealthMismatch | null, queries: HealthQueries): Promise<HealthMismatch | null> {
+  if (mismatch === null || mismatch.isHealthy) return mismatch;
+  const hasAlarm = await queries.hasAlarm();
+  if (hasAlarm === null) return { ...mismatch, isAlarmUnknown: true };
+  return hasAlarm ? null : mismatch;
 }
 
 async function mismatchOf({ member, health, read }: HealthQueries): Promise<HealthMismatch | null> {
@@ -83,6 +94,8 @@ async function mismatchOf({ member, health, read }: HealthQueries): Promise<Heal
   // A kubelet reads only the status.
   const isHealthy = !(response instanceof Error) && response.status >= 200 && response.status < 400;
   if (isHealthy === (readError === null)) return null;
+  // The endpoint has no login, so it cannot know that the store refuses one.
+  if (readError !== null && isLoginRefused(readError.message)) return null;
   const mismatch = (text: string, hasTimedOut: boolean): HealthMismatch => {
     return { member, isHealthy, reason: text.replace(/\s+/g, " ").trim().slice(0, REASON_MAX_CHARACTERS), hasTimedOut };
   };
@@ -112,14 +125,16 @@ function queriesOf(role: LaunchedCluster, member: ClusterMember, context: Health
   };
 }
 
-async function hasAlarm(role: LaunchedCluster, member: ClusterMember, { plan }: HealthContext): Promise<boolean> {
+async function hasAlarm(role: LaunchedCluster, member: ClusterMember, context: HealthContext): Promise<boolean | null> {
+  const { plan, registry, signal } = context;
   if (whyUnlisted("alarms", plan) !== null) return false;
   const settings = { tls: role.tls, prng: namedPrng(plan.seed, "health"), user: role.logins?.operator, pinned: true };
   const client = clientOf([member.directClientEndpoint], settings);
   try {
-    return (await readSection(client, "alarms", { timeoutMs: TIMEOUT_MS })).size > 0;
-  } catch {
-    return false;
+    // This includes a login, which can take far longer than a kubelet waits.
+    return (await readSection(client, "alarms", { timeoutMs: recoveryMsOf(plan, registry), signal })).size > 0;
+  } catch (error) {
+    return isUnimplementedCall(error) ? false : null;
   } finally {
     client.close();
   }

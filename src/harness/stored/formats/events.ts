@@ -182,7 +182,15 @@ export const EVENT: Format<StoredEvent> = format(
       kind: z.literal("health-probed"),
       startNs: number,
       members: texts,
-      mismatches: z.array(z.object({ member: text, isHealthy: z.boolean(), reason: text, hasTimedOut: z.boolean() })),
+      mismatches: z.array(
+        z.object({
+          member: text,
+          isHealthy: z.boolean(),
+          reason: text,
+          hasTimedOut: z.boolean(),
+          isAlarmUnknown: z.literal(true).optional(),
+        }),
+      ),
     }),
     event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "quota", ...STOP_CAUSES]), reason: text }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),

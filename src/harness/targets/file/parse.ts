@@ -78,6 +78,7 @@ function rolesWithoutPromise({
       hasApi: isServing || role.ready === "range" || role.ready === "leader",
       hasLeader: role.ready === "leader" || role.leader !== undefined,
       ...(role.leader !== undefined && { hasLeaderProbe: true }),
+      ...(role.health !== undefined && { hasHealthEndpoint: true }),
       ...(role.managed === true && { isManaged: true }),
       hasPeers: used.includes("peers") || role.peerDialing === "redirect",
       ...(role.peerDialing === "redirect" && { isRedirected: true }),

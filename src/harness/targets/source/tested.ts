@@ -4,11 +4,11 @@
  */
 import { shellWord } from "../../../base/shell-word.ts";
 import { type BuildIdentity, commitText } from "../../model/build.ts";
-import type { GitSource, Target } from "../../model/plan.ts";
+import { BUILD_SUFFIXES, type GitSource, SUFFIXES_PATTERN, type Target } from "../../model/plan.ts";
 import { isSourceTarget } from "./spec.ts";
 
 /** The revision of a source target, up to its suffixes. */
-const REVISION = /#.+?(?=(?:\+failpoints|\+instrumented|\+race)*$)/;
+const REVISION = new RegExp(`#.+?(?=${SUFFIXES_PATTERN}$)`);
 
 /** Null unless the target is built from a repository. */
 export function gitSourceOf(target: Target): GitSource | null {
@@ -25,9 +25,9 @@ export function targetAtCommit(text: string, build: BuildIdentity | undefined): 
 /** Applies `targetAtCommit` to each word of a command line that is `target`, with whichever suffixes. */
 export function commandAtCommit(command: string, target: string, build: BuildIdentity | undefined): string {
   // A word with a revision is always quoted, because of its "#".
-  const start = (text: string): string => shellWord(text).replace(/(?:\+failpoints|\+instrumented|\+race)*'$/, "");
+  const start = (text: string): string => shellWord(text).replace(new RegExp(`${SUFFIXES_PATTERN}'$`), "");
   const pinned = start(targetAtCommit(target, build));
-  return ["'", "+failpoints", "+instrumented", "+race"].reduce(
+  return ["'", ...BUILD_SUFFIXES].reduce(
     (line, next) => line.replaceAll(`${start(target)}${next}`, () => `${pinned}${next}`),
     command,
   );

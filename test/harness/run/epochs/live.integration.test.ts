@@ -315,6 +315,15 @@ test("stopEarly ends the run at a crash only if it lists that", async (t) => {
   }
 });
 
+test("stopEarly does not end the run at a logged failure", async (t) => {
+  const run = new ScriptedRun(t, { stopEarly: ["crash"] });
+  const race = { member: "n1", signature: "data race", lines: [] };
+  run.journal.record({ atNs: run.journal.nowNs(), kind: "failure-logged", ...race });
+  await run.play("good", "good", "good");
+  assert.equal(run.ending, "");
+  assert.equal((await run.finish()).outcome.reasons[0].kind, "crash");
+});
+
 test("stopEarly ends the run within minutes of a hang, also if no fault or phase follows", async (t) => {
   const run = new ScriptedRun(t, { stopEarly: ["liveness"] });
   await run.play("good", "good");

@@ -5,6 +5,7 @@ import { checkHealth } from "../../../../src/harness/checks/liveness/health.ts";
 import { Stalls } from "../../../../src/harness/checks/liveness/stalls.ts";
 import type { HealthMismatch } from "../../../../src/harness/model/events.ts";
 import { type HealthQueries, lastingMismatch } from "../../../../src/harness/run/observe/health.ts";
+import { fault, kindOf as kindOfRun, S } from "../../checks/liveness/scenario.ts";
 
 const HEALTHY = { status: 200, body: Buffer.from('{"health":"true"}') };
 const NO_LEADER = { status: 503, body: Buffer.from('{"health":"false","reason":"RAFT NO LEADER"}\n') };
@@ -27,7 +28,7 @@ async function probe(changes: (nowMs: () => number) => Partial<HealthQueries>) {
 
 function evidenceOf(mismatch: HealthMismatch | null, starvation: readonly object[] = []) {
   const event = { kind: "health-probed", startNs: 0, atNs: 20e9, members: ["n1"], mismatches: [mismatch] };
-  return checkHealth([event], new Stalls(starvation, 10e9))[0];
+  return checkHealth([event], { unhealed: [] }, new Stalls(starvation, 10e9))[0];
 }
 
 test("agreement either way, or an alarm, ends the probe without a wait", async () => {
@@ -59,4 +60,28 @@ test("a stalled host explains timeouts, but no other response", async () => {
   assert.equal(await kindOf(() => Promise.reject(TIMEOUT)), "inconclusive");
   assert.equal(await kindOf(async () => NO_LEADER), "liveness");
   assert.equal(await kindOf(async () => ({ status: 404, body: Buffer.from("") })), "liveness");
+});
+
+test("alarms that cannot be listed are a doubt, and one that is raised during the probe counts", async () => {
+  const health = async () => NO_LEADER;
+  const unknown = await probe(() => ({ health, hasAlarm: async () => null }));
+  assert.equal(evidenceOf(unknown.mismatch).cause, "missing-data");
+  assert.equal((await probe((nowMs) => ({ health, hasAlarm: async () => nowMs() > 0 }))).mismatch, null);
+  for (const answer of [true, null]) {
+    const { mismatch } = await probe(() => ({ read: async () => TIMEOUT, hasAlarm: async () => answer }));
+    assert.equal(evidenceOf(mismatch).kind, "liveness", "no alarm explains a healthy endpoint");
+  }
+});
+
+test("a read that is refused for its login says nothing about the endpoint", async () => {
+  const refused = (message: string) => probe(() => ({ read: async () => new Error(message) }));
+  assert.deepEqual(await refused("etcdserver: invalid auth token"), { mismatch: null, waitedMs: 0 });
+  assert.equal((await refused("etcdserver: no leader")).mismatch?.isHealthy, true);
+});
+
+test("a mismatch fails the liveness check, unless a fault was not healed", () => {
+  const mismatches = [{ member: "n1", isHealthy: false, reason: "HTTP 503", hasTimedOut: false }];
+  const probed = { kind: "health-probed", startNs: 62 * S, atNs: 82 * S, members: ["n1"], mismatches } as const;
+  assert.equal(kindOfRun({ events: [...fault(5, 6), probed] }), "liveness");
+  assert.equal(kindOfRun({ events: [...fault(5, 6).slice(0, 1), probed] }), "inconclusive");
 });

@@ -111,6 +111,20 @@ test("the exit code 66 after races is a clean exit, but a crash without their su
   }
 });
 
+test("an unrequested exit is a crash, although TSan or LSan has summed up", { timeout }, async (t) => {
+  for (const [summary, crashed] of [
+    ["SUMMARY: LeakSanitizer: 128 byte(s) leaked in 2 allocation(s).", true],
+    ["ThreadSanitizer: reported 1 warnings", true],
+    // Go prints this only in place of the exit code 0.
+    ["Found 2 data race(s)", false],
+  ] as const) {
+    const { supervisor, exits } = supervise(t, ["sh", "-c", `echo "${summary}"; exit 66`]);
+    await supervisor.start();
+    await eventually(() => exits.length === 1);
+    assert.deepEqual(exits, [{ member: "n1", code: 66, signal: null, planned: false, crashed }]);
+  }
+});
+
 test("an allowed crash counts as planned, and the member stays down", { timeout }, async (t) => {
   const { supervisor, exits, clock } = supervise(t, [process.execPath, "-e", "process.exit(4)"]);
   supervisor.crashAllowed = true;

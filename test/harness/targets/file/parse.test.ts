@@ -47,6 +47,10 @@ test("each error is one line with its place and its cause", () => {
     [["name: a, command: [a]"], "must tell the program where to listen"],
     [['name: a, command: [a, "{client}", "{peers}"]'], "must listen for them on {peer}"],
     [[`${db}, peerDialing: socks5`], "roles.0.peerDialing: requires {peers}"],
+    [
+      [`${db}, ready: tcp, health: /health`, 'name: a, command: [a, "{client}"]'],
+      "roles.0.health: is compared with a linearizable",
+    ],
     [[db, db], 'roles.1.name: duplicate role name "db"'],
     [[`${db}, ready: rang`], "did you mean range?"],
     [[`${db}, env: {}`], "roles.0.env: unknown setting; did you mean environment?"],
