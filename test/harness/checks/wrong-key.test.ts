@@ -49,7 +49,7 @@ test("under the profile kubernetes, the key is named without create revisions an
   assert.equal(reasonsFor(bare, { profile: "kubernetes" }), "for d, its value should be 13, not 9");
 });
 
-test("two wrong keys, a key that nobody wrote, or a history without sums, are found and blame no key", () => {
+test("two wrong keys, a key that no client wrote, or a history without sums, are found and blame no key", () => {
   assert.match(reasonsFor([A, B, [77, 4, 4, 1], D]), /^count is 4 and should be 3/);
   assert.match(reasonsFor([A, [11, 3, 3, 2], [13, 5, 5, 2]]), /^the digest of its keys is/);
   assert.match(reasonsFor([A, [11, 3, 3, 2], D], { hasSums: false }), /^the digest of its keys is/);
