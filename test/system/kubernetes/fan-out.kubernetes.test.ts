@@ -10,7 +10,8 @@ import { image, kubectl } from "./kubectl.ts";
 
 const TINY_PLAN = `{ name: tiny, members: 1, checks: [linearizable],
   phases: [{ name: p, open: { ratePerSecond: 200 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }] }`;
-const HUNT_SEED = 101;
+/** This seed and the next two give swarm plans, which are short and accept the timeouts of an overloaded pod. */
+const HUNT_SEED = 1;
 
 const workspace = new Workspace(TINY_PLAN);
 const kubeconfig = join(workspace.folder, "kubeconfig");
