@@ -324,3 +324,10 @@ test("waiver default-check stops at a check that the plan lists, and at a violat
   equal(statusOf(unchecked, false), "INCONCLUSIVE");
   equal(statusOf({ verdict: "invalid" }, true), "FAIL");
 });
+
+test("a write in the final phase is not counted as a final read", () => {
+  const history = new HistoryBuilder()
+    .put("a", "1", 2, { at: [0, 10], phase: "final" })
+    .get("a", kv("1", 2), 2, { at: [20, 30], phase: "final" });
+  match(checkOne("linearizable", history).summary, /^1 operation on 1 key .* and 1 final read:/);
+});

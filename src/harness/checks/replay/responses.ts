@@ -35,8 +35,8 @@ export function checkResponses(replay: Replay): void {
   for (let row = 0; row < operations.length; row++) {
     if (!operations.isOk(row)) continue;
     const check = operations.isSerializable(row) ? "serializable" : "linearizable";
-    const isFinal = operations.phase.get(row) === final;
-    if (history.isNew(row)) counts[isFinal && check === "linearizable" ? "final" : check]++;
+    const isFinalRead = operations.phase.get(row) === final && operations.isGet(row);
+    if (history.isNew(row)) counts[isFinalRead && check === "linearizable" ? "final" : check]++;
     if (operations.isConditional(row)) counts.conditional++;
     if (duplicates.size > 0 && duplicates.has(row)) continue;
     const key = history.keyOf(operations.key.get(row));
@@ -45,7 +45,7 @@ export function checkResponses(replay: Replay): void {
       const details = operations.details(row);
       if (details !== undefined) checkDetails(replay, check, row, details);
     }
-    if (isFinal && operations.isGet(row)) checkFinalRead(replay, row, key);
+    if (isFinalRead) checkFinalRead(replay, row, key);
   }
   replay.exercise("linearizable", "responses", counts.linearizable);
   replay.exercise("linearizable", "final reads", counts.final);
