@@ -1,5 +1,5 @@
 /** What the members did during a run, according to their logs and the run's events. */
-import { LOST_POWER, type RunEvent } from "../model/events.ts";
+import { LOST_POWER, LOST_POWER_AT_SITE, type RunEvent } from "../model/events.ts";
 
 type Activity =
   | "compacted"
@@ -124,10 +124,19 @@ export function restartsUntil({ events }: Timeline, untilNs: number): readonly A
 
 /** Whether a fault cut the power of `member` at some time from `fromNs` to `untilNs`. */
 export function lostPower({ events }: Timeline, member: string, fromNs: number, untilNs: number): boolean {
-  return events
-    .filter((event) => event.kind === "fault-injected")
-    .filter(({ atNs }) => fromNs <= atNs && atNs <= untilNs)
-    .some(({ members, description }) => members.includes(member) && description.includes(LOST_POWER));
+  /** By fault: the members that lose power once it has reached its site. */
+  const armed = new Map<string, readonly string[]>();
+  for (const event of events) {
+    let cut: readonly string[] = [];
+    if (event.kind === "lock-sites") cut = armed.get(event.fault) ?? [];
+    if (event.kind === "fault-injected") {
+      const isAtSite = event.description.includes(LOST_POWER_AT_SITE);
+      armed.set(event.fault, isAtSite ? event.members : []);
+      if (!isAtSite && event.description.includes(LOST_POWER)) cut = event.members;
+    }
+    if (cut.includes(member) && fromNs <= event.atNs && event.atNs <= untilNs) return true;
+  }
+  return false;
 }
 
 /** When the process began that ran on `member` just before `atNs`. */

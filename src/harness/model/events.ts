@@ -323,6 +323,8 @@ export function isBookkeeping(event: RunEvent): boolean {
 
 /** How the description of an injected fault says that its members lost their unsynced data. */
 export const LOST_POWER = "lost power";
+/** How it says that this will happen at a site. The fault's `lock-sites` event then tells when it did. */
+export const LOST_POWER_AT_SITE: string = `${LOST_POWER} at`;
 
 /** When the fault `restore` began to take the cluster down; infinite in a run without one. */
 export function serviceLostNs(events: readonly RunEvent[]): number {

@@ -305,6 +305,15 @@ test("a wrong state is not lost-snapshot unless a power loss alone took that mem
     assert.doesNotMatch(causesOf([LOST, SNAPSHOT, storeLoaded(2.1, 8), ...parts], "3.7.5").join(), /etcd/);
 });
 
+test("a power loss at a site counts from when the site was reached, and not at all if it never was", () => {
+  const description = "n1 lost power at visit 1 of a random site";
+  const armed = (at: number): Part => event(at, "fault-injected", { fault: "f", members: ["n1"], description });
+  const reached = (fault: string): Part => event(3, "lock-sites", { fault, sites: ["after rename snap.Save:1"] });
+  const undone = [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), event(3.5, "member-started"), storeLoaded(4, 5)];
+  assert.deepEqual(causesOf([armed(1), reached("f"), ...undone], "3.7.5"), ["etcd lost-snapshot"]);
+  assert.doesNotMatch(causesOf([armed(2.5), reached("other"), ...undone], "3.7.5").join(), /etcd/);
+});
+
 test("a stuck handover is not 20716 after few or gradual cancellations, or those at the end of the load", () => {
   for (const parts of [
     abandonedWaits(128, 3),
