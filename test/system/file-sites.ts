@@ -73,13 +73,14 @@ function visitsBySite(control: ControlFile): ReadonlyMap<string, number> {
 
 /** The moments, such as "after rename", that a line of strace stands for. */
 function momentsOf(line: string): readonly string[] {
-  const [, name, result] = /^(\w+)\(.*\) += (-?\d+)/.exec(line) ?? [];
+  const [, name, result] = /^(\w+)\(.*\) += (-?\d+|\?)/.exec(line) ?? [];
   if (name === undefined || (name === "openat" && !/O_CREAT|O_TRUNC/.test(line))) return [];
   const opened = line.includes("O_CREAT") ? "create" : "truncate";
   const call = name === "openat" ? opened : (CALL_OF[name] ?? name);
   // The log is /dev/null, and its syncs are no sites.
   if (line.includes("</dev/null>")) return [];
-  return Number(result) < 0 ? [`before ${call}`] : [`before ${call}`, `after ${call}`];
+  // A call that was under way at the exit has no result.
+  return result === "?" || Number(result) < 0 ? [`before ${call}`] : [`before ${call}`, `after ${call}`];
 }
 
 function totals(counts: Iterable<readonly [string, number]>): Readonly<Record<string, number>> {
@@ -99,8 +100,11 @@ test("the file sites are visited as often as strace sees their calls, and a plan
     child.kill("SIGTERM");
     await exited;
   }
-  const traces = readdirSync(folder).filter((name) => name.startsWith("trace."));
-  const traced = traces.flatMap((name) => readFileSync(join(folder, name), "utf8").split("\n")).flatMap(momentsOf);
+  const traces = (): readonly string[] =>
+    readdirSync(folder).flatMap((name) => (name.startsWith("trace.") ? readFileSync(join(folder, name), "utf8") : []));
+  // strace is another process, and outlives etcd.
+  assert.ok(await pollUntil(() => traces().every((trace) => trace.endsWith("+++\n")), POLLING));
+  const traced = traces().flatMap((trace) => trace.split("\n").flatMap(momentsOf));
   const sites = [...visitsBySite(control)];
   const visited = sites.flatMap(([name, visits]) => {
     const [moment] = /^(before|after) \w+/.exec(name) ?? [];

@@ -127,7 +127,7 @@ export class ControlFile {
   /** Throws if `RULES_MAX` rules are in force. */
   arm(action: SiteAction): SiteRule {
     const index = Array.from({ length: RULES_MAX }, (_, i) => i).find((i) => !this.#armed.has(i));
-    if (index === undefined) throw new Error(`${RULES_MAX} other faults act on this member's lock sites`);
+    if (index === undefined) throw new Error(`${RULES_MAX} other faults act on this member's sites`);
     const at = ruleOffset(index);
     const hashes = (action.sites ?? []).map(siteHash);
     const rule = Buffer.alloc(RULE.bytes);

@@ -4,7 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { SiteRule, SiteSelection, SiteStop } from "../../cluster/instruments.ts";
-import { LOST_POWER } from "../../model/events.ts";
+import { LOST_POWER_AT_SITE } from "../../model/events.ts";
 import { type Fault, MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -34,8 +34,10 @@ const EXIT_TIMEOUT_MS = 10_000;
 const DESCRIBED_FRAMES = 3;
 /** The share of the fault's duration after which any site will do. A pause needs the rest to outlast an election. */
 const SELECTIVE_SHARE: Readonly<Record<SiteStop, number>> = { process: 0.7, goroutine: 0.5 };
-/** The share of that time in which only the preferred sites will do. No other site can stand in for a file site. */
-const PREFERRED_SHARE = { locks: 0.6, files: 0.95 } as const;
+/** The share of that time in which only the preferred sites will do. */
+const PREFERRED_SHARE = 0.6;
+/** How long after its end a kill that has waited for file sites in vain waits for any other site. */
+const LAST_RESORT_MS = 1000;
 
 interface Settings extends SiteOwner {
   readonly member: MemberChoice | typeof SPARE;
@@ -150,14 +152,12 @@ function sweep(untried: readonly string[]): Partial<Settings> {
 
 async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext): Promise<StatedFault> {
   const { member: choice, site, prefer, visit, restart = false, powerLoss = false } = fault;
-  const { cluster, prng, durationMs, undo, metric, recordSites } = context;
+  const { cluster, prng, durationMs, interrupted, undo, metric, recordSites } = context;
   const { members, who, files } = await chooseInstrumented(choice, context);
   const [file] = files.values();
   assert(file !== undefined, "a role or a name stands for one member");
   const seed = prng.uint32();
-  const startMs = nodeClock.monotonicMs();
-  const select = (rule: SiteRule): void => {
-    const progress = (nodeClock.monotonicMs() - startMs) / (SELECTIVE_SHARE[stop] * durationMs);
+  const select = (rule: SiteRule, progress: number): void => {
     const selection = randomSelection(fault, progress, seed);
     rule.select(selection ?? { seed, chance: 1 });
     if (selection !== null) rule.allowAllSites();
@@ -165,16 +165,20 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
   const rule = await armOn(members, fault, context, () => {
     const armed = file.arm({ stop, visit, sites: site === undefined ? prefer : [site] });
     undo(async () => armed.disarm());
-    select(armed);
+    select(armed, 0);
     return armed;
   });
+  // The duration does not include the restart.
+  const startMs = nodeClock.monotonicMs();
+  // A crash at a lock tests little of what one at a file site would, so it only saves the fault from being unverified.
+  const waitsToEnd = stop === "process" && site === undefined && prefer?.every(isFileSite) === true;
   const selectUntilStopped = (): boolean => {
-    select(rule);
+    if (!waitsToEnd) select(rule, (nodeClock.monotonicMs() - startMs) / (SELECTIVE_SHARE[stop] * durationMs));
     return rule.hasFired();
   };
   const where = `visit ${visit} of ${site === undefined ? "a random site" : abridged(site)}`;
-  const killed = `${who} ${powerLoss ? LOST_POWER : "is killed"}`;
-  const what = stop === "process" ? killed : `a goroutine of ${who} is paused`;
+  const killed = `${who} ${powerLoss ? LOST_POWER_AT_SITE : "is killed at"}`;
+  const what = stop === "process" ? killed : `a goroutine of ${who} is paused at`;
   return {
     members,
     consequence: {
@@ -182,9 +186,13 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
       ...((stop === "process" || restart) && { members }),
       ...(stop === "goroutine" && { impaired: members }),
     },
-    description: `${what} at ${where}${restart ? ", after a restart" : ""}`,
+    description: `${what} ${where}${restart ? ", after a restart" : ""}`,
     async sustain(ended) {
       await pollUntil(selectUntilStopped, { ...POLLING, signal: ended });
+      if (waitsToEnd && !rule.hasFired()) {
+        select(rule, 1);
+        await pollUntil(rule.hasFired, { ...POLLING, timeoutMs: LAST_RESORT_MS, signal: interrupted });
+      }
       rule.select({ seed, chance: 0 });
       if (!rule.hasFired()) throw new Error(`${who} did not reach ${where}`);
       // An exit that is seen after the fault has ended would pass for a kill from outside.
@@ -214,7 +222,7 @@ export function randomSelection(
   progress: number,
   seed: number,
 ): SiteSelection | null {
-  const start = prefer === undefined ? 0 : PREFERRED_SHARE[prefer.every(isFileSite) ? "files" : "locks"];
+  const start = prefer === undefined ? 0 : PREFERRED_SHARE;
   if (site !== undefined || progress < start) return null;
   const heat = (progress - start) / (1 - start);
   return heat >= 1 ? { seed, chance: 1 } : { seed, chance: 1 / 8, visitsMax: visit * Math.ceil(4096 ** heat) };

@@ -95,9 +95,10 @@ export function recordedSites(events: readonly RunEvent[]): readonly string[] {
 /** As a list of sites, this stands for all file sites. */
 export const FILE_SITES: readonly string[] = FILE_MOMENTS;
 
-/** Takes a site's whole name. */
+/** Whether the name, or the part of one, stands for file sites only. */
 export function isFileSite(name: string): boolean {
-  return FILE_MOMENTS.some((moment) => name.startsWith(`${moment} `));
+  const [word] = name.split(" ", 1);
+  return FILE_MOMENTS.some((moment) => moment === word) || FILE_CALLS.some((call) => call === word);
 }
 
 /** The start of a site's name, with at most `max` functions. It stands for the sites of all further callers. */

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { CERTAIN, CONTROL, CONTROL_VARIABLE, RULE, SITE, siteHash } from "../../../../src/base/control-file.ts";
+import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { MemberInstruments } from "../../../../src/harness/cluster/instruments.ts";
 import { DELAY_LOCKS } from "../../../../src/harness/faults/kinds/delay-locks.ts";
 import { KILL_AT_LOCK, randomSelection } from "../../../../src/harness/faults/kinds/stop-at-lock.ts";
@@ -166,8 +167,28 @@ test("a stop waits for its preferred sites first, then for a rare one, and at la
   assert.equal(randomSelection(settings, 0.5, 7), null);
   assert.deepEqual(randomSelection(settings, 0.6, 7), { seed: 7, chance: 1 / 8, visitsMax: 1 });
   assert.deepEqual(randomSelection(settings, 1, 7), { seed: 7, chance: 1 });
-  assert.equal(randomSelection({ ...settings, prefer: ["after rename wal.Create:1"] }, 0.9, 7), null);
   assert.equal(randomSelection({ member: "n1", visit: 1, site: SITES[0] }, 2, 7), null);
+});
+
+test("a kill waits for file sites until it ends, and only then takes any site", async (t) => {
+  const { cluster, file, word, act } = await setup(t);
+  const prefer = ["before", "rename wal.Create"];
+  const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 1, prefer }, cluster);
+  const effect = await fault.effect;
+  const clock = t.mock.method(nodeClock, "monotonicMs", () => Number.MAX_SAFE_INTEGER / 2);
+  const ended = new AbortController();
+  const sustained = effect.sustain?.(ended.signal);
+  await setImmediate();
+  assert.equal(word(CONTROL.rules + RULE.listedCount), prefer.length);
+  ended.abort();
+  await setImmediate();
+  assert.equal(word(CONTROL.rules + RULE.listedCount), 0);
+  clock.mock.restore();
+  act(RULE.stoppedAt, 1);
+  file.acceptKill();
+  await sustained;
+  assert.deepEqual(fault.sites, [SITES[0]]);
+  await fault.heal();
 });
 
 test("for shrinking, the faults pin the sites of their events", () => {
