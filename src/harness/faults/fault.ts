@@ -51,6 +51,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   usesEmbeddedProxy?(settings: Partial<Settings>): boolean;
   /** @internal For a fault that has the setting `as`: whether it needs the packet filter of a private network. */
   dropsPackets?(settings: Settings): boolean;
+  /** @internal Whether the fault only records what the members do, so that a hunt does not count it as one. */
+  onlyObserves?(settings: Settings): boolean;
   /** Called before the run. Returns why the fault is impossible with these builds, or null if it is possible. */
   refuse?(settings: Settings, builds: ClusterBuilds): string | null;
   /**

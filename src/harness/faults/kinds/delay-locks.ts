@@ -20,6 +20,7 @@ import {
   validateOwner,
   whyNotInstrumented,
 } from "../members/instrumented.ts";
+import { KILL } from "./kill.ts";
 
 const SLEEP_MAX_MS = 2000;
 /** How long one random selection of sites lasts. */
@@ -71,6 +72,7 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
     settings: (draw) => ({ sleep: draw.duration(5, 80), percent: draw.integer(4, 20) }),
   },
   usesInstruments: () => true,
+  onlyObserves: ({ sleep }) => sleep === 0,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
   validate: validateOwner,
   refuse: (_, builds) => whyNotInstrumented("lock-sites", builds),
@@ -78,6 +80,11 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
     const sites = recordedSites(events);
     return sites.length === 0 || fault.sleep === 0 ? null : { ...fault, sites: shortened(sites) };
   },
+  // A kill of all members would be an outage for the whole duration.
+  onStock: (fault) =>
+    fault.restart === true && fault.member !== "all"
+      ? { kind: KILL.name, member: fault.member }
+      : { ...fault, kind: "delay-locks" },
   async inject(fault, context) {
     const { member: choice, sleep: sleepMs, percent, sites, restart = false } = fault;
     const { prng, undo, metric, recordSites } = context;

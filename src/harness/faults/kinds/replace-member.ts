@@ -40,7 +40,12 @@ export const REPLACE_MEMBER: BuiltInFault<ReplaceMember> = {
     activities: [
       CHANGING_MEMBERS,
       // The new member has the name of the old one, so other faults can aim at its first start.
-      { ...CHANGING_MEMBERS, name: JOINING, settings: (draw, member) => ({ member, learner: draw.chance(0.5) }) },
+      {
+        ...CHANGING_MEMBERS,
+        name: JOINING,
+        replacesMember: true,
+        settings: (draw, member) => ({ member, learner: draw.chance(0.5) }),
+      },
     ],
   },
   minMembers: () => 3,

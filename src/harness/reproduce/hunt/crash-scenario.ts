@@ -6,7 +6,6 @@
 import type { FaultKind } from "../../faults/fault.ts";
 import { DELAY_LOCKS } from "../../faults/kinds/delay-locks.ts";
 import { KILL } from "../../faults/kinds/kill.ts";
-import { JOINING } from "../../model/activities.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { isFileTarget, memberNames, type Plan, roleOf, TRIGGER_MEMBER } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -28,10 +27,12 @@ const ACTIVITY_MS = 2000;
 /** The time for the entries that leave a member behind the others' logs. */
 const FALLING_BEHIND_MS = 7000;
 const CHANGES_MS = 1500;
+/** A plan that sweeps begins no further round after this time. */
+const SWEEP_MS = 35_000;
 /** The time for a crashed member to start again. */
-const START_MS = 1500;
-/** The most rounds of a plan that sweeps, which keeps it below a minute. */
-const SWEEP_ROUNDS_MAX = { quick: 6, slow: 3 } as const;
+const START_MS = 1000;
+/** How long `replace-member` may take to keep the old member down itself. */
+const HANDOVER_MS = 700;
 /** With these settings, `delay-locks` records every site that its member visits, and delays nothing. */
 const SURVEY = { sleep: "0s", percent: 100 };
 
@@ -44,7 +45,7 @@ export interface CrashAim {
   readonly crashesAtSites?: number;
 }
 
-/** What the phases of one plan have in common. */
+/** What the phases of one round have in common. */
 interface Subject {
   readonly scenario: Scenario;
   readonly source: Source;
@@ -67,17 +68,26 @@ export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   const scenario = new Scenario(drawing, { members, sources: [...changing, source], flags: FLAGS });
   const names = memberNames(scenario.draw.members);
   const member = prng.pick(names);
-  // If all members do the work, a sweep crashes each at a site of its own.
-  const victims = aim.crashesAtSites !== undefined && isQuick(source) ? names : [member];
-  const subject = { scenario, source, member, victims };
-  const rounds = roundsOf(aim, subject);
+  const isSweep = aim.crashesAtSites !== undefined;
+  const subjectOf = (round: number): Subject => {
+    // A further replacement of the same member would wipe what its crash left.
+    const index = names.indexOf(member) + (source.activity.replacesMember ? round : 0);
+    const [first = member, second = member] = [index, index + 1].map((i) => names[i % names.length]);
+    // If all members do the work, a sweep crashes two, each at a site of its own. A third would have no quorum.
+    const victims = isSweep && isQuick(source) && second !== first ? [first, second] : [first];
+    return { scenario, source, member: first, victims };
+  };
+  const rounds = Math.min(roundsOf(aim, subjectOf(0)), source.activity.replacesMember ? names.length - 1 : Infinity);
   // A random time rarely falls between two steps of a change on disk.
   const weighted = kinds.flatMap((kind) => (actsAtSite(kind) ? [kind, kind, kind, kind] : [kind]));
-  for (let round = 1; round <= rounds; round++) {
-    addCrash(subject, prng.pick(weighted), round === 1 ? FAULT_PHASE : `crash-${round}`);
-    addChanges(subject, changes, `changes-${round}`, drawing);
+  let elapsedMs = 0;
+  for (let round = 1; round <= rounds && (!isSweep || elapsedMs < SWEEP_MS); round++) {
+    elapsedMs += addCrash(subjectOf(round), prng.pick(weighted), round === 1 ? FAULT_PHASE : `crash-${round}`);
+    elapsedMs += addChanges(subjectOf(round), changes, `changes-${round}`, drawing);
   }
-  addRepetition(subject);
+  // One member is enough to record the sites, and the others keep the cluster serving.
+  const last = subjectOf(0);
+  addRepetition({ ...last, victims: [last.member] });
   return scenario.finish(true);
 }
 
@@ -88,7 +98,7 @@ function isQuick(source: Source): boolean {
 
 function roundsOf({ rounds, crashesAtSites }: CrashAim, { scenario, source, victims }: Subject): number {
   if (crashesAtSites === undefined) return rounds ?? (isQuick(source) ? scenario.draw.integer(1, 3) : 1);
-  return Math.min(Math.ceil(crashesAtSites / victims.length), SWEEP_ROUNDS_MAX[isSnapshot(source) ? "slow" : "quick"]);
+  return Math.ceil(crashesAtSites / victims.length);
 }
 
 function actsAtSite({ ranges }: FaultKind): boolean {
@@ -104,12 +114,30 @@ function windowOf({ own }: Source, phase: string): Window {
   return { phase, atMs: own?.afterMs === undefined ? LEAD_MS : own.afterMs - LEAD_MS, durationMs: ACTIVITY_MS };
 }
 
-function addCrash(subject: Subject, kind: FaultKind, phase: string): void {
+/** Returns the phase's duration. */
+function addCrash(subject: Subject, kind: FaultKind, phase: string): number {
   const { scenario, source } = subject;
   const window = windowOf(source, phase);
   const crashedMs = actsAtSite(kind) ? addAtSites(subject, kind, {}, window) : addTimedCrash(subject, kind, window);
-  // The next phase needs a leader, which members that were down elect within two timeouts.
-  scenario.addPhase(phase, crashedMs + START_MS + 2 * scenario.electionTimeoutMs);
+  // The next phase needs a leader.
+  const durationMs = crashedMs + START_MS + electionMsOf(scenario);
+  scenario.addPhase(phase, durationMs);
+  return durationMs;
+}
+
+/** Members elect a leader within two timeouts. */
+function electionMsOf({ electionTimeoutMs }: Scenario): number {
+  return 500 + 2 * electionTimeoutMs;
+}
+
+/**
+ * Kills a member that is about to be replaced, or a fault at its sites would act on the old process, whose disk is then
+ * wiped. Returns the window in which to replace it.
+ */
+function addFailure(scenario: Scenario, member: string, window: Window): Window {
+  const electionMs = electionMsOf(scenario);
+  scenario.add(KILL, { member }, { ...window, durationMs: electionMs + HANDOVER_MS });
+  return { ...window, atMs: window.atMs + electionMs };
 }
 
 /** Brings the activity about, with a fault armed at its sites. Returns when that will end, in the time of its phase. */
@@ -117,8 +145,10 @@ function addAtSites(
   { scenario, source, member, victims }: Subject,
   kind: FaultKind,
   settings: object,
-  window: Window,
+  earliest: Window,
 ): number {
+  const { replacesMember = false } = source.activity;
+  const window = replacesMember ? addFailure(scenario, member, earliest) : earliest;
   const atStart = source.activity.shownBy === "start" ? kind.ranges?.atStart : undefined;
   if (atStart !== undefined) {
     for (const victim of victims) scenario.aimAt(source, kind, { member: victim, ...settings, ...atStart }, window);
@@ -128,7 +158,7 @@ function addAtSites(
   // A fault whose only attempt met the crash would count as unverified, so one that repeats gets a head start.
   const atMs = moment.before.atMs + (repeats(source) ? 400 : 0);
   // A member needs some time to reconnect before it is sent a snapshot, and to be removed before it joins.
-  const durationMs = isSnapshot(source) || source.name === JOINING ? 2 * ACTIVITY_MS : ACTIVITY_MS;
+  const durationMs = isSnapshot(source) || replacesMember ? 2 * ACTIVITY_MS : ACTIVITY_MS;
   const armed = { ...window, after: moment.before.after, atMs, durationMs };
   for (const victim of victims)
     scenario.aimAt(source, kind, { member: victim === member ? moment.member : victim, ...settings }, armed);
@@ -160,17 +190,18 @@ function victimOf({ scenario, source }: Subject, { member }: Moment): string {
   return repeats(source) && scenario.draw.chance(0.25) ? "all" : member;
 }
 
+/** Returns the phase's duration. */
 function addChanges(
   { scenario, source, member }: Subject,
   changes: readonly Source[],
   phase: string,
   { prng }: Drawing,
-): void {
+): number {
   const { draw } = scenario;
   const classes = scenario.classes.filter((name) => OPERATIONS[name].request !== "get" || name === "get-linearizable");
   // A new leader repeats at once what the old one would not.
   const needsLeader = source.activity.isOncePerLeader === true;
-  const electionMs = needsLeader ? 500 + 2 * scenario.electionTimeoutMs : 0;
+  const electionMs = needsLeader ? electionMsOf(scenario) : 0;
   scenario.addPhase(phase, CHANGES_MS + electionMs, Object.fromEntries(classes.map((name) => [name, 1])));
   for (const change of changes) {
     if (change.fault === undefined) continue;
@@ -179,6 +210,7 @@ function addChanges(
       scenario.add(change.fault, written, { phase, atMs: 0, durationMs: CHANGES_MS });
   }
   if (needsLeader) scenario.add(KILL, { member: "leader" }, { phase, atMs: CHANGES_MS, durationMs: 10 });
+  return CHANGES_MS + electionMs;
 }
 
 /** On a build with sites, the sweep learns here which of them the activity reaches. */

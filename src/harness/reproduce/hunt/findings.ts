@@ -17,10 +17,18 @@ import { workloadKey } from "../../model/workload-keys.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
+import { disturbances } from "../trials/coverage.ts";
 import { problemKey, type TrialProblem } from "../trials/problems.ts";
 import { type Pair, pairKey, type RunPairs } from "./pairs.ts";
 import type { Surveys } from "./site-surveys.ts";
-import { afterRun, type RunSites, type SiteRecord, type SweepProgress, sweepProgress } from "./site-sweep.ts";
+import {
+  afterRun,
+  fileSweepProgress,
+  type RunSites,
+  type SiteRecord,
+  type SweepProgress,
+  sweepProgress,
+} from "./site-sweep.ts";
 
 /** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
 const KEPT_MIN = 0.1;
@@ -65,7 +73,7 @@ const stored = z.object({
   surveys: z
     .object({
       activities: z.record(z.string(), z.object({ surveys: z.int().nonnegative(), misses: z.int().nonnegative() })),
-      sites: z.record(lockSite, z.record(z.string(), z.int().nonnegative())),
+      sites: z.record(lockSite, z.record(z.string(), z.number().nonnegative())),
     })
     .optional(),
   pairs: z.record(z.string(), z.object({ tried: z.int().nonnegative(), met: z.int().nonnegative() })).optional(),
@@ -144,8 +152,13 @@ export class HuntMemory {
     return sweepProgress(this.#now, this.#registry.faults);
   }
 
-  addSites(sites: RunSites): void {
-    this.#now = { ...this.#now, ...afterRun(this.#now, sites) };
+  get fileSweeps(): readonly SweepProgress[] {
+    return fileSweepProgress(this.#now, this.#registry.faults);
+  }
+
+  /** `isConclusive` says that the run would have shown any damage that its crashes did. */
+  addSites(sites: RunSites, isConclusive: boolean): void {
+    this.#now = { ...this.#now, ...afterRun(this.#now, sites, isConclusive) };
   }
 
   addPairs({ tried, met }: RunPairs): void {
@@ -220,10 +233,10 @@ export class HuntMemory {
   }
 
   #ingredientsOf(plan: Plan): readonly string[] {
-    const { faults, phases, clients } = plan;
+    const { phases, clients } = plan;
     const { watchFrom = "next", progressEveryMs = null, users = 0 } = clients;
     const all = [
-      ...faults.flatMap(({ fault, until }) => [
+      ...disturbances(plan, this.#registry).flatMap(({ fault, until }) => [
         `fault ${fault.kind}`,
         ...(until === undefined ? [] : [`until ${until}`]),
       ]),

@@ -67,8 +67,10 @@ export interface HuntResult {
    */
   readonly idle: readonly string[];
   readonly coverage: readonly Coverage[];
-  /** How far this hunt and the earlier ones have come through the sites. Absent if none is known. */
+  /** How far this hunt and the earlier ones have come through the lock sites. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
+  /** The same for the file sites. */
+  readonly fileSweeps?: readonly SweepProgress[];
   /** How many pairs the hunt can draw, and those that have met in none of its runs or of the earlier hunts'. */
   readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
   /** The evidence of all runs. */
@@ -103,11 +105,12 @@ export class HuntTally {
   get result(): HuntResult {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
-    const { sweeps } = this.#findings;
+    const { sweeps, fileSweeps } = this.#findings;
     const unmet = this.#pairs.filter((pair) => !this.#findings.hasMet(pair));
     return {
       ...this.#counts,
       ...(sweeps.length > 0 && { sweeps }),
+      ...(fileSweeps.length > 0 && { fileSweeps }),
       ...(this.#pairs.length > 0 && { pairs: { possible: this.#pairs.length, unmet } }),
       groups: this.#groups.all,
       kinds,
@@ -139,7 +142,6 @@ export class HuntTally {
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
     this.#findings.add(one.plan, found);
-    if (one.sites !== undefined) this.#findings.addSites(one.sites);
     if (one.pairs !== undefined) {
       this.#findings.addPairs(one.pairs);
       this.#pairs = one.pairs.possible;
@@ -147,6 +149,9 @@ export class HuntTally {
     const foundAfterMs = Math.round(elapsedMs);
     const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
     const groups = this.#groups.add(one, foundAfterMs);
+    // A waived bug may have ended the run, or hide what else went wrong.
+    const isConclusive = one.doubts.length === 0 && !groups.some(({ isWaived }) => isWaived);
+    if (one.sites !== undefined) this.#findings.addSites(one.sites, isConclusive);
     this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
       ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),

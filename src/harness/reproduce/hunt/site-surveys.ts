@@ -4,10 +4,13 @@
  */
 import { sum } from "../../../base/sum.ts";
 
+/** An activity no longer counts as reaching a site whose reach has fallen below this. */
+const REACH_MIN = 0.1;
+
 export interface Surveys {
-  /** By activity: the number of its surveys, and of its latest plans that crashed at no new file site. */
+  /** By activity: the number of its surveys, and of the sweep's latest plans that tried no further file site. */
   readonly activities: Readonly<Record<string, { readonly surveys: number; readonly misses: number }>>;
-  /** By site and activity: the number of surveys that saw it. */
+  /** By site and activity: its `reachOf`. */
   readonly sites: Readonly<Record<string, Readonly<Record<string, number>>>>;
 }
 
@@ -19,26 +22,34 @@ export interface Survey {
   readonly sites: readonly string[];
 }
 
-/** Adds a plan's survey, and forgets the sites that are no longer known. */
+/** Adds a plan's survey, and forgets the sites that are no longer known or reached. */
 export function withSurvey(
   earlier: Surveys,
   { activity, sites: seen }: Survey,
-  isMiss: boolean,
+  misses: number,
   isKnown: (site: string) => boolean,
 ): Surveys {
-  const { surveys = 0, misses = 0 } = earlier.activities[activity] ?? {};
-  const sites = new Map(Object.entries(earlier.sites));
-  for (const site of seen) sites.set(site, { ...sites.get(site), [activity]: (sites.get(site)?.[activity] ?? 0) + 1 });
-  const counts = { surveys: surveys + Number(seen.length > 0), misses: isMiss ? misses + 1 : 0 };
-  return {
-    activities: { ...earlier.activities, [activity]: counts },
-    sites: Object.fromEntries([...sites].filter(([site]) => isKnown(site))),
-  };
+  const surveys = earlier.activities[activity]?.surveys ?? 0;
+  const activities = { ...earlier.activities, [activity]: { surveys: surveys + Number(seen.length > 0), misses } };
+  if (seen.length === 0) return { ...earlier, activities };
+  const isSeen = new Set(seen);
+  const sites: Record<string, Readonly<Record<string, number>>> = {};
+  for (const site of new Set([...Object.keys(earlier.sites), ...seen])) {
+    const now = Number(isSeen.has(site));
+    const reach = surveys === 0 ? now : (reachOf(earlier, site, activity) + now) / 2;
+    const { [activity]: _, ...others } = earlier.sites[site] ?? {};
+    const reaches = reach < REACH_MIN ? others : { ...others, [activity]: Number(reach.toFixed(2)) };
+    if (isKnown(site) && Object.keys(reaches).length > 0) sites[site] = reaches;
+  }
+  return { activities, sites };
 }
 
-/** The share of the activity's surveys that saw the site. */
-export function reachOf({ activities, sites }: Surveys, site: string, activity: string): number {
-  return (sites[site]?.[activity] ?? 0) / (activities[activity]?.surveys || 1);
+/**
+ * How surely the activity reaches the site, from 0 to 1. The latest survey counts as much as all earlier ones, because
+ * a site's name has line numbers, which change with the build.
+ */
+export function reachOf({ sites }: Surveys, site: string, activity: string): number {
+  return sites[site]?.[activity] ?? 0;
 }
 
 /** How much more surely this activity reaches the site than the others do. At most 0 for a site that all reach. */

@@ -8,7 +8,6 @@ import { SITES_MAX } from "../../../base/control-file.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type { Prng } from "../../../base/prng.ts";
 import { sum } from "../../../base/sum.ts";
-import { DELAY_LOCKS } from "../../faults/kinds/delay-locks.ts";
 import { POWER_LOSS } from "../../faults/kinds/power-loss.ts";
 import { KILL_AT_LOCK } from "../../faults/kinds/stop-at-lock.ts";
 import { shuffled } from "../../faults/members/choose.ts";
@@ -45,7 +44,12 @@ interface Sweep {
 
 /** What one run adds to that. */
 export interface RunSites {
+  /** A file site at which a member crashed is listed here without that kind. */
   readonly acted: SiteRecord;
+  /** The crashes at file sites after which the data changed. They count once the run has been found conclusive. */
+  readonly crashed: SiteRecord;
+  /** Whether the sweep asked for the plan. */
+  readonly isSwept: boolean;
   /** Absent unless its aim was a crash on a build with sites. */
   readonly survey?: Survey | undefined;
 }
@@ -53,7 +57,6 @@ export interface RunSites {
 /** How far one kind of fault has come through the lock sites, or through the file sites. */
 export interface SweepProgress {
   readonly kind: string;
-  readonly isOfFiles?: true;
   readonly tried: number;
   readonly untried: readonly string[];
 }
@@ -65,22 +68,44 @@ interface Crashes {
 }
 
 export function sitesOfRun(
-  { plan, aim }: { readonly plan: Pick<Plan, "faults">; readonly aim: Aim },
+  { plan, aim }: { readonly plan: Pick<Plan, "faults" | "phases">; readonly aim: Aim },
   events: readonly RunEvent[],
   ground: Ground,
 ): RunSites {
   let acted: SiteRecord = {};
+  let crashed: SiteRecord = {};
   const surveyed = new Set<string>();
   for (const event of events) {
     if (event.kind !== "lock-sites") continue;
     const planned = plan.faults.find(({ name }) => name === event.fault);
-    const kinds = planned === undefined ? [] : [recordedKind(planned.fault)];
-    acted = mergeSites(acted, Object.fromEntries(event.sites.map((site) => [site, kinds])));
-    if (planned?.fault.kind !== DELAY_LOCKS.name || activityOf(planned, ground) === null) continue;
-    for (const site of event.sites) surveyed.add(site);
+    const kind = ground.registry.faults.find(({ name }) => name === planned?.fault.kind);
+    const record = (kinds: readonly string[]): SiteRecord =>
+      Object.fromEntries(event.sites.map((site) => [site, kinds]));
+    if (planned === undefined || kind === undefined) {
+      acted = mergeSites(acted, record([]));
+      continue;
+    }
+    const isAimed = activityOf(planned, ground) !== null;
+    const isFileCrash = kind.ranges?.crashes === true && event.sites.every(isFileSite);
+    const tried = record([recordedKind(planned.fault)]);
+    acted = mergeSites(acted, isFileCrash ? record([]) : tried);
+    if (isFileCrash && isAimed && hasChangedAfter(planned, plan, events)) crashed = mergeSites(crashed, tried);
+    if (isAimed && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
   }
-  if (aim.kind !== "crash" || !hasSites(ground)) return { acted };
-  return { acted, survey: { activity: aim.activity, sites: [...surveyed] } };
+  if (aim.kind !== "crash" || !hasSites(ground)) return { acted, crashed, isSwept: false };
+  const survey = { activity: aim.activity, sites: [...surveyed] };
+  return { acted, crashed, isSwept: aim.crashesAtSites !== undefined, survey };
+}
+
+/** Whether the faults that change the data after this crash of a scenario, in its next phase, all took effect. */
+function hasChangedAfter(
+  crash: PlannedFault,
+  plan: Pick<Plan, "faults" | "phases">,
+  events: readonly RunEvent[],
+): boolean {
+  const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
+  const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
+  return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));
 }
 
 function recordedKind(fault: Fault): string {
@@ -92,14 +117,21 @@ function hasSites(ground: Ground): boolean {
 }
 
 /** The fields of the sweep that the run changes. */
-export function afterRun({ lockSites: earlier = {}, surveys = NO_SURVEYS }: Sweep, { acted, survey }: RunSites): Sweep {
-  const lockSites = mergeSites(earlier, acted);
+export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sweep {
+  const { lockSites: earlier = {}, surveys = NO_SURVEYS } = sweep;
+  const { acted, survey, isSwept } = run;
+  const crashed = isConclusive ? run.crashed : {};
+  const lockSites = mergeSites(mergeSites(earlier, acted), crashed);
   const changed = Object.keys(acted).length > 0 ? { lockSites } : {};
   if (survey === undefined) return changed;
-  const isProgress = Object.entries(acted).some(
-    ([site, kinds]) => isFileSite(site) && kinds.some((kind) => !earlier[site]?.includes(kind)),
+  const hasTried = Object.entries(crashed).some(([site, kinds]) =>
+    kinds.some((kind) => !earlier[site]?.includes(kind)),
   );
-  return { ...changed, surveys: withSurvey(surveys, survey, !isProgress, (site) => Object.hasOwn(lockSites, site)) };
+  const files = survey.sites.filter(isFileSite);
+  // The first survey of a build begins the activity's sweep anew. A few sites are new in many surveys.
+  const isNewBuild = files.filter((site) => reachOf(surveys, site, survey.activity) === 0).length > files.length / 2;
+  const misses = hasTried || isNewBuild ? 0 : (surveys.activities[survey.activity]?.misses ?? 0) + Number(isSwept);
+  return { ...changed, surveys: withSurvey(surveys, survey, misses, (site) => Object.hasOwn(lockSites, site)) };
 }
 
 /** A site's name has a line number, so each new build brings new sites. Those not seen for longest are forgotten. */
@@ -115,20 +147,29 @@ export function mergeSites(earlier: SiteRecord, later: SiteRecord): SiteRecord {
   return Object.fromEntries([...merged].slice(-SITES_MAX));
 }
 
-/** For each kind that sweeps, one entry for the lock sites and one for the file sites, unless none is known. */
+/** One entry for each kind that sweeps, unless no lock site is known. */
 export function sweepProgress({ lockSites = {} }: Sweep, kinds: Registry["faults"]): readonly SweepProgress[] {
-  const names = Object.keys(lockSites).sort();
-  const sweeping = kinds.flatMap(({ name, ranges }) => (ranges?.sweep === undefined ? [] : name));
-  const progressOf = (kind: string, sites: readonly string[]): readonly SweepProgress[] => {
-    const untried = untriedBy(kind, sites, lockSites);
-    return sites.length === 0 ? [] : [{ kind, tried: sites.length - untried.length, untried }];
-  };
-  const locks = names.filter((site) => !isFileSite(site));
-  const ofFiles = [...sweeping, WITH_POWER_LOSS].flatMap((kind) => progressOf(kind, names.filter(isFileSite)));
-  return [
-    ...sweeping.flatMap((kind) => progressOf(kind, locks)),
-    ...ofFiles.map((progress) => ({ ...progress, isOfFiles: true as const })),
-  ];
+  const sites = Object.keys(lockSites).filter((site) => !isFileSite(site));
+  return progressOf(sweepingKinds(kinds), sites, lockSites);
+}
+
+/** The same for the file sites. Not every host allows a power loss, so that has an entry only after the first. */
+export function fileSweepProgress({ lockSites = {} }: Sweep, kinds: Registry["faults"]): readonly SweepProgress[] {
+  const sites = Object.keys(lockSites).filter(isFileSite);
+  const all = progressOf([...sweepingKinds(kinds), WITH_POWER_LOSS], sites, lockSites);
+  return all.filter(({ kind, tried }) => kind !== WITH_POWER_LOSS || tried > 0);
+}
+
+function sweepingKinds(kinds: Registry["faults"]): readonly string[] {
+  return kinds.flatMap(({ name, ranges }) => (ranges?.sweep === undefined ? [] : name));
+}
+
+function progressOf(kinds: readonly string[], names: readonly string[], sites: SiteRecord): readonly SweepProgress[] {
+  if (names.length === 0) return [];
+  return kinds.map((kind) => {
+    const untried = untriedBy(kind, names.toSorted(), sites);
+    return { kind, tried: names.length - untried.length, untried };
+  });
 }
 
 function untriedBy(kind: string, names: readonly string[], sites: SiteRecord): readonly string[] {
@@ -192,7 +233,10 @@ export function sweptFaults(
     };
     for (const [activity, alike] of groupBy(ofKind, (planned) => activityOf(planned, ground))) {
       if (activity === null) {
-        steer(alike, shuffled(untriedBy(kind, Object.keys(lockSites).sort(), lockSites), prng));
+        const untried = shuffled(untriedBy(kind, Object.keys(lockSites).sort(), lockSites), prng);
+        // The long names of file sites get the room that is left. Only a crash scenario can try a crash at one.
+        const files = ranges.crashes === true ? [] : untried.filter(isFileSite);
+        steer(alike, [...untried.filter((site) => !isFileSite(site)), ...files]);
         continue;
       }
       steer(alike, typicalSites(sweep, activity, kind, prng).slice(0, TYPICAL_MAX * alike.length));

@@ -5,6 +5,7 @@
 
 import { namedPrng } from "../../../base/named-prng.ts";
 import { LEASE_EXPIRED, loadDurationMs, memberCount, NEEDS_SNAPSHOT, type Plan } from "../../model/plan.ts";
+import { diskNeeds } from "../../run/launch/extra-targets.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
 import { withoutInitialCheck } from "../../targets/variations.ts";
 import { hasVerify } from "../trials/controls.ts";
@@ -38,8 +39,6 @@ export function swarmPlan(drawing: Drawing): Plan {
   const loaded = { ...randomWorkloads(drawFor(read(bare)), ground, prng), ...bare };
   const plan = read(loaded);
   const { faults, kinds } = randomFaults({ ground, plan, found, prng, drawFor, phaseMs, upgrade });
-  // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
-  const hasTls = peerTls && kinds.every(({ diskNeeds }) => diskNeeds === undefined);
   // In its initial corruption check, Go etcd waits a request timeout for each silent peer, and is silent itself.
   const mayStartLate = members > 1 && mayDisruptSeveral(faults, kinds, upgrade);
   const drawnFlags = mayStartLate ? withoutInitialCheck(setup.flags) : setup.flags;
@@ -53,7 +52,10 @@ export function swarmPlan(drawing: Drawing): Plan {
   );
   // Faults may hold an application up for as long as they last, and `verify` expects the work of the whole base plan.
   if (hasVerify(start)) phases.push({ name: "finish", duration: `${baseMs}ms` });
-  const whole = read({ ...(hasTls && { peerTls }), ...loaded, flags, phases, faults });
+  const written = { ...loaded, flags, phases, faults };
+  // Members write their self-signed certificates into the data directory, and Go etcd does not sync them.
+  const hasTls = peerTls && !Object.values(diskNeeds(read(written), registry)).some(Boolean);
+  const whole = read({ ...(hasTls && { peerTls }), ...written });
   refuseImpossible({ plan: whole, registry, found });
   return whole;
 }

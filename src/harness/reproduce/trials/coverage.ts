@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { accountNameOf } from "../../model/account.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
-import type { Plan } from "../../model/plan.ts";
+import type { Plan, PlannedFault } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
@@ -42,7 +42,7 @@ export function coverageOfRun({ plan, events, verdict, samples }: RunRecords, re
   const effective = effectiveFaults(events);
   const served = (samples.account ?? []).filter(({ outcomes }) => outcomes.ok > 0).map(({ workload }) => workload);
   const succeeded = (samples.total?.classes ?? []).filter(({ ok }) => ok > 0).map((summary) => summary.class);
-  const faults = [...groupBy(plan.faults, ({ fault }) => fault.kind)];
+  const faults = [...groupBy(disturbances(plan, registry), ({ fault }) => fault.kind)];
   const workloads = registry.workloads.filter((kind) => settingsOf(plan, kind) !== null);
   const operations = OPERATION_CLASSES.filter((name) => plan.phases.some(({ mix }) => (mix[name] ?? 0) > 0));
   return [
@@ -60,6 +60,11 @@ export function coverageOfRun({ plan, events, verdict, samples }: RunRecords, re
       return row("check", check, result !== "unknown", [...notExercised, ...absent]);
     }),
   ];
+}
+
+/** The plan's faults, without those that only observe. */
+export function disturbances({ faults }: Plan, { faults: kinds }: Pick<Registry, "faults">): readonly PlannedFault[] {
+  return faults.filter(({ fault }) => kinds.find(({ name }) => name === fault.kind)?.onlyObserves?.(fault) !== true);
 }
 
 function effectiveFaults(events: readonly RunEvent[]): ReadonlySet<string> {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
-import type { Plan, PlannedFault } from "../../../../src/harness/model/plan.ts";
+import { loadDurationMs, type Plan, type PlannedFault } from "../../../../src/harness/model/plan.ts";
 import { effectiveSettings } from "../../../../src/harness/plan/effective-settings.ts";
 import { PluginError } from "../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
@@ -76,6 +76,27 @@ test("a crash waits for its activity's trigger, or acts at a site", () => {
   const starting = crashOf(INSTRUMENTED, { kind: "crash", activity: "start", crashesAtSites: 1 });
   assert.deepEqual([starting?.fault.kind, starting?.fault["restart"]], ["kill-at-lock", true]);
   assert.equal(aimedPlan(1, "aimed", TS, { kind: "crash", activity: "start", crashesAtSites: 1 }), null);
+});
+
+test("a sweep spares one member, restarts only one for its survey, and ends within about a minute", () => {
+  for (let seed = 0; seed < 6; seed++) {
+    const plan = planOf(INSTRUMENTED, { kind: "crash", activity: "start", crashesAtSites: 100 }, seed);
+    assert.deepEqual(kindsIn(plan, "steady"), ["kill-at-lock", "kill-at-lock"]);
+    assert.deepEqual(kindsIn(plan, "again"), ["delay-locks"]);
+    assert.ok(loadDurationMs(plan) < 60_000);
+  }
+});
+
+test("a crash of a joining member cannot hit the old process, and no later replacement wipes its disk", () => {
+  const plan = planOf(INSTRUMENTED, { kind: "crash", activity: "joining", crashesAtSites: 100 });
+  const members = aimedFaults(plan, INSTRUMENTED).map((aimed) => {
+    const [kill, replacement] = plan.faults.filter(({ phase }) => phase === aimed.phase);
+    const { member } = aimed.fault;
+    assert.deepEqual([kill?.fault, replacement?.fault["member"]], [{ kind: "kill", member }, member]);
+    assert.ok(kill !== undefined && kill.atMs < aimed.atMs && aimed.atMs < kill.atMs + kill.durationMs);
+    return member;
+  });
+  assert.deepEqual(members.sort(), ["n1", "n2", "n3"]);
 });
 
 test("a build without small segments gets a load that fills a large one", () => {

@@ -11,7 +11,13 @@ import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness
 import type { Ground } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import { aimedPlan } from "../../../../src/harness/reproduce/hunt/random-plan.ts";
 import { activityOf } from "../../../../src/harness/reproduce/hunt/scenario.ts";
-import { mergeSites, sitesOfRun, sweepAim, sweptFaults } from "../../../../src/harness/reproduce/hunt/site-sweep.ts";
+import {
+  mergeSites,
+  type RunSites,
+  sitesOfRun,
+  sweepAim,
+  sweptFaults,
+} from "../../../../src/harness/reproduce/hunt/site-sweep.ts";
 import { buildOf } from "../../cluster/programs.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 import { groundFor } from "./grounds.ts";
@@ -20,6 +26,7 @@ const TARGET = "etcd@3.7.5+instrumented";
 const GROUND = groundFor(TARGET);
 const SITES = ["a:1", "b:2", "c:3", "d:4", "e:5"];
 const PLAN = {
+  phases: [],
   faults: ["delay-locks", "kill-at-lock", "kill-at-lock", "pause-at-lock"].map((kind, i) => ({
     name: `f${i}`,
     fault: { kind, member: "leader" },
@@ -44,7 +51,10 @@ test("successive hunts stop once at every site with each kind, and then leave th
       stops.push(`${fault.kind} ${site}`);
       return acted(name, [site]);
     });
-    findings.addSites(sitesOfRun({ plan: PLAN, aim: { kind: "swarm" } }, [acted("f0", SITES), ...events], GROUND));
+    findings.addSites(
+      sitesOfRun({ plan: PLAN, aim: { kind: "swarm" } }, [acted("f0", SITES), ...events], GROUND),
+      true,
+    );
     writeFindings(file, findings.stored);
   }
   const expected = ["kill-at-lock", "pause-at-lock"].flatMap((kind) => SITES.map((site) => `${kind} ${site}`));
@@ -82,24 +92,32 @@ function sweepOn(ground: Ground) {
     const aim = sweepAim(findings.stored, ground, prng);
     if (aim === null) continue;
     const drawn = aimedPlan(seed, "aimed", ground, aim) ?? assert.fail(aim.activity);
-    const plan = { faults: sweptFaults(drawn, findings.stored, ground, prng) ?? drawn.faults };
+    const plan = { ...drawn, faults: sweptFaults(drawn, findings.stored, ground, prng) ?? drawn.faults };
     const sites = sitesOfRun({ plan, aim }, eventsOf(plan, ground), ground);
-    for (const [site, kinds] of Object.entries(sites.acted)) crashes.push(...kinds.map((kind) => `${kind} at ${site}`));
-    findings.addSites(sites);
+    for (const [site, kinds] of Object.entries(sites.crashed))
+      crashes.push(...kinds.map((kind) => `${kind} at ${site}`));
+    findings.addSites(sites, true);
     seeds.push(seed);
   }
   return { findings, seeds, crashes };
 }
 
-const untriedFiles = ({ sweeps }: HuntMemory, kind: string): readonly string[] | undefined =>
-  sweeps.find((progress) => progress.isOfFiles && progress.kind === kind)?.untried;
+const untriedFiles = ({ fileSweeps }: HuntMemory, kind: string): readonly string[] | undefined =>
+  fileSweeps.find((progress) => progress.kind === kind)?.untried;
 
 test("the sweep learns each activity's file sites, kills and then cuts the power at each, and then ends", (t) => {
   const { findings, seeds, crashes } = sweepOn(GROUND);
   assert.deepEqual(untriedFiles(findings, "kill-at-lock"), [ELUSIVE]);
   assert.deepEqual(untriedFiles(findings, "kill-at-lock with power loss"), [ELUSIVE]);
   for (const site of OF_ACTIVITY["receiving a snapshot"] ?? [])
-    assert.ok(crashes.indexOf(`kill-at-lock at ${site}`) < crashes.indexOf(`kill-at-lock with power loss at ${site}`));
+    assert.deepEqual(
+      [...new Set(crashes.filter((crash) => crash.endsWith(site)))],
+      [`kill-at-lock at ${site}`, `kill-at-lock with power loss at ${site}`],
+    );
+  assert.deepEqual(
+    findings.sweeps.map(({ kind }) => kind),
+    ["kill-at-lock", "pause-at-lock"],
+  );
   assert.ok(seeds.filter((seed) => seed < 50).length <= 20, "most plans are left for other faults");
   assert.deepEqual(
     seeds.filter((seed) => seed >= 250),
@@ -123,7 +141,58 @@ test("a host without power loss gets only kills, and a build without sites no sw
   const { findings, crashes } = sweepOn(groundFor(TARGET, { builds }));
   assert.deepEqual(untriedFiles(findings, "kill-at-lock"), [ELUSIVE]);
   assert.ok(!crashes.some((crash) => crash.includes("power loss")));
+  assert.equal(untriedFiles(findings, "kill-at-lock with power loss"), undefined);
   assert.deepEqual(sweepOn(groundFor("etcd@3.7.5")).seeds, []);
+});
+
+const DEFRAGMENTING = { kind: "crash", activity: "defragmentation", crashesAtSites: 1 } as const;
+
+test("a crash at a file site counts only if the data then changed, and the run was conclusive", () => {
+  const site = "after rename backend.defrag:1";
+  const plan = aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
+  const crash = acted(plan.faults.find(({ fault }) => fault.kind === "kill-at-lock")?.name ?? "", [site]);
+  const change = plan.faults.find(({ phase }) => phase === "changes-1")?.name ?? "";
+  const unchanged = { atNs: 0, kind: "fault-unproven", fault: change, cause: "not-injected", reason: "" } as const;
+  const untriedAfter = (sites: RunSites, isConclusive: boolean): readonly string[] | undefined => {
+    const findings = new HuntMemory(BUILT_IN);
+    findings.addSites(sites, isConclusive);
+    return untriedFiles(findings, "kill-at-lock");
+  };
+  const run = { plan, aim: DEFRAGMENTING };
+  const swarm = { plan: PLAN, aim: { kind: "swarm" } } as const;
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), true), []);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), false), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], GROUND), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
+});
+
+test("after many surveys, the sites of another build soon take the place of the old ones", () => {
+  const findings = new HuntMemory(BUILT_IN);
+  const survey = (site: string, isSwept: boolean): void => {
+    const seen = { activity: "defragmentation", sites: [site] };
+    findings.addSites({ acted: { [site]: [] }, crashed: {}, isSwept, survey: seen }, true);
+  };
+  const misses = (): number | undefined => findings.stored.surveys?.activities["defragmentation"]?.misses;
+  for (let i = 0; i < 30; i++) survey("after rename backend.defrag:1", i >= 28);
+  assert.equal(misses(), 2, "only the sweep's own plans are misses");
+  survey("after rename backend.defrag:2", false);
+  assert.equal(misses(), 0);
+  for (let i = 0; i < 3; i++) survey("after rename backend.defrag:2", false);
+  assert.deepEqual(Object.keys(findings.stored.surveys?.sites ?? {}), ["after rename backend.defrag:2"]);
+});
+
+test("a survey is no ingredient, and file sites do not crowd out the lock sites of a swarm plan", () => {
+  const findings = new HuntMemory(BUILT_IN);
+  findings.add(aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail(), []);
+  assert.equal(findings.stored.ingredients["fault kill-at-lock"], 1);
+  assert.equal(findings.stored.ingredients["fault delay-locks"], undefined);
+
+  const files = Array.from({ length: 50 }, (_, line) => `after rename wal.cut:${line}${" < wal.Save:1".repeat(40)}`);
+  const lockSites = Object.fromEntries([...files, ...SITES].map((site) => [site, []]));
+  const lists = sweptFaults(PLAN, { lockSites }, GROUND, new Prng(1))?.map(({ fault }) => fault["prefer"] as string[]);
+  const [, first = [], second = [], pause = []] = lists ?? [];
+  assert.deepEqual([[...first, ...second].sort(), pause.slice(0, SITES.length).sort()], [SITES, SITES]);
+  assert.ok(pause.length > SITES.length);
 });
 
 test("the earlier name of a lock's wrapper gives way to those with its callers", () => {

@@ -35,17 +35,19 @@ test("the stock plan keeps what an unmodified build can take, and a kill at a lo
   assert.equal(stockPlan(planOn("ts"), BUILT_IN), null);
 });
 
-test("a power loss at a site becomes a power loss, and a stop of a spare is left out", () => {
+test("a power loss at a site becomes a power loss, a restart a kill, and a stop of a spare is left out", () => {
   const plan = planOn("etcd@3.7.5+instrumented", [
     "kill-at-lock: { member: n1, powerLoss: true }",
     "pause-at-lock: { member: n2, restart: true }",
     "kill-at-lock: { member: spare }",
+    "delay-locks: { member: n3, sleep: 0s, restart: true }",
   ]);
   assert.deepEqual(
     stockPlan(plan, BUILT_IN)?.faults.map(({ fault }) => fault),
     [
       { kind: "power-loss", member: "n1" },
       { kind: "kill", member: "n2" },
+      { kind: "kill", member: "n3" },
     ],
   );
 });

@@ -34,7 +34,7 @@ export const COVERAGE_STYLE = `
 `;
 
 export function coverageSections(
-  { coverage, states, sweeps = [], pairs }: TargetHuntResult,
+  { coverage, states, sweeps = [], fileSweeps = [], pairs }: TargetHuntResult,
   unreached: readonly Unreached[],
 ): readonly ResultSection[] {
   const exercised = [
@@ -42,9 +42,13 @@ export function coverageSections(
     coverageTables(coverage),
     stateList(states),
   ];
+  const untried = [
+    ...sweeps.map((sweep) => untriedSites(sweep, "lock")),
+    ...fileSweeps.map((sweep) => untriedSites(sweep, "file")),
+  ];
   return [
     { title: "Exercised", blocks: coverage.length === 0 ? ["No run has ended with a verdict."] : exercised },
-    { title: "Never reached", blocks: [...unreachedBlocks(unreached), unmetPairs(pairs), ...sweeps.map(untriedSites)] },
+    { title: "Never reached", blocks: [...unreachedBlocks(unreached), unmetPairs(pairs), ...untried] },
   ];
 }
 
@@ -75,10 +79,10 @@ function unmetPairs(pairs: TargetHuntResult["pairs"]): Html | null {
 <ul>${lines}</ul></details>`;
 }
 
-function untriedSites({ kind, isOfFiles, tried, untried }: SweepProgress): Html {
-  const known = plural(tried + untried.length, isOfFiles ? "known file site" : "known lock site");
+function untriedSites({ kind, tried, untried }: SweepProgress, type: "lock" | "file"): Html {
+  const known = plural(tried + untried.length, `known ${type} site`);
   return html`<details><summary>${kind} has yet to try ${formatCount(untried.length)} of ${known}</summary>
-<ul class="${isOfFiles ? "chains" : "states"}">${untried.map((site) => html`<li>${site}</li>`)}</ul></details>`;
+<ul class="${type === "file" ? "chains" : "states"}">${untried.map((site) => html`<li>${site}</li>`)}</ul></details>`;
 }
 
 function unreachedBlocks(unreached: readonly Unreached[]): readonly Block[] {
