@@ -19,7 +19,7 @@ export type { Samples } from "./harness/model/samples.ts";
 export type { CheckResult, Finding, Verdict } from "./harness/model/verdict.ts";
 export { duration } from "./harness/plan/duration.ts";
 export { PlanError } from "./harness/plan/error.ts";
-export type { Activity, Draw, FaultRanges, Ranges } from "./harness/plan/ranges.ts";
+export type { Activity, ActivitySign, Draw, FaultRanges, Hold, Ranges } from "./harness/plan/ranges.ts";
 export type { Plugin } from "./harness/plugins/plugin.ts";
 export { RunError } from "./harness/run/error.ts";
 export type { LoadedPlan } from "./harness/run/plan-file.ts";

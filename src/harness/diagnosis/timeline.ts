@@ -74,20 +74,29 @@ export interface Absence {
 }
 
 /**
- * Returns a parser for the lines of one member's log, in their order, which gives null for a line of no interest.
+ * Returns a function that gives the time in the run of each line of one member's log, or null if the line has none.
  * `startedAtMs` is the wall-clock time of the run's time 0.
  */
-export function logParser(member: string, startedAtMs: number): (line: string) => LogEntry | null {
+export function logTimes(startedAtMs: number): (line: string) => number | null {
   let zoneMs: number | undefined;
   return (line) => {
     const [, zoned, local] = TIMESTAMP.exec(line) ?? [];
     const sinceStartMs = Date.parse(zoned ?? local ?? "") - startedAtMs;
     if (Number.isNaN(sinceStartMs)) return null;
     zoneMs ??= local === undefined ? 0 : Math.round(sinceStartMs / ZONE_STEP_MS) * ZONE_STEP_MS;
+    return (sinceStartMs - zoneMs) * 1e6;
+  };
+}
+
+/** Returns a parser for the lines of one member's log, in their order, which gives null for a line of no interest. */
+export function logParser(member: string, startedAtMs: number): (line: string) => LogEntry | null {
+  const timeOf = logTimes(startedAtMs);
+  return (line) => {
+    const atNs = timeOf(line);
+    if (atNs === null) return null;
     const activity = ACTIVITIES.find((name) => MESSAGES[name].test(line));
     if (activity === undefined) return null;
     const revision = MESSAGES[activity].exec(line)?.[1];
-    const atNs = (sinceStartMs - zoneMs) * 1e6;
     return { activity, member, atNs, ...(revision !== undefined && { revision: Number(revision) }) };
   };
 }

@@ -30,7 +30,7 @@ interface PhaseSignals {
   readonly signal: AbortSignal;
   /** Aborts when the load has ended. */
   readonly over: AbortSignal;
-  /** Aborts when none of `LATE_TRIGGERS` can fire any more. */
+  /** Aborts when none of the late triggers can fire any more. */
   readonly triggersOver: AbortSignal;
 }
 
@@ -40,6 +40,8 @@ export class FaultController {
   /** The events about faults and leaders so far. */
   readonly #events: RunEvent[] = [];
   readonly #triggers = new Triggers();
+  /** `LATE_TRIGGERS`, and the names of the current phase's faults that last until a member needs a snapshot. */
+  #lateTriggers: readonly unknown[] = LATE_TRIGGERS;
   #loadEndNs = Infinity;
 
   constructor(options: InjectionOptions) {
@@ -72,6 +74,8 @@ export class FaultController {
     load: () => Promise<void>,
   ): Promise<readonly FaultResult[]> {
     this.#triggers.faultNames = planned.map(({ name }) => name);
+    const slow = planned.filter(({ until }) => until === NEEDS_SNAPSHOT);
+    this.#lateTriggers = [...LATE_TRIGGERS, ...slow.map(({ name }) => name)];
     const whole = planned.filter((fault) => coversPhase(fault, phase));
     const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
     const over = new AbortController();
@@ -91,7 +95,7 @@ export class FaultController {
     } finally {
       over.abort();
       const healing = phaseLong.map((injection) => injection.end(over.signal));
-      await waitForLateTriggers(running, healing, triggersOver.signal);
+      await waitForLateTriggers(running, this.#lateTriggers, healing, triggersOver.signal);
       triggersOver.abort();
       healed = await Promise.all(healing);
     }
@@ -122,7 +126,7 @@ export class FaultController {
 
   async #runOne(planned: PlannedFault & Injected, { signal, over, triggersOver }: PhaseSignals): Promise<FaultResult> {
     const { name, after, atMs } = planned;
-    const lastChance = LATE_TRIGGERS.includes(after) ? triggersOver : over;
+    const lastChance = this.#lateTriggers.includes(after) ? triggersOver : over;
     const missed = after === undefined ? signal : AbortSignal.any([signal, lastChance]);
     const triggerMember = after === undefined ? undefined : await this.#triggers.next(after, missed);
     await sleep(atMs, missed);
@@ -179,10 +183,11 @@ export class FaultController {
  */
 async function waitForLateTriggers(
   running: ReadonlyMap<PlannedFault, Promise<unknown>>,
+  lateTriggers: readonly unknown[],
   healing: readonly Promise<unknown>[],
   ended: AbortSignal,
 ): Promise<void> {
-  const waiting = [...running].flatMap(([{ after }, result]) => (LATE_TRIGGERS.includes(after) ? [result] : []));
+  const waiting = [...running].flatMap(([{ after }, result]) => (lateTriggers.includes(after) ? [result] : []));
   const scheduled = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
   const causes = [...healing, ...scheduled];
   if (waiting.length === 0 || causes.length === 0) return;

@@ -33,6 +33,8 @@ export interface Activity<Settings = unknown> {
   isIn?(settings: Settings): boolean;
   /** The events that show when it is under way. Default: it lasts as long as the fault or the workload. */
   readonly shownBy?: ActivitySign;
+  /** The name of the fault's metric that says how long it took to set in. Default: it sets in at once. */
+  readonly setsInAfter?: string;
   /** The condition that the fault must last until. */
   readonly until?: FaultCondition;
   /** Flags that prolong or hasten it. They apply to a build whose hunts vary them, also as `experimental-` flags. */
@@ -52,7 +54,15 @@ export interface Activity<Settings = unknown> {
 }
 
 /** `calls` are a fault's maintenance calls. The other signs count whichever fault has caused them. */
-export type ActivitySign = "calls" | "start" | "snapshot-sent" | "snapshot-received" | "leader-change" | "learner";
+export const ACTIVITY_SIGNS = [
+  "calls",
+  "start",
+  "snapshot-sent",
+  "snapshot-received",
+  "leader-change",
+  "learner",
+] as const;
+export type ActivitySign = (typeof ACTIVITY_SIGNS)[number];
 
 /** How a fault holds a member's activity open. */
 export interface Hold<Settings = unknown> {

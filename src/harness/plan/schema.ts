@@ -235,7 +235,7 @@ const clientFields = z.strictObject({
   mayOverload: z
     .boolean()
     .describe(
-      "Accepts any rate of timeouts, backpressure, lost leaders and dropped proposals, but no other error. Hunts set it. Default: only for a target with `+race`.",
+      "Accepts any rate of timeouts, backpressure, lost leaders and dropped proposals, but no other error. Most plans of a hunt set it. Default: only for a target with `+race`.",
     )
     .optional(),
 });

@@ -8,9 +8,10 @@ import { z } from "zod";
 import type { CheckKind } from "../checks/kind.ts";
 import type { ActiveFault, FaultKind } from "../faults/fault.ts";
 import { LoadError, type Workload, type WorkloadKind } from "../load/kind.ts";
+import { FAULT_CONDITIONS } from "../model/plan.ts";
 import { withWorkloadNames } from "../model/workload-keys.ts";
 import { isFields } from "../plan/json-schema.ts";
-import type { FaultRanges } from "../plan/ranges.ts";
+import { ACTIVITY_SIGNS, type FaultRanges } from "../plan/ranges.ts";
 import { TargetError, type TargetKind } from "../targets/target.ts";
 import { messageOf, PluginError } from "./error.ts";
 
@@ -94,6 +95,14 @@ function guardRanges(ranges: FaultRanges, what: string): FaultRanges {
   const { activities, hold } = ranges;
   if (!declaredActivities.safeParse(activities).success)
     throw new PluginError(`${what}: ranges.activities must be a list of objects with a name`);
+  for (const { name, shownBy, until } of activities ?? []) {
+    if (shownBy !== undefined && !ACTIVITY_SIGNS.includes(shownBy))
+      throw new PluginError(`${what}: shownBy of the activity ${name} must be one of ${ACTIVITY_SIGNS.join(", ")}`);
+    if (until !== undefined && !FAULT_CONDITIONS.includes(until))
+      throw new PluginError(`${what}: until of the activity ${name} must be one of ${FAULT_CONDITIONS.join(", ")}`);
+  }
+  if (hold !== undefined && typeof hold?.settings !== "function")
+    throw new PluginError(`${what}: ranges.hold must have a function \`settings\``);
   return {
     ...withHooks(ranges, what, ["settings", "until", "sweep", "usesUp"]),
     ...(activities && { activities: activities.map((activity) => withHooks(activity, what, ["settings", "isIn"])) }),

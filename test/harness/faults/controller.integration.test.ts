@@ -308,6 +308,17 @@ test("a fault can wait for another fault to heal or for a leader change, and is 
   );
 });
 
+test("the end of a fault with `until: needs-snapshot` is awaited beyond the load", { timeout }, async (t) => {
+  const { controller, run, events } = await control(t);
+  // Without a quorum to append entries, it ends at once.
+  const fault = { kind: "partition", isolate: ["n1", "n2"] };
+  const cause: PlannedFault = { ...partition(0, 1, "cause"), fault, until: "needs-snapshot" };
+  const running = run([cause, { ...partition(0, 1, "next"), after: "cause" }], new AbortController().signal);
+  await eventually(() => kinds(events).includes("fault-healed"));
+  controller.onEvent({ atNs: 1, kind: "fault-healed", fault: "cause" });
+  assert.equal((await running)[1]?.unverified, null);
+});
+
 for (const [after, event, members] of [
   ["member-added", { kind: "member-added", member: "n3", isLearner: true }, ["n3"]],
   ["election", { kind: "election", member: "n1", term: 4 }, ["n1"]],

@@ -16,6 +16,7 @@ import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { changesOf, type NewLearner } from "../members/changes.ts";
 import { votersOf } from "../members/learners.ts";
+import { drawOften, isOften } from "../members/operator.ts";
 
 const GROUPS = [...VALID_GROUPS, "invalid"] as const;
 type Group = (typeof VALID_GROUPS)[number] | "invalid";
@@ -108,8 +109,8 @@ function activityOf(name: string, group: Group): Activity<Admin> {
   return {
     name,
     ...(!CHEAP.includes(group) && { shownBy: "calls" }),
-    settings: (draw) => ({ requests: [group], every: draw.duration(10, 100) }),
-    isIn: ({ requests }) => requests.includes(group),
+    settings: (draw) => ({ requests: [group], ...drawOften(draw) }),
+    isIn: (admin) => admin.requests.includes(group) && isOften(admin),
   };
 }
 

@@ -10,6 +10,9 @@ import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator, TaskError } from "../members/operator.ts";
 
+/** The longest interval at which a member is taken to be compacting for much of the time. */
+const FREQUENT_MS = 300;
+
 interface Compact {
   readonly everyMs: number;
   readonly keep: number;
@@ -47,7 +50,8 @@ export const COMPACT: BuiltInFault<Compact> = {
       {
         name: COMPACTION,
         shownBy: "calls",
-        settings: (draw) => ({ every: draw.duration(20, 300), keep: 0 }),
+        settings: (draw) => ({ every: draw.duration(20, FREQUENT_MS), keep: 0 }),
+        isIn: ({ everyMs }) => everyMs <= FREQUENT_MS,
         // With smaller batches, a compaction would not keep up with the load.
         flags: { "compaction-batch-limit": 10 },
         changesData: true,

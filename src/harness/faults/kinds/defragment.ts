@@ -10,7 +10,7 @@ import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { votersOf } from "../members/learners.ts";
-import { Operator, type RepeatSettings } from "../members/operator.ts";
+import { isOften, OFTEN_MS, Operator, type RepeatSettings } from "../members/operator.ts";
 
 interface Defragment extends RepeatSettings {
   readonly together?: number | undefined;
@@ -50,7 +50,8 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
       {
         name: DEFRAGMENTATION,
         shownBy: "calls",
-        settings: (draw) => ({ every: draw.duration(5, 100), ...draw.sometimes({ concurrency: 1 }) }),
+        settings: (draw) => ({ every: draw.duration(5, OFTEN_MS), ...draw.sometimes({ concurrency: 1 }) }),
+        isIn: isOften,
       },
     ],
   },

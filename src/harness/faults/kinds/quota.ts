@@ -22,6 +22,7 @@ const FILL_EVERY_MS = 5;
 const ALARM_CHECK_EVERY_MS = 200;
 const FILL_TIMEOUT_MS = 60_000;
 const LOAD_IDLE_MS = 3000;
+const FULL_AFTER = "full after";
 
 const settings: z.ZodType<Quota> = z.strictObject({
   megabytes: z
@@ -56,8 +57,15 @@ export const QUOTA: BuiltInFault<Quota> = {
       bytesPerSecond(draw.plan) > 50_000 || draw.excludes("full-store-refuses-txns")
         ? null
         : { megabytes: draw.integer(4, 8) },
-    // A full store takes none of the entries that would leave a member behind.
-    activities: [{ name: "exceeded quota", isState: true, excludes: [SENDING_SNAPSHOT, RECEIVING_SNAPSHOT] }],
+    activities: [
+      {
+        name: "exceeded quota",
+        isState: true,
+        setsInAfter: FULL_AFTER,
+        // A full store takes none of the entries that would leave a member behind.
+        excludes: [SENDING_SNAPSHOT, RECEIVING_SNAPSHOT],
+      },
+    ],
   },
   compacts: true,
   minMembers: () => 1,
@@ -95,7 +103,7 @@ async function fill(
     const nowMs = performance.now();
     if (nowMs - checkedMs >= ALARM_CHECK_EVERY_MS) {
       if (await recovery.isFull()) {
-        metric({ name: "full after", value: Math.round((nowMs - startMs) * 1e6), unit: "ns" });
+        metric({ name: FULL_AFTER, value: Math.round((nowMs - startMs) * 1e6), unit: "ns" });
         return;
       }
       checkedMs = nowMs;

@@ -5,7 +5,14 @@ import { MAINTENANCE } from "../../model/consequence.ts";
 import { Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { drawOften, Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
+import {
+  drawOften,
+  isOften,
+  Operator,
+  type RepeatSettings,
+  repeatRanges,
+  repeatSettings,
+} from "../members/operator.ts";
 
 export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   name: "save-snapshots",
@@ -15,7 +22,10 @@ export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
   clusterNeeds: ["api", "etcd-profile"],
   requiresWith: () => ["maintenance.snapshot"],
   targetCommands: [],
-  ranges: { ...repeatRanges(1.5, 20, 2000), activities: [{ name: BACKUP, shownBy: "calls", settings: drawOften }] },
+  ranges: {
+    ...repeatRanges(1.5, 20, 2000),
+    activities: [{ name: BACKUP, shownBy: "calls", settings: drawOften, isIn: isOften }],
+  },
   minMembers: () => 1,
   async inject({ everyMs }, context) {
     const operator = new Operator(context);

@@ -36,9 +36,17 @@ export function repeatRanges(weight: number, lowMs: number, highMs: number): Fau
   return { weight, durationMs: "phase", settings: (draw) => ({ every: draw.duration(lowMs, highMs) }) };
 }
 
+/** The longest interval at which a task counts as frequent. */
+export const OFTEN_MS = 100;
+
 /** The settings with which such a fault repeats its task often enough for a crash or another task to meet it. */
 export function drawOften(draw: Draw): object {
-  return { every: draw.duration(10, 100) };
+  return { every: draw.duration(10, OFTEN_MS) };
+}
+
+/** Whether the task is under way for much of the time. Its events do not show the pauses between close calls. */
+export function isOften({ everyMs }: RepeatSettings): boolean {
+  return everyMs <= OFTEN_MS;
 }
 
 /** Holds one admin client per member, bypassing the proxies. The clients are closed when the fault is undone. */

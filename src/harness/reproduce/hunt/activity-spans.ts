@@ -2,13 +2,14 @@
 
 import type { FaultKind } from "../../faults/fault.ts";
 import type { RunEvent } from "../../model/events.ts";
-import type { Fault, Plan } from "../../model/plan.ts";
+import type { Plan, PlannedFault } from "../../model/plan.ts";
 import type { ActivitySign } from "../../plan/ranges.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { OwnActivity } from "../../targets/target.ts";
 import type { Coverage } from "../trials/coverage.ts";
 import { repertoireOf, type Source } from "./activities.ts";
 import type { Ground } from "./ground.ts";
+import type { LoggedSpan } from "./logged-activities.ts";
 
 /** A start or a snapshot is taken to end when its member has caught up, or else after this long. */
 const CATCH_UP_NS = 3e9;
@@ -19,8 +20,7 @@ export interface RunRecords {
   readonly plan: Plan;
   readonly events: readonly RunEvent[];
   readonly coverage: readonly Coverage[];
-  /** Which members' logs match which patterns of the build's own activities. */
-  readonly logged: readonly { readonly member: string; readonly pattern: string }[];
+  readonly logged: readonly LoggedSpan[];
 }
 
 export interface MemberSpan {
@@ -33,19 +33,15 @@ export interface ActivitySpan extends MemberSpan {
   readonly source: Source;
 }
 
-/** One injection of a fault that was verified. */
+/** One injection of a fault that was verified, from when it first acted. */
 interface Injection extends MemberSpan {
-  readonly name: string;
-  readonly fault: Fault;
+  readonly planned: PlannedFault;
 }
 
 /** An activity that several kinds declare has a span only once, if events show it that none of them owns. */
 export function activitySpans(run: RunRecords, ground: Ground): readonly ActivitySpan[] {
   const spans = repertoireOf(ground).sources.flatMap((source) =>
-    spansOf(source, run).flatMap((span) => {
-      const members = span.members.filter((member) => source.own === undefined || didOwn(source.own, member, run));
-      return members.length === 0 ? [] : { members, startNs: span.startNs, endNs: span.endNs, source };
-    }),
+    spansOf(source, run).map(({ members, startNs, endNs }) => ({ members, startNs, endNs, source })),
   );
   const keyOf = ({ source, members, startNs }: ActivitySpan): string => `${source.name} ${members.join()} ${startNs}`;
   return [...new Map(spans.map((span) => [keyOf(span), span])).values()];
@@ -55,14 +51,17 @@ export function activitySpans(run: RunRecords, ground: Ground): readonly Activit
 export function injectionsOf({ name: kind }: FaultKind, { plan, events }: RunRecords): readonly Injection[] {
   return events.flatMap((event, i) => {
     if (event.kind !== "fault-injected") return [];
-    const { fault: name, members, atNs } = event;
-    const fault = plan.faults.find((planned) => planned.name === name)?.fault;
-    if (fault?.kind !== kind) return [];
-    const end = events
-      .slice(i)
-      .find((one) => (one.kind === "fault-healed" || one.kind === "fault-unproven") && one.fault === name);
+    const { fault: name, members } = event;
+    const planned = plan.faults.find((one) => one.name === name);
+    if (planned?.fault.kind !== kind) return [];
+    const own = events.slice(i).filter((one) => "fault" in one && one.fault === name);
+    const end = own.find((one) => one.kind === "fault-healed" || one.kind === "fault-unproven");
+    if (end?.kind === "fault-unproven") return [];
     // A run that ends at a crash leaves its faults unhealed.
-    return end?.kind === "fault-unproven" ? [] : { name, fault, members, startNs: atNs, endNs: end?.atNs ?? Infinity };
+    const endNs = end?.atNs ?? Infinity;
+    // A fault at a site waits for a visit, and a membership change for its turn.
+    const acted = own.find((one) => (one.kind === "lock-sites" || one.kind === "fault-stepped") && one.atNs < endNs);
+    return { planned, members, startNs: (acted ?? event).atNs, endNs };
   });
 }
 
@@ -70,11 +69,15 @@ export function isVerified(area: Coverage["area"], name: string, { coverage }: R
   return coverage.some((row) => row.area === area && row.name === name && row.verified > 0);
 }
 
-function spansOf({ activity, fault, workload }: Source, run: RunRecords): readonly MemberSpan[] {
-  const { shownBy } = activity;
+function spansOf({ activity, fault, workload, own }: Source, run: RunRecords): readonly MemberSpan[] {
+  const { shownBy, setsInAfter } = activity;
+  if (own?.logged !== undefined)
+    return run.logged.flatMap((span) => (span.pattern === own.logged ? { ...span, members: [span.member] } : []));
+  if (own !== undefined && !isSetOff(own, run.plan)) return [];
   if (shownBy !== undefined && shownBy !== "calls") return shownSpans(shownBy, run.events);
   if (fault !== undefined) {
-    const injections = injectionsOf(fault, run).filter((injection) => activity.isIn?.(injection.fault) ?? true);
+    const injections = injectionsOf(fault, run).filter(({ planned }) => activity.isIn?.(planned.fault) ?? true);
+    if (setsInAfter !== undefined) return injections.flatMap((one) => afterMetric(setsInAfter, one, run.events));
     return shownBy === undefined ? injections : injections.flatMap((injection) => callsOf(injection, run.events));
   }
   if (workload === undefined) return loadSpans(run.events);
@@ -82,10 +85,9 @@ function spansOf({ activity, fault, workload }: Source, run: RunRecords): readon
   return isServed && (activity.isIn?.(settingsOf(run.plan, workload)) ?? true) ? loadSpans(run.events) : [];
 }
 
-function didOwn({ logged, flags = {}, env = {} }: OwnActivity, member: string, run: RunRecords): boolean {
-  if (logged !== undefined) return run.logged.some((match) => match.member === member && match.pattern === logged);
-  const hasFlags = Object.entries(flags).every(([name, value]) => run.plan.flags?.[name] === value);
-  return hasFlags && Object.entries(env).every(([name, value]) => run.plan.env?.[name] === value);
+function isSetOff({ flags = {}, env = {} }: OwnActivity, plan: Plan): boolean {
+  const hasFlags = Object.entries(flags).every(([name, value]) => plan.flags?.[name] === value);
+  return hasFlags && Object.entries(env).every(([name, value]) => plan.env?.[name] === value);
 }
 
 /** The time from the first phase to the last, on all members. Empty if no phase began. */
@@ -96,7 +98,17 @@ export function loadSpans(events: readonly RunEvent[]): readonly MemberSpan[] {
   return startNs === undefined ? [] : [{ members: [...members], startNs, endNs }];
 }
 
-function callsOf({ name, members, endNs }: Injection, events: readonly RunEvent[]): readonly MemberSpan[] {
+/** What is left of an injection after the time that this metric of it reports. Empty if it has no such metric. */
+function afterMetric(metric: string, injection: Injection, events: readonly RunEvent[]): readonly MemberSpan[] {
+  const { planned, members, startNs, endNs } = injection;
+  const figures = events.flatMap((event) =>
+    event.kind === "fault-measured" && event.fault === planned.name && event.atNs >= startNs ? event.figures : [],
+  );
+  const tookNs = figures.find(({ name }) => name === metric)?.value;
+  return tookNs === undefined ? [] : [{ members, startNs: startNs + tookNs, endNs }];
+}
+
+function callsOf({ planned: { name }, members, endNs }: Injection, events: readonly RunEvent[]): readonly MemberSpan[] {
   const timesOf = (kind: "calls-started" | "calls-ended"): readonly number[] =>
     events.flatMap((event) => (event.kind === kind && event.fault === name ? event.atNs : []));
   const ends = timesOf("calls-ended");

@@ -1,7 +1,8 @@
 /** What a plan of a hunt is for. Ingredients that are drawn independently rarely meet, so some plans arrange that. */
 
 import { namedPrng } from "../../../base/named-prng.ts";
-import { activitiesOf, repertoireOf } from "./activities.ts";
+import { activitiesOf } from "./activities.ts";
+import { checkedStates } from "./availability-scenario.ts";
 import type { CrashAim } from "./crash-scenario.ts";
 import type { Ground } from "./ground.ts";
 import type { PairAim } from "./pair-scenario.ts";
@@ -11,7 +12,7 @@ export type Aim = { readonly kind: "swarm" | "availability" } | CrashAim | PairA
 
 /** The rest are swarm plans, whose faults overlap in ways that no scenario has. */
 const SHARES = { crash: 0.15, pair: 0.22, availability: 0.08 } as const;
-const SWARM: Aim = { kind: "swarm" };
+export const SWARM: Aim = { kind: "swarm" };
 
 /** The seed's own aim. */
 export function aimOf(seed: number, ground: Ground): Aim {
@@ -29,5 +30,5 @@ export function aimOf(seed: number, ground: Ground): Aim {
   }
   // The workloads of a base plan may be more than the store can serve during a fault.
   if (position >= SHARES.crash + SHARES.pair + SHARES.availability || ground.base !== undefined) return SWARM;
-  return repertoireOf(ground).sources.some(({ isState }) => isState) ? { kind: "availability" } : SWARM;
+  return checkedStates(ground).length > 0 ? { kind: "availability" } : SWARM;
 }

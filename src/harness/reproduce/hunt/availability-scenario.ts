@@ -3,22 +3,28 @@
  * time, so a store that stopped serving until then would pass them.
  */
 
+import { FAST_CLOCK } from "../../model/activities.ts";
 import type { Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
-import { repertoireOf, takesOut } from "./activities.ts";
+import { repertoireOf, type Source, takesOut } from "./activities.ts";
 import type { Drawing } from "./drawing.ts";
-import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
+import { FAULT_PHASE, type Ground, PHASE_MS } from "./ground.ts";
 import { Scenario } from "./scenario.ts";
 
 const LEAD_MS = 1000;
 /** How long requests are checked while the state lasts, and after the recovery from it. */
 const CHECKED_MS = { during: 5000, after: 3000 } as const;
 
+/** The states in which availability is checked. A fast clock explains every timeout. */
+export function checkedStates(ground: Ground): readonly Source[] {
+  return repertoireOf(ground).sources.filter(({ name, isState }) => isState && name !== FAST_CLOCK);
+}
+
 /** Throws as `Scenario` does. */
 export function availabilityScenario(drawing: Drawing): Plan {
   const { ground, prng } = drawing;
-  const states = repertoireOf(ground).sources.filter(({ isState }) => isState);
+  const states = checkedStates(ground);
   // While a member is out, every request to the others is checked. Most other states demand only the floor.
   const state = prng.pick(states.flatMap((one) => (takesOut(one) ? [one, one, one] : [one])));
   const timeoutMs = prng.pick([300, 500]);
@@ -31,7 +37,9 @@ export function availabilityScenario(drawing: Drawing): Plan {
   const durationMs = awayMs + (takesOut(state) ? CHECKED_MS.during : awayMs + 1000);
   const phaseMs = LEAD_MS + durationMs + recoveryMs + CHECKED_MS.after;
   if (phaseMs > PHASE_MS.max) throw new PlanError("the store takes too long to recover");
-  const member = scenario.draw.pick(["leader", "leader", "follower", "n1"]);
+  // A fault of the leader's disk explains every timeout too.
+  const isOnDisk = state.fault?.diskNeeds !== undefined && !takesOut(state);
+  const member = isOnDisk ? "follower" : scenario.draw.pick(["leader", "leader", "follower", "n1"]);
   scenario.bring(state, member, { phase: FAULT_PHASE, atMs: LEAD_MS, durationMs });
   scenario.addPhase(FAULT_PHASE, phaseMs);
   return scenario.finish(false);

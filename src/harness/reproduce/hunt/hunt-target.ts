@@ -10,7 +10,6 @@ import { etcdBuildsOf } from "../../diagnosis/match.ts";
 import { readFacts } from "../../diagnosis/read-facts.ts";
 import { CUT_CLIENTS } from "../../faults/kinds/cut-clients.ts";
 import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
-import { readLogEnd } from "../../host/managed-process.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
@@ -25,7 +24,7 @@ import { networkNeedOf } from "../../run/launch/private-network.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
-import { logOf, readAppRecords } from "../../stored/run-files.ts";
+import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
@@ -40,6 +39,7 @@ import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./ground.ts";
 import type { DiagnosedRun } from "./groups.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import { KeptData } from "./kept-data.ts";
+import { loggedIn } from "./logged-activities.ts";
 import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./next-plan.ts";
 import { metPairs, possiblePairs, type RunPairs } from "./pairs.ts";
 import { sitesOfRun } from "./site-sweep.ts";
@@ -197,18 +197,20 @@ export async function huntTarget(
 }
 
 async function runDrawn(
-  { plan, aim }: NextPlan,
+  { plan, pair }: NextPlan,
   what: string,
   trials: TrialRunner,
   ground: Ground,
 ): Promise<{ readonly ran: TrialRecord; readonly events: readonly RunEvent[]; readonly pairs: RunPairs }> {
   let seen: Pick<RunRecords, "events" | "logged"> = { events: [], logged: [] };
   const label = `${what}, ${Math.max(0, Math.ceil(trials.series.leftMs / 60_000))} min left`;
+  // The run's folder may be deleted before its coverage is known, so the logs are searched at once.
   const ran = await trials.run(plan, label, (events, folder) => {
     seen = { events, logged: loggedIn(folder, events, ground) };
   });
   const met = metPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, ground);
-  const pairs = { possible: possiblePairs(ground), tried: aim.kind === "pair" ? aim : undefined, met };
+  // A run without a verdict has no coverage, and says nothing about its pair.
+  const pairs = { possible: possiblePairs(ground), tried: ran.coverage === undefined ? undefined : pair, met };
   return { ran, events: seen.events, pairs };
 }
 
@@ -245,17 +247,6 @@ async function runBaseline(
     trials.series.context.progress.log(`the requests of ${name} without faults: ${kinds}`);
   }
   return { baseline, traffic };
-}
-
-/** The run's folder may be deleted before its coverage is known, so the logs are searched at once. */
-function loggedIn(folder: string, events: readonly RunEvent[], { builds }: Ground): RunRecords["logged"] {
-  const patterns = (builds.initial.variations?.activities ?? []).flatMap(({ logged }) => logged ?? []);
-  const members = new Set(events.flatMap((event) => (event.kind === "member-started" ? event.member : [])));
-  return [...members].flatMap((member) => {
-    const file = patterns.length === 0 ? null : logOf(folder, member);
-    const text = file === null ? "" : readLogEnd(file);
-    return patterns.filter((pattern) => new RegExp(pattern).test(text)).map((pattern) => ({ member, pattern }));
-  });
 }
 
 async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {

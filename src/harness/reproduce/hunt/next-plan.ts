@@ -3,21 +3,25 @@
 import { namedPrng } from "../../../base/named-prng.ts";
 import type { Prng } from "../../../base/prng.ts";
 import type { Plan } from "../../model/plan.ts";
-import { type Aim, aimOf } from "./aim.ts";
+import { type Aim, aimOf, SWARM } from "./aim.ts";
 import type { HuntMemory } from "./findings.ts";
 import type { Ground } from "./ground.ts";
-import { possiblePairs } from "./pairs.ts";
-import { randomPlan } from "./random-plan.ts";
+import { type Pair, possiblePairs } from "./pairs.ts";
+import { drawPlan } from "./random-plan.ts";
 import { sweepAim, sweptFaults } from "./site-sweep.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
 const REDRAWS_MAX = 10;
+/** Further redraws are swarm plans, since every plan with the aim may have the ingredient of a known failure. */
+const AIMED_REDRAWS_MAX = 5;
 
 export interface NextPlan {
   readonly plan: Plan;
   /** If that turned out to be impossible, `plan` is a swarm plan. */
   readonly aim: Aim;
+  /** The pair that `plan` arranges, if it does. */
+  readonly pair?: Pair | undefined;
 }
 
 /**
@@ -27,12 +31,16 @@ export interface NextPlan {
 export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): NextPlan {
   const prng = namedPrng(seed, "redraw");
   const own = aimOf(seed, ground);
-  const aim = sweepAim(findings.stored, ground, prng) ?? preferredAim(own, ground, findings, prng);
-  let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
-  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++)
-    plan = randomPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
+  let aim = sweepAim(findings.stored, ground, prng) ?? preferredAim(own, ground, findings, prng);
+  let drawn = drawPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
+  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(drawn.plan); redraws++) {
+    if (redraws === AIMED_REDRAWS_MAX) aim = SWARM;
+    drawn = drawPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
+  }
+  const { plan, isAimed } = drawn;
+  const pair = isAimed && aim.kind === "pair" ? aim : undefined;
   const faults = sweptFaults(plan, findings.stored, ground, prng);
-  return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim };
+  return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim, pair };
 }
 
 function preferredAim(own: Aim, ground: Ground, findings: HuntMemory, prng: Prng): Aim {

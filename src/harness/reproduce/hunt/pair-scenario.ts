@@ -2,14 +2,14 @@
 
 import { memberNames, type Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
-import { repeats, repertoireOf, type Source, sourcesOf, takesOut } from "./activities.ts";
+import { drawSource, repeats, repertoireOf, type Source, sourcesOf, takesOut } from "./activities.ts";
 import { type Drawing, drawSettings } from "./drawing.ts";
 import { FAULT_PHASE } from "./ground.ts";
 import { canFollow, holdsOf, operationShape, type Pair, workloadShape } from "./pairs.ts";
 import { backgroundShareOf, isBackground } from "./random-faults.ts";
 import { type Moment, Scenario, type Time, type Window } from "./scenario.ts";
 
-const PHASE_MS = 8000;
+const SHORTEST_PHASE_MS = 8000;
 /** The time that is added for the entries that leave a member behind the others' logs. */
 const FALLING_BEHIND_MS = 4000;
 const LEAD_MS = 1000;
@@ -31,7 +31,8 @@ export function pairScenario(drawing: Drawing, aim: Pair): Plan {
   const second = seconds.length === 0 ? undefined : prng.pick(seconds);
   if (second !== undefined && !canFollow(first, second)) throw new PlanError("these sources cannot meet");
   const sources = second === undefined ? [first] : [first, second];
-  const phaseMs = PHASE_MS + FALLING_BEHIND_MS * sources.filter(({ activity }) => activity.isOncePerLeader).length;
+  const phaseMs =
+    SHORTEST_PHASE_MS + FALLING_BEHIND_MS * sources.filter(({ activity }) => activity.isOncePerLeader).length;
   const scenario =
     first.isState || second === undefined
       ? meetState(drawing, aim, first, second, phaseMs)
@@ -74,8 +75,8 @@ function meetState(drawing: Drawing, aim: Pair, state: Source, second: Source | 
   const { draw } = scenario;
   if (draw.members < 2 * away + 1) throw new PlanError("the members that remain would have no quorum");
   const names = memberNames(draw.members);
-  const member = draw.pick(names);
-  const durationMs = STATE_MS + phaseMs - PHASE_MS;
+  const member = second?.activity.shownBy === "snapshot-sent" && !takesOut(state) ? "leader" : draw.pick(names);
+  const durationMs = STATE_MS + phaseMs - SHORTEST_PHASE_MS;
   const { during } = scenario.bring(state, member, { phase: FAULT_PHASE, atMs: LEAD_MS, durationMs });
   if (second !== undefined) {
     const subject = takesOut(state) ? draw.pick(names.filter((name) => name !== member)) : member;
@@ -84,7 +85,7 @@ function meetState(drawing: Drawing, aim: Pair, state: Source, second: Source | 
   }
   for (const other of sources.filter((source) => source !== second && repeats(source) && canFollow(state, source))) {
     if (other.fault === undefined || !draw.chance(COMPANY_SHARE.activities)) continue;
-    const written = drawSettings(other.fault, draw, prng);
+    const written = drawSource(other, draw, member, prng);
     if (scenario.accepts(other.fault, written)) scenario.add(other.fault, written, wholePhase(phaseMs));
   }
   return scenario;
@@ -99,24 +100,32 @@ function meetActivity(drawing: Drawing, first: Source, second: Source, phaseMs: 
     scenario.bring(source, member, repeats(source) ? wholePhase(phaseMs) : windowOf(source, start, phaseMs));
   const lead = { atMs: LEAD_MS };
   const kind = first.activity.holdsItself ? undefined : draw.pick(holdsOf(first, drawing.ground));
-  const hold = (start: Time, added: object = {}): void => {
+  const hold = (window: Window, added: object = {}): void => {
     const written = kind?.ranges?.hold?.settings(draw, member);
     if (kind === undefined || written === undefined) return;
-    scenario.aimAt(first, kind, { ...written, ...added }, { ...start, phase: FAULT_PHASE, durationMs: HOLD_MS });
+    scenario.aimAt(first, kind, { ...written, ...added }, window);
   };
+  const from = (start: Time): Window => ({ ...start, phase: FAULT_PHASE, durationMs: HOLD_MS });
   const atStart = first.activity.shownBy === "start" ? kind?.ranges?.atStart : undefined;
-  if (atStart !== undefined) {
-    hold(lead, atStart);
-    bring(second, later(lead, draw.integer(300, 1000)));
-  } else if (repeats(first)) {
+  if (repeats(first)) {
     bring(first, lead);
     // An activity that repeats is under way at any time, so the hold can wait for one that takes long to come.
     const { before } = bring(second, later(lead, 500));
-    hold(before.after === undefined ? lead : before);
-  } else {
-    const { before, during } = bring(first, lead);
-    hold(before);
-    bring(second, later(during, draw.integer(50, 500)));
+    hold(from(before.after === undefined ? lead : before));
+    return scenario;
   }
+  // A second activity that follows a condition takes seconds to come, so the first waits for it.
+  const isSecondSlow = second.activity.until !== undefined;
+  const start = isSecondSlow ? bring(second, lead).before : lead;
+  if (atStart !== undefined) {
+    hold(from(start), atStart);
+    if (!isSecondSlow) bring(second, later(start, draw.integer(300, 1000)));
+    return scenario;
+  }
+  const { before, during } = bring(first, start);
+  // A slow disk or link is measured as it is put in place, which a member that is restarting is too late for.
+  const isRestarted = first.fault?.ranges?.takesDown === true && first.activity.shownBy !== "snapshot-sent";
+  hold(isRestarted && kind?.ranges?.sweep === undefined ? wholePhase(phaseMs) : from(before));
+  if (!isSecondSlow) bring(second, later(during, draw.integer(50, 500)));
   return scenario;
 }

@@ -1,6 +1,7 @@
 /** The pairs that a hunt draws, which of them met in a run, and which it has yet to see. */
 
 import type { FaultKind } from "../../faults/fault.ts";
+import type { PlannedFault } from "../../model/plan.ts";
 import { repeats, repertoireOf, type Source, takesOut } from "./activities.ts";
 import {
   type ActivitySpan,
@@ -12,9 +13,12 @@ import {
   type RunRecords,
 } from "./activity-spans.ts";
 import type { Ground } from "./ground.ts";
+import { activityOf } from "./scenario.ts";
 
 /** Little runs in a state that is shorter than this. */
 const STATE_MIN_NS = 1e9;
+/** By the faults of a ground, which its copies for each plan share. */
+const POSSIBLE = new WeakMap<Ground["faults"], readonly Pair[]>();
 
 /** A state and an activity or a request shape, or an activity that is held open and another of the same member. */
 export interface Pair {
@@ -57,7 +61,8 @@ export function canFollow(first: Source, second: Source): boolean {
   const changesMembers = ({ fault }: Source): boolean =>
     (fault?.ranges?.countsOn ?? fault?.ranges?.usesUp) !== undefined;
   if (first.fault?.ranges?.usesUp !== undefined && changesMembers(second)) return false;
-  if (first.isState) return true;
+  if (first.isState) return !losesItsMember(first, second);
+  if ([first, second].every(({ activity }) => activity.isOncePerLeader)) return false;
   // The end of a member's process also ends what it was doing.
   if (second.fault?.ranges?.takesDown === true) return false;
   // Nothing can hold a member that is down, and no event would tell when it is back.
@@ -70,7 +75,19 @@ export function canFollow(first: Source, second: Source): boolean {
   return first.name !== second.name || !repeats(second) || second.fault !== undefined;
 }
 
+/** Whether `second` may have the member down when the state's fault needs it at its end. A start is soon over. */
+function losesItsMember({ fault }: Source, second: Source): boolean {
+  const isLongDown = second.fault?.ranges?.takesDown === true && second.activity.shownBy !== "start";
+  return isLongDown && fault?.ranges?.needsRunning === "at-start-and-end";
+}
+
 export function possiblePairs(ground: Ground): readonly Pair[] {
+  const pairs = POSSIBLE.get(ground.faults) ?? listPairs(ground);
+  POSSIBLE.set(ground.faults, pairs);
+  return pairs;
+}
+
+function listPairs(ground: Ground): readonly Pair[] {
   const { sources, classes, workloads } = repertoireOf(ground);
   const shapes = [...classes.map(operationShape), ...workloads.map(({ name }) => workloadShape(name))];
   const lasts = (source: Source): boolean =>
@@ -109,9 +126,13 @@ function metInState(
 ): readonly string[] {
   if (!loadSpans(run.events).some((load) => sharedNs(state, load) >= STATE_MIN_NS)) return [];
   const absent = takesOut(state.source) ? state.members : [];
-  const inState = others.filter(
-    (span) => sharedNs(state, span) > 0 && span.members.some((one) => !absent.includes(one)),
-  );
+  if (2 * absent.length >= run.plan.members) return [];
+  // A member that is out, a learner and a state that cannot be aimed at a member change things for the whole cluster.
+  const { shownBy, settings } = state.source.activity;
+  const isOfCluster = absent.length > 0 || shownBy === "learner" || settings === undefined;
+  const isAffected = (member: string): boolean =>
+    isOfCluster ? !absent.includes(member) : state.members.includes(member);
+  const inState = others.filter((span) => sharedNs(state, span) > 0 && span.members.some(isAffected));
   return [...inState.map(({ source }) => source.name), ...shapes];
 }
 
@@ -124,12 +145,18 @@ function metWhileHeld(
   const holds: readonly MemberSpan[] = first.source.activity.holdsItself
     ? [first]
     : holdsOf(first.source, ground).flatMap((kind) =>
-        injectionsOf(kind, run).filter(({ fault }) => kind.ranges?.hold?.isIn?.(fault) ?? true),
+        injectionsOf(kind, run).filter(({ planned }) => isHold(kind, planned, first.source, ground)),
       );
   const meets = (second: MemberSpan, hold: MemberSpan): boolean =>
     sharedNs(first, second, hold) > 0 &&
     hold.members.some((member) => first.members.includes(member) && second.members.includes(member));
   return others.filter((second) => holds.some((hold) => meets(second, hold))).map(({ source }) => source.name);
+}
+
+/** A fault at one site holds only the activity whose sites it was aimed at. */
+function isHold({ ranges }: FaultKind, planned: PlannedFault, held: Source, ground: Ground): boolean {
+  if (ranges?.sweep !== undefined && activityOf(planned, ground) !== held.name) return false;
+  return ranges?.hold?.isIn?.(planned.fault) ?? true;
 }
 
 /** Negative if the spans have no time in common. */

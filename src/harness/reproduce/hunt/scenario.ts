@@ -44,7 +44,16 @@ import { randomSetup, variedOnly } from "./server-setup.ts";
 /** Enough writes for each activity to have work. */
 const RATE_MIN = 20;
 /** A load that any store serves on a small host. */
-const MODEST = { scale: 0.3, rate: [40, 150], bytesMax: 1000, deadline: "2s" } as const;
+const MODEST = { scale: 0.3, rate: [40, 150], bytesMax: 1000 } as const;
+/** Its clients send nothing beside that load, and their timeouts count unless the race detector slows the build. */
+const MODEST_CLIENTS = {
+  deadline: "2s",
+  mayOverload: undefined,
+  cancel: undefined,
+  users: undefined,
+  rewatchEvery: undefined,
+  progressEvery: undefined,
+} as const;
 /** How long a member is down when only its start matters. */
 const RESTART_MS = 100;
 
@@ -57,7 +66,7 @@ interface ScenarioNeeds {
   readonly workloads?: readonly WorkloadKind[];
   /** Flags in place of the drawn ones, if the build's hunts vary them. Default: none. */
   readonly flags?: PlanFlags;
-  /** The store must keep up with the load, so that is light, and no other flag is drawn. Default: false. */
+  /** The store must keep up, so the load is light, and no other flag or workload is drawn. Default: false. */
   readonly isModest?: boolean;
 }
 
@@ -112,10 +121,7 @@ export class Scenario {
     const load = {
       // Values of several sizes would write less than an activity may need.
       keys: { ...randomKeys(draw, size.count, size.bytes), valueBytes: size.bytes },
-      // Without `mayOverload`, availability is checked, unless the race detector slows the build down.
-      clients: isModest
-        ? { ...clients, deadline: MODEST.deadline, mayOverload: undefined, cancel: undefined }
-        : clients,
+      clients: isModest ? { ...clients, ...MODEST_CLIENTS } : clients,
     };
     this.#drawing = drawing;
     this.#load = { open: { ratePerSecond: size.ratePerSecond }, mix: drawMix(draw, needs) };
@@ -258,7 +264,8 @@ function drawSetup(draw: Draw, { ground, seed }: Drawing, needs: ScenarioNeeds):
   };
 }
 
-function drawWorkloads(draw: Draw, { ground, prng }: Drawing, { sources, workloads = [] }: ScenarioNeeds): Written {
+function drawWorkloads(draw: Draw, { ground, prng }: Drawing, needs: ScenarioNeeds): Written {
+  const { sources, workloads = [], isModest = false } = needs;
   const needed = [
     ...workloads.map((kind) => ({ kind, written: drawSettings(kind, draw, prng) })),
     ...sources.flatMap((source) =>
@@ -269,5 +276,5 @@ function drawWorkloads(draw: Draw, { ground, prng }: Drawing, { sources, workloa
     if (!acceptsWorkload(kind, written, draw.plan))
       throw new PlanError(`the workload ${kind.name} does not fit the plan`);
   const entries = needed.map(({ kind, written }) => [kind.name, written]);
-  return { ...randomWorkloads(draw, ground, prng), ...Object.fromEntries(entries) };
+  return { ...(!isModest && randomWorkloads(draw, ground, prng)), ...Object.fromEntries(entries) };
 }

@@ -31,7 +31,7 @@ export function swarmPlan(drawing: Drawing): Plan {
     upgrade?.durationMs ?? Math.max(draw.integer(PHASE_MS.low, PHASE_MS.high), Math.min(baseMs, PHASE_MS.max));
   const found = { ...ground.builds, others: new Map(upgrade === undefined ? [] : [[upgrade.target, upgrade.build]]) };
   const { peerTls, ...setup } = randomSetup(draw, [found.initial, ...found.others.values()], seed);
-  // A stream of its own leaves each seed the load and the workloads that it had without cancellations.
+  // A stream of its own keeps the cancellations from shifting the choices of the load and the workloads.
   const cancelDraw = drawsOf({ ...drawing, prng: namedPrng(seed, "cancel") }, scale)(start, members);
   const load = randomLoad(draw, cancelDraw, phaseMs);
   const drawn = { name, members, ...setup, ...load };

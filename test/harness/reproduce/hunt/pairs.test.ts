@@ -9,6 +9,7 @@ import type { RunRecords } from "../../../../src/harness/reproduce/hunt/activity
 import { aimOf } from "../../../../src/harness/reproduce/hunt/aim.ts";
 import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import { isRepeatedBySeed } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
+import { loggedSpans } from "../../../../src/harness/reproduce/hunt/logged-activities.ts";
 import { nextPlan } from "../../../../src/harness/reproduce/hunt/next-plan.ts";
 import { metPairs, pairKey, possiblePairs } from "../../../../src/harness/reproduce/hunt/pairs.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
@@ -18,8 +19,10 @@ const GROUND = groundFor("ts");
 const ALL = ["n1", "n2", "n3"];
 const FAULTS: Readonly<Record<string, Fault>> = {
   down: { kind: "kill", member: "n1" },
+  quota: { kind: "quota" },
   slow: { kind: "disk", is: "slow" },
-  defragment: { kind: "defragment" },
+  defragment: { kind: "defragment", everyMs: 50 },
+  rarely: { kind: "defragment", everyMs: 900 },
 };
 
 function injected(fault: string, members: readonly string[], startS: number, endS: number): RunEvent[] {
@@ -29,11 +32,11 @@ function injected(fault: string, members: readonly string[], startS: number, end
   ];
 }
 
-function defragmented(startS: number, endS: number): RunEvent[] {
+function defragmented(startS: number, endS: number, fault = "defragment"): RunEvent[] {
   return [
-    ...injected("defragment", ALL, 0, 10),
-    { atNs: startS * 1e9, kind: "calls-started", fault: "defragment" },
-    { atNs: endS * 1e9, kind: "calls-ended", fault: "defragment" },
+    ...injected(fault, ALL, 0, 10),
+    { atNs: startS * 1e9, kind: "calls-started", fault },
+    { atNs: endS * 1e9, kind: "calls-ended", fault },
   ];
 }
 
@@ -59,6 +62,8 @@ test("a state meets what ran while it lasted, if it was verified", () => {
   const down = injected("down", ["n1"], 2, 5);
   assert.deepEqual(metIn([...down, ...defragmented(3, 4)]), ["defragmentation during member down"]);
   assert.deepEqual(metIn([...down, ...defragmented(6, 7)]), []);
+  assert.deepEqual(metIn([...down, ...defragmented(3, 4, "rarely")]), []);
+  assert.deepEqual(metIn([...injected("down", ["n1", "n2"], 2, 5), ...defragmented(3, 4)]), [], "no quorum");
   assert.deepEqual(metIn([...injected("down", ["n1"], 3, 3.5), ...defragmented(3, 4)]), []);
   const unproven = { atNs: 4.9e9, kind: "fault-unproven", fault: "down", cause: "no-effect", reason: "" } as const;
   assert.deepEqual(metIn([...down, unproven, ...defragmented(3, 4)]), []);
@@ -71,8 +76,49 @@ test("a state meets the requests that succeeded, and the work that a log shows",
   const row = (name: string, verified: number) =>
     ({ area: "operation", name, planned: 1, verified, missing: [] }) as const;
   assert.deepEqual(metIn(down, { coverage: [row("put", 1), row("delete", 0)] }), ["operation put during member down"]);
-  const logged = [{ member: "n2", pattern: "saved snapshot" }];
-  assert.deepEqual(metIn(down, { logged }), ["taking a snapshot during member down"]);
+  const savedAt = (...seconds: readonly number[]): Partial<RunRecords> => {
+    const lines = seconds.map((second) => `{"ts":"${new Date(second * 1000).toISOString()}","msg":"saved snapshot"}`);
+    return { logged: loggedSpans("n2", "saved snapshot", lines, 0) };
+  };
+  assert.deepEqual(metIn(down, savedAt(3)), ["taking a snapshot during member down"]);
+  assert.deepEqual(metIn(down, savedAt(1, 6)), []);
+  assert.equal(savedAt(3, 3.01, 3.02).logged?.length, 1);
+});
+
+test("a quota is exceeded only from when the store is full", () => {
+  const figures = [{ name: "full after", value: 3e9, unit: "ns" }] as const;
+  const quota = [
+    ...injected("quota", ALL, 1, 8),
+    { atNs: 8e9, kind: "fault-measured", fault: "quota", figures } as const,
+  ];
+  assert.deepEqual(metIn([...quota, ...defragmented(5, 6)]), ["defragmentation during exceeded quota"]);
+  assert.deepEqual(metIn([...quota, ...defragmented(2, 3)]), []);
+});
+
+test("the state of one member's disk meets only the activities of that member", () => {
+  assert.deepEqual(metIn([...injected("slow", ["n1"], 2, 5), started("n1", 3)]), ["start during slow disk"]);
+  assert.deepEqual(metIn([...injected("slow", ["n1"], 2, 5), started("n2", 3)]), []);
+});
+
+test("a pause at a site holds the activity that it was aimed at, from when it fired", () => {
+  const ground = groundFor("etcd@3.7.5+instrumented");
+  const meets = (name: string, firedS: number): boolean => {
+    const faults = [
+      { name, fault: { kind: "pause-at-lock" }, phase: "p", atMs: 0, durationMs: 1 },
+      { name: "defragment", fault: { kind: "defragment", everyMs: 50 }, phase: "p", atMs: 0, durationMs: 1 },
+    ];
+    const events: RunEvent[] = [
+      ...defragmented(1, 9),
+      ...injected(name, ["n2"], 1, 9),
+      { atNs: firedS * 1e9, kind: "lock-sites", fault: name, sites: ["a"] },
+      { atNs: 3e9, kind: "snapshot-sent", member: "n1", to: "n2" },
+    ];
+    events.sort((a, b) => a.atNs - b.atNs);
+    const met = metPairs({ plan: { ...ground.start, faults }, events, coverage: [], logged: [] }, ground);
+    return met.map(pairKey).includes("receiving a snapshot during defragmentation");
+  };
+  const aimed = "pause-at-lock-in-defragmentation-1";
+  assert.deepEqual([meets(aimed, 2), meets(aimed, 8), meets("pause-at-lock", 2)], [true, false, false]);
 });
 
 test("two activities meet only on a member on which the first is held open", () => {

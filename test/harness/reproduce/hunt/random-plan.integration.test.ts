@@ -161,7 +161,7 @@ test("the triggers of a release's known bugs are drawn, but less often", () => {
 
 test("a base plan keeps its cluster, workloads and duration", () => {
   const text = `{ name: mine, members: 2, flags: { snapshot-count: 77 }, clients: { deadline: 7s }, locks: { clients: 9 },
-    phases: [{ name: p, open: { ratePerSecond: 9 }, duration: 20s, mix: { put: 1 } }], faults: [{ stop: { member: n1 }, phase: p }] }`;
+    phases: [{ name: p, open: { ratePerSecond: 9 }, duration: 20s, mix: { put: 1 } }], faults: [{ name: own, stop: { member: n1 }, phase: p }] }`;
   const base = parsePlan(text, "mine", () => 1, BUILT_IN);
   for (const plan of plansFor("ts", 15, { base })) {
     const { members, flags, clients, phases } = plan;
@@ -169,8 +169,8 @@ test("a base plan keeps its cluster, workloads and duration", () => {
       [members, flags?.["snapshot-count"], clients.deadlineMs, plan["locks"]],
       [2, 77, 7000, base["locks"]],
     );
-    assert.ok(phases.some(({ durationMs }) => durationMs >= 20_000));
-    assert.ok(plan.faults.every(({ phase }) => phase !== "p"));
+    assert.ok(phases.some(({ durationMs }) => durationMs === 20_000));
+    assert.ok(plan.faults.every(({ name }) => name !== "own"));
   }
 });
 

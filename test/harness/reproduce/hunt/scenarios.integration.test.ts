@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { z } from "zod";
 import { loadDurationMs, type Plan, type PlannedFault } from "../../../../src/harness/model/plan.ts";
 import { effectiveSettings } from "../../../../src/harness/plan/effective-settings.ts";
+import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { PluginError } from "../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -107,13 +108,17 @@ test("a build without small segments gets a load that fills a large one", () => 
   assert.ok(loop.kind === "open" && (loop.ratePerSecond * Number(keys.valueBytes) * durationMs) / 1000 > 70e6);
 });
 
-test("the pairs that a hunt lists can be drawn", () => {
+test("a hunt lists only pairs that can meet, and a sample of them can be drawn", () => {
   const pairs = possiblePairs(INSTRUMENTED);
   const keys = pairs.map(pairKey);
   for (const key of ["compaction during compaction", "operation remove during full disk", "start during learner"])
     assert.ok(keys.includes(key), key);
-  for (const key of ["start during compaction", "receiving a snapshot during exceeded quota"])
-    assert.ok(!keys.includes(key), key);
+  const impossible = [
+    "start during compaction",
+    "receiving a snapshot during exceeded quota",
+    "sending a snapshot during sending a snapshot",
+  ];
+  for (const key of impossible) assert.ok(!keys.includes(key), key);
   for (const [seed, pair] of pairs.entries())
     if (seed % 11 === 0) planOf(INSTRUMENTED, { kind: "pair", ...pair }, seed);
 });
@@ -130,6 +135,14 @@ test("the first of two activities is held open on the member of the second", () 
   assert.deepEqual([...new Set(holds)].sort(), ["disk", "pause-at-lock"]);
 });
 
+test("a start is held from before the kill, and waits for a snapshot that is to meet it", () => {
+  const plan = planOf(TS, { kind: "pair", first: "start", second: "receiving a snapshot" });
+  const [cause, kill] = plan.faults;
+  const [hold] = aimedFaults(plan, TS);
+  assert.deepEqual([cause?.until, kill?.fault.kind, kill?.after], ["needs-snapshot", "kill", cause?.name]);
+  assert.deepEqual([hold?.after, hold?.atMs, hold?.durationMs], [undefined, 0, plan.phases[0]?.durationMs]);
+});
+
 test("a state and an activity that both take a member out leave a quorum", () => {
   const plan = planOf(TS, { kind: "pair", first: "member down", second: "start" });
   const [down, restart] = plan.faults;
@@ -138,11 +151,14 @@ test("a state and an activity that both take a member out leave a quorum", () =>
 });
 
 test("an availability plan excuses no overload, and goes on beyond both recovery times", () => {
-  for (let seed = 0; seed < 8; seed++) {
+  for (let seed = 0; seed < 30; seed++) {
     const plan = planOf(TS, { kind: "availability" }, seed);
     const { electionTimeoutMs } = effectiveSettings(plan);
     const { atMs, durationMs } = plan.faults[0] ?? assert.fail();
     assert.ok(electionTimeoutMs <= 500 && plan.clients.mayOverload !== true);
+    assert.ok(BUILT_IN.workloads.every((kind) => settingsOf(plan, kind) === null));
+    assert.ok(!hasFault(plan, "clock") && (plan.clients.users ?? 0) === 0);
+    assert.ok(plan.faults.every(({ fault }) => fault.kind !== "disk" || fault["member"] === "follower"));
     assert.ok(durationMs >= 10_000 + 4 * electionTimeoutMs);
     assert.ok((plan.phases[0]?.durationMs ?? 0) > atMs + durationMs + 10 * electionTimeoutMs);
   }
@@ -152,6 +168,7 @@ test("most seeds keep a swarm plan", () => {
   const kinds = Array.from({ length: 400 }, (_, seed) => aimOf(seed, TS).kind);
   assert.equal(new Set(kinds).size, 4);
   assert.ok(kinds.filter((kind) => kind === "swarm").length > 200);
+  assert.deepEqual(kinds.slice(1, 4), ["swarm", "swarm", "swarm"], "the hunts in containers and pods use these seeds");
 });
 
 test("scenarios leave out the triggers of a checkout's known bugs", () => {
@@ -185,6 +202,9 @@ test("a plugin's activity and state are crashed and paired like the others", () 
   assert.ok(possiblePairs(ground).map(pairKey).includes(pairKey(pair)));
   assert.deepEqual(kindsIn(planOf(ground, { kind: "pair", ...pair }), "steady").slice(0, 2), ["heat", "rotate"]);
   assert.throws(() => groundWith(faultWith("odd", "rotation")), /activities must be a list/);
+  assert.throws(() => groundWith(faultWith("odd", [{ name: "a", shownBy: "b" }])), /shownBy .* must be one of/);
+  assert.throws(() => groundWith(faultWith("odd", [{ name: "a", until: "b" }])), /until .* must be one of/);
+  assert.throws(() => groundWith({ ...faultWith("odd", []), ranges: { hold: {} } }), /hold must have a function/);
   const broken = faultWith("broken", [{ name: "breaking", settings: () => assert.fail("broken") }]);
   assert.throws(() => activitiesOf(groundWith(broken)), PluginError);
 });

@@ -75,7 +75,7 @@ function unmetPairs(pairs: TargetHuntResult["pairs"]): Html | null {
   const lines = [...groupBy(pairs.unmet, ({ first }) => first)].map(
     ([first, unmet]) => html`<li><b>${first}</b> with ${unmet.map(({ second }) => second).join(", ")}</li>`,
   );
-  return html`<details><summary>${formatCount(pairs.unmet.length)} of ${plural(pairs.possible, "pair")} of a state or an activity with another have yet to meet</summary>
+  return html`<details><summary>${formatCount(pairs.unmet.length)} of ${plural(pairs.possible, "pair")} have yet to meet</summary>
 <ul>${lines}</ul></details>`;
 }
 
