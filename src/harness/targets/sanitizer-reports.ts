@@ -45,10 +45,14 @@ const ACCESS = /^ *(?:previous )?(?:atomic )?(?:read|write) (?:at 0x|of size )/i
 const GO_FRAME = /^ {2}(\S.*)\(\)$/;
 const NATIVE_FRAME = /^ +#\d+ (?:0x[0-9a-f]+ +(?:in )?)?(.+)/;
 /**
- * Unrelated bugs meet in the same function of a standard library, so a signature names its caller. By Go's own rule,
- * the first element of a standard package's path has no dot.
+ * Unrelated bugs meet in the same function of a standard library, so a signature names its caller. Go's is listed by
+ * its top-level directories, because a store's module may have no dot in its name either.
  */
-const GO_LIBRARY = /^(?!main\.)(?:[^./]+\/|[^/]+$)/;
+const GO_LIBRARY: ReadonlySet<string> = new Set(
+  `archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt go
+  hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort
+  strconv strings sync syscall testing text time unicode unique vendor weak`.split(/\s+/),
+);
 const NATIVE_LIBRARY =
   /^(?:__|<?(?:std|core|alloc)::|(?:malloc|calloc|realloc|free|new|delete|mem(?:cpy|move|set|cmp)|str(?:n?cpy|n?cmp|len|dup)|pthread_\w+)\b)/;
 const SANITIZER_SOURCE = /libsanitizer\/|compiler-rt\/|\blib(?:[almt]|ub)san\.so|libclang_rt\./;
@@ -190,7 +194,8 @@ function frameIn(line: string): Frame | null {
   const [, qualified] = GO_FRAME.exec(line) ?? [];
   if (qualified === undefined) return null;
   const path = qualified.replace(/\[.*\]/, "");
-  return { name: withoutMajorVersion(path).replace(/.*\//, ""), isLibrary: GO_LIBRARY.test(path) };
+  const [root = ""] = path.split(path.includes("/") ? "/" : ".");
+  return { name: withoutMajorVersion(path).replace(/.*\//, ""), isLibrary: GO_LIBRARY.has(root) };
 }
 
 /** The function without its return type and arguments. In a program without symbols, the program's name. */

@@ -97,6 +97,8 @@ test("a bisection takes a run with another logged failure for clean, but not one
   assert.equal(kindOf(logged(RACE), loggedWith(RACE)), "failed");
   assert.equal(kindOf(logged(RACE), null), "inconclusive");
   assert.equal(kindOf(logged("data race in mvcc.(*store).Put"), loggedWith(RACE)), "inconclusive");
+  assert.equal(kindOf(logged(RACE), loggedWith("data race in mvcc.(*store).Put")), "inconclusive");
+  assert.equal(kindOf(logged(OVERFLOW), crashWith(OVERFLOW)), "inconclusive");
   assert.equal(kindOf(crash(OVERFLOW), loggedWith(RACE)), "inconclusive");
 });
 

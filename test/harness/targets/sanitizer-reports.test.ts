@@ -73,6 +73,8 @@ test("a race is the unordered pair of its accesses, outside Go's library", () =>
   const index = ["go.etcd.io/etcd/server/v3/mvcc.(*tree[go.shape.struct { a/b.C int }]).Get"];
   const expected = ["data race between mvcc.(*tree).Get and raft.(*raft).Step"];
   assert.deepEqual(signaturesIn(goRace(raft, index)), expected);
+  const dotless = goRace(["runtime.mapassign", "mystore/wal.(*Log).Append"], ["runtime.mapassign", "mystore.Put"]);
+  assert.deepEqual(signaturesIn(dotless), ["data race between mystore.Put and wal.(*Log).Append"]);
   assert.deepEqual(signaturesIn(goRace(index, raft)), expected);
   assert.deepEqual(signaturesIn(goRace(raft, [])), ["data race in raft.(*raft).Step"]);
 });

@@ -45,7 +45,8 @@ export function explainWrongKey(
   let reason: string;
   if (suspect.got === null) reason = `it lacks ${stateText(key.name, key.at(revision))}`;
   else if (right === null) reason = `it has ${key.name}, which did not exist`;
-  else if (suspect.got[0] === FOREIGN_VALUE) reason = `for ${key.name}, its value is none that the run wrote`;
+  else if (suspect.got[0] === FOREIGN_VALUE && right[0] !== FOREIGN_VALUE)
+    reason = `for ${key.name}, its value is none that the run wrote`;
   else reason = `for ${key.name}, its ${mismatchText(stateWith(right), stateWith(suspect.got))}`;
   return { class: "wrong result", reason, against: key.lastChange(revision)?.writer };
 }

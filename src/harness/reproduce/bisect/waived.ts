@@ -18,7 +18,10 @@ export function waiveUnrelated(
 ): readonly Evidence[] {
   const mayBeWanted = (logged: Failure): boolean => {
     if (wanted === null) return selectFailure([logged], check) !== null;
-    return logged.kind === "crash" && wanted.kind === "crash" && isPartOfRace(logged.site ?? "", wanted.site ?? "");
+    if (logged.kind !== "crash" || wanted.kind !== "crash") return false;
+    const loggedSite = logged.site ?? "";
+    const wantedSite = wanted.site ?? "";
+    return loggedSite === wantedSite || isPartOfRace(loggedSite, wantedSite) || isPartOfRace(wantedSite, loggedSite);
   };
   const isUnrelated = (piece: Evidence): boolean => {
     const { kind, source, failures = [] } = piece;

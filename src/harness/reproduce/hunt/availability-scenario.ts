@@ -4,7 +4,7 @@
  */
 
 import { FAST_CLOCK } from "../../model/activities.ts";
-import type { Plan } from "../../model/plan.ts";
+import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { repertoireOf, type Source, takesOut } from "./activities.ts";
@@ -16,8 +16,9 @@ const LEAD_MS = 1000;
 /** How long requests are checked while the state lasts, and after the recovery from it. */
 const CHECKED_MS = { during: 5000, after: 3000 } as const;
 
-/** The states in which availability is checked. A fast clock explains every timeout. */
+/** The states in which availability is checked. A fast clock explains every timeout, as the race detector does. */
 export function checkedStates(ground: Ground): readonly Source[] {
+  if (hasRaceDetector(ground.target)) return [];
   return repertoireOf(ground).sources.filter(({ name, isState }) => isState && name !== FAST_CLOCK);
 }
 

@@ -7,7 +7,7 @@ import { type Aim, aimOf, SWARM } from "./aim.ts";
 import type { HuntMemory } from "./findings.ts";
 import type { Ground } from "./ground.ts";
 import { type Pair, possiblePairs } from "./pairs.ts";
-import { drawPlan } from "./random-plan.ts";
+import { randomPlan } from "./random-plan.ts";
 import { sweepAim, sweptFaults } from "./site-sweep.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
@@ -20,7 +20,7 @@ export interface NextPlan {
   readonly plan: Plan;
   /** If that turned out to be impossible, `plan` is a swarm plan. */
   readonly aim: Aim;
-  /** The pair that `plan` arranges, if it does. */
+  /** The pair that was aimed at. It counts as tried even if no plan arranges it, or it would crowd out the others. */
   readonly pair?: Pair | undefined;
 }
 
@@ -32,13 +32,12 @@ export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): Ne
   const prng = namedPrng(seed, "redraw");
   const own = aimOf(seed, ground);
   let aim = sweepAim(findings.stored, ground, prng) ?? preferredAim(own, ground, findings, prng);
-  let drawn = drawPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
-  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(drawn.plan); redraws++) {
+  const pair = aim.kind === "pair" ? aim : undefined;
+  let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
+  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++) {
     if (redraws === AIMED_REDRAWS_MAX) aim = SWARM;
-    drawn = drawPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
+    plan = randomPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
   }
-  const { plan, isAimed } = drawn;
-  const pair = isAimed && aim.kind === "pair" ? aim : undefined;
   const faults = sweptFaults(plan, findings.stored, ground, prng);
   return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim, pair };
 }

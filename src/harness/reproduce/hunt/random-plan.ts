@@ -17,29 +17,16 @@ import { swarmPlan } from "./swarm-plan.ts";
 /** The maximum number of attempts to generate a valid plan for one aim. */
 const ATTEMPTS_MAX = 50;
 
-interface DrawnPlan {
-  readonly plan: Plan;
-  /** False if it is a swarm plan. */
-  readonly isAimed: boolean;
-}
-
 /** The plan of this seed, or a swarm plan if the aim is impossible. Throws the last error if that is too. */
-export function randomPlan(seed: number, name: string, ground: Ground, aim: Aim = aimOf(seed, ground)): Plan {
-  return drawPlan(seed, name, ground, aim).plan;
-}
-
-/** Like `randomPlan`, and tells whether the plan has its aim. */
-export function drawPlan(
+export function randomPlan(
   seed: number,
   name: string,
   ground: Ground,
-  aim: Aim,
+  aim: Aim = aimOf(seed, ground),
   prng: Prng = namedPrng(seed, "plan"),
-): DrawnPlan {
+): Plan {
   const aimed = aim.kind === "swarm" ? null : aimedPlan(seed, name, ground, aim, prng);
-  if (aimed !== null) return { plan: aimed, isAimed: true };
-  const plan = firstAccepted(() => swarmPlan({ seed, name, ground, prng, avoided: drawAvoided(ground, prng) }));
-  return { plan, isAimed: false };
+  return aimed ?? firstAccepted(() => swarmPlan({ seed, name, ground, prng, avoided: drawAvoided(ground, prng) }));
 }
 
 /** Null if no plan with this aim is accepted. */

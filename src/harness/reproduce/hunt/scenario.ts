@@ -45,7 +45,7 @@ import { randomSetup, variedOnly } from "./server-setup.ts";
 const RATE_MIN = 20;
 /** A load that any store serves on a small host. */
 const MODEST = { scale: 0.3, rate: [40, 150], bytesMax: 1000 } as const;
-/** Its clients send nothing beside that load, and their timeouts count unless the race detector slows the build. */
+/** Its clients send nothing beside that load, and their timeouts count. */
 const MODEST_CLIENTS = {
   deadline: "2s",
   mayOverload: undefined,

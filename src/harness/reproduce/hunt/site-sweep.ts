@@ -12,7 +12,7 @@ import { POWER_LOSS } from "../../faults/kinds/power-loss.ts";
 import { KILL_AT_LOCK } from "../../faults/kinds/stop-at-lock.ts";
 import { shuffled } from "../../faults/members/choose.ts";
 import { isFileSite } from "../../faults/members/instrumented.ts";
-import type { RunEvent } from "../../model/events.ts";
+import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import type { Fault, Plan, PlannedFault } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { activitiesOf, repertoireOf } from "./activities.ts";
@@ -97,12 +97,13 @@ export function sitesOfRun(
   return { acted, crashed, isSwept: aim.crashesAtSites !== undefined, survey };
 }
 
-/** Whether the faults that change the data after this crash of a scenario, in its next phase, all took effect. */
+/** Whether the run reached its end, and the faults that change the data in the phase after this crash took effect. */
 function hasChangedAfter(
   crash: PlannedFault,
   plan: Pick<Plan, "faults" | "phases">,
   events: readonly RunEvent[],
 ): boolean {
+  if (wasCutShort(events)) return false;
   const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
   const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
   return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));

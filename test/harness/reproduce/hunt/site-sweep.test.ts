@@ -163,6 +163,7 @@ test("a crash at a file site counts only if the data then changed, and the run w
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), true), []);
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), false), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], GROUND), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
 });
 
