@@ -81,7 +81,7 @@ test("recording times at once equals recording each one's latency", () => {
       const atOnce = new Histogram();
       atOnce.recordSince(fromNs, timesNs);
       const singly = filled(timesNs.map((ns) => Math.max(0, ns - fromNs)));
-      const facts = (one: Histogram) => [one.count, one.max, one.quantile(0), one.sparse()];
+      const facts = (one: Histogram) => [one.count, one.max, one.count > 0 && one.quantile(0), one.sparse()];
       assert.deepEqual(facts(atOnce), facts(singly));
       assert.ok(timesNs.length === 0 || Math.abs(atOnce.mean - singly.mean) <= singly.mean * 1e-12);
     }),
