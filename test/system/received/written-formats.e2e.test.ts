@@ -70,7 +70,7 @@ const SUITE_SECTIONS: Readonly<Record<string, object>> = {
 const PLAN_FIELDS = stringFields(planSchemas(BUILT_IN).json);
 const SUITE_FIELDS = stringFields(suiteJsonSchema());
 /** The fields of a plan that take any text without consent. The last test takes them through a real run. */
-const FREE_TEXT = ["description", "flags.*", "env.*", "keys.prefix", "phases.0.name"];
+const FREE_TEXT = ["description", "flags.*", "env.*", "keys.prefix", "phases.0.name", "failOnLog.0"];
 
 const workspace = new Workspace();
 // Deep enough for `OUTSIDE` to end in the workspace.
