@@ -1,14 +1,22 @@
 /** Renders a result document for the terminal, where it ends on its head. */
 
-import { type Evidence, evidenceOf, type Outcome, type Status } from "../../harness/model/outcome.ts";
-import { evidenceLabel, evidenceText, type Head, headOf } from "../../harness/report/document/head.ts";
+import { type Evidence, evidenceOf, type Outcome } from "../../harness/model/outcome.ts";
+import { caveatSection, evidenceLabel, evidenceText, type Head, headOf } from "../../harness/report/document/head.ts";
 import { type ResultDocument, sectionsFor, styled, withShortTargets } from "../../harness/report/document/result.ts";
 import { itemized } from "../../harness/report/text/policy.ts";
 import { besideStatus } from "../../harness/report/text/status.ts";
 import { blockLines, hanging, NAME_WIDTH_MIN } from "./layout.ts";
 import { paint } from "./table.ts";
 
-const COLOURS = { PASS: "green", FAIL: "red", INCONCLUSIVE: "yellow", KNOWN: "yellow", WARNING: "yellow" } as const;
+const COLOURS = {
+  PASS: "green",
+  FAIL: "red",
+  INCONCLUSIVE: "yellow",
+  REPRODUCED: "yellow",
+  FOUND: "yellow",
+  KNOWN: "yellow",
+  WARNING: "yellow",
+} as const;
 /** A detail that holds a command or an entry for a file, which a line break would spoil. */
 const TO_PASTE = /^(?:repeat|report)\b|\bfaultline [a-z]| --[a-z]|\{/;
 
@@ -26,7 +34,7 @@ export function terminalText(result: ResultDocument, options: TerminalOptions = 
   const { verbose = false, quiet = false, width = Number.POSITIVE_INFINITY } = options;
   const document = withShortTargets(result);
   const head = headOf(document);
-  const sections = sectionsFor("terminal", document.sections)
+  const sections = sectionsFor("terminal", [...document.sections, caveatSection(head)])
     .filter((section) => (section.verbose ?? verbose) === verbose)
     .map(({ title, blocks }) => [
       ...(title === undefined ? [] : hanging("", title, width).map((line) => paint(line, "bold"))),
@@ -58,7 +66,7 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number)
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.waivers]
+    ...[...head.proof, ...head.waivers, ...(head.caveat === null ? [] : [head.caveat])]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
@@ -87,7 +95,7 @@ function detailLines(details: readonly string[], width: number): readonly string
   return details.flatMap((text) => (TO_PASTE.test(text) ? `    ${text}` : blockLines(`    ${text}`, width)));
 }
 
-function statusPrefix(status: Status): string {
+function statusPrefix(status: Head["status"]): string {
   return `${paint(status, COLOURS[status])}  `;
 }
 

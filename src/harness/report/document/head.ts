@@ -13,27 +13,50 @@ import {
   type Status,
   statusOf,
 } from "../../model/outcome.ts";
+import { caveatDetails, caveatLine } from "../text/caveats.ts";
 import { causesOf, policyLines } from "../text/policy.ts";
 import { reworded, shownSummary } from "../text/rewording.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
 import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
-import { listedEvidence, type NextStep, type ResultDocument, sectionsFor, type TextBlock } from "./result.ts";
+import {
+  listedEvidence,
+  type NextStep,
+  type ResultDocument,
+  type ResultSection,
+  type Success,
+  sectionsFor,
+  type TextBlock,
+} from "./result.ts";
 
 /** The part of a document that its head is derived from. */
 export type HeadSource = Pick<
   ResultDocument,
-  "outcome" | "headline" | "proof" | "explainsDoubts" | "next" | "warnings" | "evidence" | "report" | "page"
+  | "outcome"
+  | "headline"
+  | "success"
+  | "caveats"
+  | "proof"
+  | "explainsDoubts"
+  | "next"
+  | "warnings"
+  | "evidence"
+  | "report"
+  | "page"
 >;
 
 export interface Head {
-  readonly status: Status;
+  readonly status: Status | Success;
   readonly sentence: string;
   /** The first reasons against a pass, unless `proof` stands for them. */
   readonly reasons: readonly Reason[];
   readonly proof: readonly TextBlock[];
   /** Sentences on why the result is inconclusive, what was waived, and how much was checked. */
   readonly waivers: readonly string[];
+  /** All caveats as one line, which begins with "Caveat:". Null if there are none. */
+  readonly caveat: string | null;
+  /** The facts behind that line. A renderer shows them outside the head. */
+  readonly caveatDetails: readonly string[];
   readonly warnings: readonly string[];
   readonly next: readonly NextStep[];
   readonly report: string | undefined;
@@ -67,7 +90,7 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 };
 
 export function headOf(document: HeadSource): Head {
-  const { outcome, headline, proof, next = nextStepsOf(outcome), report } = document;
+  const { outcome, headline, proof, next = nextStepsOf(outcome), report, success = "PASS", caveats = [] } = document;
   const sentence = besideStatus(outcome.status, reworded(headline, outcome.reasons));
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
@@ -83,11 +106,13 @@ export function headOf(document: HeadSource): Head {
   ];
   const blocks = [...(proof ?? []), more.length === 0 ? null : `The details have ${more.join(" and ")}.`];
   return {
-    status: outcome.status,
+    status: outcome.status === "PASS" ? success : outcome.status,
     sentence,
     reasons: shown.map((one, i) => reasonOf(one, i === 0 ? sentence : "")),
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
     waivers: policyLines(outcome, document.explainsDoubts),
+    caveat: caveatLine(caveats),
+    caveatDetails: caveatDetails(caveats),
     warnings: warnings.slice(0, WARNINGS_MAX).map(evidenceText),
     next,
     report,
@@ -100,6 +125,11 @@ export function headOf(document: HeadSource): Head {
   };
 }
 
+/** The details of the caveats, for the part of an output that is outside its head. */
+export function caveatSection(head: Head): ResultSection {
+  return { title: "Caveats", verbose: true, folded: true, blocks: head.caveatDetails };
+}
+
 /** The general advice for an outcome: that for the causes of its doubts, or for its worst reason. None for a pass. */
 export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
   const advice = ADVICE[outcome.reasons[0]?.kind ?? "pass"];
@@ -107,9 +137,10 @@ export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
 }
 
 /** The warnings that the user can act on, each once. */
-function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
+function warningsOf({ warnings = [], caveats = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
   const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
-  return distinctWarnings([...given, ...listed]);
+  const details = caveatDetails(caveats);
+  return distinctWarnings([...given, ...listed].filter((one) => !details.includes(shownSummary(one))));
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {

@@ -4,7 +4,7 @@ import { evidenceOf, type Outcome } from "../../model/outcome.ts";
 import { itemized } from "../text/policy.ts";
 import { shownSummary } from "../text/rewording.ts";
 import { trimDetails } from "./details.ts";
-import { evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
+import { caveatSection, evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
 import {
   isListing,
@@ -16,22 +16,33 @@ import {
   withShortTargets,
 } from "./result.ts";
 
-const MARKS = { PASS: "✅", FAIL: "❌", INCONCLUSIVE: "❔", KNOWN: "☑️", WARNING: "⚠️", NOTE: "ℹ️" } as const;
+const MARKS = {
+  PASS: "✅",
+  FAIL: "❌",
+  INCONCLUSIVE: "❔",
+  REPRODUCED: "🔎",
+  FOUND: "🔎",
+  KNOWN: "☑️",
+  WARNING: "⚠️",
+  NOTE: "ℹ️",
+} as const;
 /** Maximum table rows: a pull request comment should be short, and GitHub rejects one over 65,536 characters. */
 const ROWS_MAX = 60;
 
 export function resultMarkdown(result: ResultDocument): string {
   const document = withShortTargets(result);
   const { outcome, sections, command } = document;
+  const head = headOf(document);
   const parts = [
-    ...headMarkdown(headOf(document)),
+    ...headMarkdown(head),
     command === undefined ? "" : `To repeat it:\n\n${codeBlock(command)}`,
-    sectionsMarkdown([...sections, evidenceSection(outcome)]),
+    sectionsMarkdown([...sections, caveatSection(head), evidenceSection(outcome)]),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }
 
-function headMarkdown({ status, sentence, reasons, proof, waivers, warnings, next, report }: Head): readonly string[] {
+function headMarkdown(head: Head): readonly string[] {
+  const { status, sentence, reasons, proof, waivers, caveat, warnings, next, report } = head;
   return [
     `### ${MARKS[status]} ${status}: ${plain(sentence)}`,
     ...reasons.flatMap(({ status, text, details }) => [
@@ -39,6 +50,7 @@ function headMarkdown({ status, sentence, reasons, proof, waivers, warnings, nex
       details.length === 0 ? "" : codeBlock(trimDetails(details).join("\n")),
     ]),
     ...[...proof, ...waivers].map(blockMarkdown),
+    plain(caveat ?? ""),
     ...warnings.map((text) => `${MARKS.WARNING} ${plain(text)}`),
     ...next.flatMap(({ text, command }, i) => [
       `**${i === 0 ? "Next" : "Also"}:** ${withCodeSpans(text)}`,

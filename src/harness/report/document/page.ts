@@ -3,7 +3,7 @@
 import { statusBadge } from "./badge.ts";
 import { type Chart, chartFigure } from "./chart.ts";
 import { reportPage } from "./frame.ts";
-import { evidenceLabel, evidenceText, type HeadSource, headOf, splitAtCode } from "./head.ts";
+import { caveatSection, evidenceLabel, evidenceText, type HeadSource, headOf, splitAtCode } from "./head.ts";
 import { type Html, hrefOf, html } from "./html.ts";
 import {
   type Block,
@@ -26,9 +26,10 @@ h2 { overflow-wrap: anywhere; } .facts td:first-child { width: 30%; }
 
 export async function resultPage(result: ResultDocument): Promise<string> {
   const document = withShortTargets(result);
-  const { name, outcome, command, page: { style = "" } = {} } = document;
+  const { name, command, page: { style = "" } = {} } = document;
+  const head = headOf(document);
   const sections = await Promise.all(
-    sectionsFor("page", document.sections).map(async ({ title, blocks }) => ({
+    sectionsFor("page", [...document.sections, caveatSection(head)]).map(async ({ title, blocks }) => ({
       title,
       body: html`${await Promise.all(blocks.map((block) => (isChart(block) ? chartFigure(block) : blockHtml(block))))}`,
     })),
@@ -37,7 +38,7 @@ export async function resultPage(result: ResultDocument): Promise<string> {
   const details = { title: "Details", body: detailsHtml(document) };
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({
-    title: `${outcome.status}: ${name}`,
+    title: `${head.status}: ${name}`,
     header,
     sections: [...sections, details, repeat].flatMap(({ title, body }, i) =>
       title === undefined ? [] : { id: `section-${i}`, title, body },
@@ -48,13 +49,13 @@ export async function resultPage(result: ResultDocument): Promise<string> {
 
 /** The head with the page's `<h1>`. `figure` follows the proof, for what only a page can show. */
 export function headHtml(document: HeadSource, figure: Html | null = null): Html {
-  const { status, sentence, reasons, proof, waivers, warnings, next } = headOf(document);
+  const { status, sentence, reasons, proof, waivers, caveat, warnings, next } = headOf(document);
   const { title, about } = document.page ?? {};
   return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
 <h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
 ${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
-${warnings.map((text) => html`<p class="warning">${text}</p>`)}${next.map(stepHtml)}`;
+${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}${next.map(stepHtml)}`;
 }
 
 /** The step with the index 0 begins with "Next". */

@@ -5,6 +5,7 @@
  *   { name: "bench disk", outcome, headline, json, sections: [{ blocks: [{ columns, rows }, "A remark."] }] }
  */
 
+import type { Caveat } from "../../model/caveats.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Evidence, Outcome, Status } from "../../model/outcome.ts";
 import { itemized } from "../text/policy.ts";
@@ -19,14 +20,18 @@ export interface ResultDocument {
   readonly outcome: Outcome;
   /** One line that starts with the cause. The status is prepended to it. */
   readonly headline: string;
+  /** Replaces PASS after a search for a failure, where that word would seem to describe the store. */
+  readonly success?: Success;
   /** The few facts that prove the headline. They stand for all failures and doubts. Default: the first reasons. */
   readonly proof?: readonly (TextBlock | null)[];
   /** Whether the headline says why the result is inconclusive, so that its causes' general meanings are left out. */
   readonly explainsDoubts?: boolean;
   /** What to do next. Default: `nextStepsOf(outcome)`. */
   readonly next?: readonly NextStep[];
-  /** Warnings that are not evidence of the outcome, such as those about the host. */
+  /** Warnings that are not evidence of the outcome. Each gets a line. */
   readonly warnings?: readonly string[];
+  /** What qualifies the result. All share one line, which also stands for any warning that is the detail of one. */
+  readonly caveats?: readonly Caveat[];
   /** The command line that reproduces the result. It is also added to the details of each piece of evidence. */
   readonly command?: string;
   /** The object that `--json` prints, with `outcome` added. */
@@ -57,6 +62,8 @@ export interface ResultDocument {
     readonly style?: string;
   };
 }
+
+export type Success = "REPRODUCED" | "FOUND";
 
 /** A metric with the plan and the target that identify its series in a tracker. */
 export interface ExportedMetric extends Pick<Metric, "name" | "value" | "unit" | "interval"> {
