@@ -8,6 +8,7 @@ import { join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
+import { LOCK_FILES } from "./files.ts";
 import { incrementalUpdate } from "./incremental.ts";
 import { positionTable } from "./position-table.ts";
 import { bundleFile, cacheFile, PROGRAMS, type Program } from "./run.ts";
@@ -16,9 +17,9 @@ const ROOT = join(import.meta.dirname, "..", "..", "..");
 /** The folder of the innermost package in a path, and that package's name. */
 const PACKAGE = /^.*node_modules\/((?:@[^/]+\/)?[^/]+)/;
 const NOTICE = /^(licen[cs]e|notice)/i;
-/** Files that affect every bundle. The lock file stands for the contents of all packages. */
+/** Files that affect every bundle. */
 const COMMON_INPUTS = [
-  "package-lock.json",
+  ...LOCK_FILES,
   "tsconfig.json",
   ...["build-main", "code-cache", "position-table", "run"].map((name) => `src/bundle/${name}.ts`),
 ];

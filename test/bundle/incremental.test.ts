@@ -1,6 +1,6 @@
 /** When a bundle is rebuilt. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -20,4 +20,26 @@ test("a source that is edited during a build is bundled by the next one, and the
       return [source];
     });
   assert.deepEqual(bundled, ["original", "edited"]);
+});
+
+test("a source that is edited during a build and then reverted is bundled again, as is an edited bundle", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "faultline-build-"));
+  t.after(() => rmSync(root, { recursive: true }));
+  for (const folder of ["src", "dist"]) mkdirSync(join(root, folder));
+  const source = join(root, "src/main.ts");
+  const bundle = join(root, "dist/bundle.js");
+  const build = async (textDuringBuild: string): Promise<string> => {
+    writeFileSync(source, "original");
+    await incrementalUpdate(root, [])("store", [bundle], async () => {
+      writeFileSync(source, textDuringBuild);
+      writeFileSync(bundle, textDuringBuild);
+      return ["src/main.ts"];
+    });
+    return readFileSync(bundle, "utf8");
+  };
+  await build("edited");
+  assert.equal(await build("original"), "original");
+  utimesSync(join(root, "dist/.store.bundleinfo"), 0, 0);
+  writeFileSync(bundle, "edited");
+  assert.equal(await build("original"), "original");
 });
