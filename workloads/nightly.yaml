@@ -4,7 +4,7 @@ name: nightly
 description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
 budget: 30m
 targets: [ts, etcd, etcd@3.7.3]
-# A pinned build that runs first and last. A change in its CPU cost reveals a noisy host.
+# A pinned build that runs first and last. A change in its CPU cost shows that the host's speed changed.
 reference: etcd@3.7.3
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.

@@ -7,6 +7,7 @@ import { hasProxies } from "../../harness/model/proxies.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
+import { partCaveats } from "../../harness/report/text/limit.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
@@ -106,18 +107,13 @@ export function httpResult(
     ? "≥: limited by the load generator"
     : null;
   const path = request.hasPeerProxies ? "Launched members had proxies between them." : "Measured without proxies.";
-  const limits = measurements.map(({ target, mode, hostLimit }) => hostLimit && `${target}, ${mode}: ${hostLimit}.`);
-  const blocks = [
-    { columns: COLUMNS, rows: measurements.map(rowOf) },
-    legend,
-    ...limits,
-    measurements.length === 0 ? null : path,
-  ];
+  const blocks = [{ columns: COLUMNS, rows: measurements.map(rowOf) }, legend, measurements.length === 0 ? null : path];
   return {
     name: "bench http",
     outcome,
     headline,
     ...(outcome.status === "PASS" ? { proof: blocks, sections: [] } : { sections: [{ blocks }] }),
+    caveats: measurements.flatMap(({ target, mode, hostLimit }) => partCaveats(`${target}, ${mode}`, hostLimit)),
     next: stepsAfter(result),
     command,
     json: { ...request, ...result },

@@ -18,6 +18,7 @@ import { storeTexts } from "../../harness/report/text/store.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 
 export function detailSections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
+  const late = indicativeText(samples);
   const facts = [
     ...named("ratio", comparisonTexts(samples)),
     ...outageFacts(samples),
@@ -28,7 +29,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...restoreFacts(samples),
     ...failoverFacts(samples),
     ...named("stale", stalenessTexts(verdict)),
-    ...named("note", [...environmentRemarks(samples).notes, indicativeText(samples)]),
+    ...named("note", [...environmentRemarks(samples).notes, late && `some latencies are ${late}`]),
     ...droppedFacts(samples),
     ...named("proxy", [samples.environment.proxy]),
     ...named("build", [labelledBuildText(samples.environment)]),

@@ -1,12 +1,12 @@
 /** What `faultline run --repeat N` prints: a line for each run, then the metrics, the outcome and the failure rate. */
 
-import { caveatNotes, repeatTable } from "../../harness/bench/vary/document.ts";
+import { markLegend, metricCaveats, repeatTable } from "../../harness/bench/vary/document.ts";
 import type { MetricSummary } from "../../harness/bench/vary/metrics.ts";
 import { EXIT } from "../../harness/model/exit.ts";
 import { formatCount, formatDuration, plural } from "../../harness/model/format.ts";
 import { headlineOf, isFailure } from "../../harness/model/outcome.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
-import { type Limit, seriesLimitText } from "../../harness/report/text/limit.ts";
+import { type Limit, seriesCaveats } from "../../harness/report/text/limit.ts";
 import type { RepeatedRun, RepeatResult } from "../../harness/run/series/repeat.ts";
 import { statusLine } from "../shared/outcome-text.ts";
 import { paint } from "../shared/table.ts";
@@ -25,8 +25,6 @@ export function repeatResult(
 
   const rate = rateText(result);
   const example = runs.find(({ exitCode }) => exitCode !== EXIT.pass && exitCode === outcome.exitCode);
-  const table = repeatTable(metrics);
-  const notes = caveatNotes(metrics);
   return {
     name,
     outcome,
@@ -35,7 +33,8 @@ export function repeatResult(
     proof: [rate],
     ...(example?.report ? { report: example.report } : {}),
     ...(example === undefined ? {} : { terminal: { footer: [["repeat", example.command]] } }),
-    sections: [{ blocks: [table, seriesLimitText(limits), ...notes] }],
+    caveats: [...seriesCaveats(limits), ...metricCaveats(metrics)],
+    sections: [{ blocks: [repeatTable(metrics), markLegend(metrics)] }],
     json: { planned: times, exitCode: outcome.exitCode, broken: violations, runs, metrics },
   };
 }

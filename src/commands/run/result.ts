@@ -14,6 +14,7 @@ import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
+import { runCaveats } from "../../harness/report/run/caveats.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
@@ -39,6 +40,7 @@ export function resultOf(
     outcome: detailedOutcome(verdict, samples),
     ...(verdict.outcome.status === "PASS" && { next: [{ text: "Open the report for the charts and the details." }] }),
     warnings: [...(document.warnings ?? []), ...environmentRemarks(samples).warnings],
+    caveats: runCaveats(samples, verdict),
     report: reportPath,
     command: samples.command,
     sections: [

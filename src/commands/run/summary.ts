@@ -1,9 +1,7 @@
 /** The few measurements that the terminal shows of a run by default. detail.ts has those of `--verbose`. */
 
 import { sum } from "../../base/sum.ts";
-import { metricsOf } from "../../harness/metrics/metrics.ts";
 import { formatDuration, formatShare, NO_VALUE } from "../../harness/model/format.ts";
-import { standardName } from "../../harness/model/metric.ts";
 import { OPERATIONS } from "../../harness/model/operations.ts";
 import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
@@ -12,10 +10,10 @@ import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harne
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
-import { limitsOf, limitText, peakText } from "../../harness/report/text/limit.ts";
+import { peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
-import { remarksText, thresholdSentence } from "../../harness/report/text/threshold.ts";
+import { thresholdSentence } from "../../harness/report/text/threshold.ts";
 import { droppedFacts, electionFacts, failoverFacts, named, outageFacts, restoreFacts } from "./detail.ts";
 
 const THRESHOLDS_MAX = 3;
@@ -33,23 +31,25 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...restoreFacts(samples),
     ...outageFacts(samples),
     // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
-    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members)),
+    ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
     ...failoverFacts(samples),
     // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
-    ...(verdict.outcome.status === "PASS"
-      ? [...sideStalenessFacts(samples, verdict), ...metFacts(samples, verdict)]
-      : []),
+    ...(verdict.outcome.status === "PASS" ? [...sideStalenessFacts(samples, verdict), ...metFacts(verdict)] : []),
     ...droppedFacts(samples),
   ];
   // The table says nothing about an application, or about a load outside the operation mix.
   const checks = verdict.checks.filter(
     ({ verdict, subject }) => verdict === "valid" && (subject === "application" || table.length === 0),
   );
-  return [checks.map(checkText), [...table, limitText(limitsOf(samples))], [{ facts }]].map((blocks) => ({
+  return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({
     only: ["terminal"],
     verbose: false,
     blocks,
   }));
+}
+
+function withMark(text: string, caveat: string | undefined): string {
+  return caveat === undefined ? text : MARK + text;
 }
 
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
@@ -104,13 +104,7 @@ function faultFacts(samples: Samples): readonly Fact[] {
   return [["faults", parts.join("; ")]];
 }
 
-function metFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
-  const { thresholds = [] } = verdict;
-  if (thresholds.length === 0) return [];
+function metFacts({ thresholds = [] }: Verdict): readonly Fact[] {
   if (thresholds.length > THRESHOLDS_MAX) return [["met", `all ${thresholds.length} thresholds`]];
-  const caveats = new Map(metricsOf(samples, verdict).map(({ name, caveat }) => [name, caveat]));
-  return thresholds.map((result) => [
-    "met",
-    thresholdSentence(result, remarksText(result, caveats.get(standardName(result.figure)))),
-  ]);
+  return named("met", thresholds.map(thresholdSentence));
 }

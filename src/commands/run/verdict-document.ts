@@ -8,6 +8,7 @@ import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
+import { checkCaveats } from "../../harness/report/run/caveats.ts";
 import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
 import { causesOf } from "../../harness/report/text/policy.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
@@ -30,6 +31,7 @@ export function verdictDocument(verdict: Verdict, context: VerdictContext): Resu
     name: verdict.run,
     proof: verdict.outcome.status === "PASS" ? [...context.ifPassed, ...metLines(verdict)] : [...head.proof, ...bugs],
     next: [...fixSteps(verdict), ...stepsOf(verdict, context)],
+    caveats: checkCaveats(verdict),
     json: verdict,
     sections: limitSections(verdict),
     terminal: { isVerdict: true },
@@ -58,14 +60,13 @@ function metLines({ thresholds = [] }: Verdict): readonly string[] {
 /** What the checks could not cover. */
 function limitSections(verdict: Verdict): readonly ResultSection[] {
   const { checks, outcome } = verdict;
-  const unchecked = new Set(checks.flatMap((check) => check.unchecked ?? []));
   const idle = checks.flatMap(({ check, notExercised }) =>
     notExercised ? `${check} (${notExercised.join(", ")})` : [],
   );
   const traits = traitNotes(traitsOf(verdict)).filter((note) => !outcome.notes.some(({ summary }) => summary === note));
   return [
     { verbose: true, blocks: [idle.length === 0 ? null : `Not exercised: ${idle.join("; ")}.`] },
-    { blocks: [...traits, ...[...unchecked].map((note) => `Note: ${note}`)] },
+    { blocks: traits },
   ];
 }
 

@@ -1,9 +1,16 @@
 /** Renders a result document for the terminal, where it ends on its head. */
 
-import { type Evidence, evidenceOf, type Outcome } from "../../harness/model/outcome.ts";
-import { caveatSection, evidenceLabel, evidenceText, type Head, headOf } from "../../harness/report/document/head.ts";
+import type { Evidence, Outcome } from "../../harness/model/outcome.ts";
+import {
+  allEvidence,
+  caveatSection,
+  evidenceLabel,
+  evidenceText,
+  type Head,
+  headOf,
+} from "../../harness/report/document/head.ts";
 import { type ResultDocument, sectionsFor, styled, withShortTargets } from "../../harness/report/document/result.ts";
-import { itemized } from "../../harness/report/text/policy.ts";
+import { briefText } from "../../harness/report/text/rewording.ts";
 import { besideStatus } from "../../harness/report/text/status.ts";
 import { blockLines, hanging, NAME_WIDTH_MIN } from "./layout.ts";
 import { paint } from "./table.ts";
@@ -40,7 +47,7 @@ export function terminalText(result: ResultDocument, options: TerminalOptions = 
       ...(title === undefined ? [] : hanging("", title, width).map((line) => paint(line, "bold"))),
       ...blocks.flatMap((block) => blockLines(block, width, title === undefined ? "" : "  ")),
     ]);
-  const evidence = evidenceLines(verbose ? allEvidence(document, head) : head.rest, width);
+  const evidence = evidenceLines(verbose ? verboseEvidence(document, head) : head.rest, width);
   return [
     ...(quiet ? [] : [evidence, ...sections]),
     headLines(document, head, width),
@@ -50,8 +57,8 @@ export function terminalText(result: ResultDocument, options: TerminalOptions = 
     .join("\n\n");
 }
 
-function allEvidence({ outcome }: ResultDocument, { rest }: Head): readonly Evidence[] {
-  const all = itemized(evidenceOf(outcome));
+function verboseEvidence(document: ResultDocument, { rest }: Head): readonly Evidence[] {
+  const all = allEvidence(document);
   const summaries = new Set(all.map(({ summary }) => summary));
   return [...all, ...rest.filter(({ summary }) => !summaries.has(summary))];
 }
@@ -66,11 +73,17 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number)
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.waivers, ...(head.caveat === null ? [] : [head.caveat])]
+    ...[...head.proof, ...head.waivers, ...caveatLines(head)]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
   ];
+}
+
+/** Without a report, nothing else leads the reader to the details. */
+function caveatLines({ caveat, report }: Head): readonly string[] {
+  if (caveat === null) return [];
+  return [report === undefined ? `${caveat} --verbose has the details.` : caveat];
 }
 
 /** The next steps, then paths and commands. Those stay on one line each, because scripts read them. */
@@ -100,8 +113,8 @@ function statusPrefix(status: Head["status"]): string {
 }
 
 /** A result in one line, such as "FAIL  n2 crashed". */
-export function statusLine({ status }: Outcome, headline: string): string {
-  return statusPrefix(status) + besideStatus(status, headline);
+export function statusLine({ status, reasons }: Outcome, headline: string): string {
+  return statusPrefix(status) + besideStatus(status, briefText(headline, reasons));
 }
 
 /** An indented entry for each piece of evidence: its status, subject, summary and details. */

@@ -48,7 +48,7 @@ const OPTIONS = {
   ...TRACKER_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
-  sharedNodes: toggle("with --runtime kubernetes: do not reserve nodes; timed runs are then marked as noisy").with({
+  sharedNodes: toggle("with --runtime kubernetes: do not reserve nodes; timings then do not gate").with({
     heading: "Kubernetes:",
   }),
 };

@@ -4,6 +4,7 @@ import * as fs from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
+import { STORED_CAVEATS } from "../model/caveats.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
 import { cpuLimits } from "./cpu-limits.ts";
 
@@ -46,7 +47,7 @@ export function storageEnvironment(filesystem: string, fsyncP99Ns: number | null
   const warnings: string[] = [];
   if (isInMemory(filesystem))
     warnings.push(
-      `the data is in memory (${filesystem}): syncs cost nothing, so metrics are not comparable with runs on a disk`,
+      `${STORED_CAVEATS.inMemory} (${filesystem}): syncs cost nothing, so metrics are not comparable with runs on a disk`,
     );
   return { filesystem, fsyncP99Ns, warnings };
 }

@@ -1,13 +1,11 @@
 /** Turns a run's samples into a flat list of metrics named SUBJECT.INTERVAL.MEASURE. */
 import { assert } from "../../base/assert.ts";
+import { STORED_CAVEATS } from "../model/caveats.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
-
-const LOWER_BOUND_CAVEAT = "a lower bound";
-const STALLED_CAVEAT = "its interval also had a stall of the host, which need not be the cause";
 
 /**
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
@@ -43,7 +41,7 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
     if (value === undefined) return [];
     // No stall has made a perfect value worse.
     const isPerfect = value === 0 && better === "lower";
-    const lowerBound = row.whyLowerBound?.(scope) && LOWER_BOUND_CAVEAT;
+    const lowerBound = row.whyLowerBound?.(scope) && STORED_CAVEATS.lowerBound;
     const caveat = [ownCaveat, lowerBound, isPerfect ? undefined : stallCaveat(row, scope)].filter(Boolean).join("; ");
     const name = joinMetricName({ ...scope, measure });
     const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...(caveat && { caveat }) };
@@ -55,12 +53,12 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
 function stallCaveat({ isTimed, isLatency, only }: Measure, { run, interval, population }: Scope): string | undefined {
   if (!isTimed) return undefined;
   const { stalledNs = 0, durationNs = 0 } = interval ?? {};
-  if (stalledNs > durationNs / 2) return "stalls of the host affected most of its interval";
+  if (stalledNs > durationNs / 2) return STORED_CAVEATS.mostlyStalled;
   // A request can outlast its interval, and what only the run has is also measured after the load.
   const isStalledLater = isLatency
     ? population?.latency.outsideStalls !== undefined
     : only === "run" && (run.starvation ?? []).length > 0;
-  return stalledNs > 0 || isStalledLater ? STALLED_CAVEAT : undefined;
+  return stalledNs > 0 || isStalledLater ? STORED_CAVEATS.stalled : undefined;
 }
 
 /** A metric with the unit and the direction of its measure. */

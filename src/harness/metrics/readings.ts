@@ -1,6 +1,7 @@
 /** Reads the values of measures from a run's samples, for the rows of the table of measures that need several steps. */
 
 import { sum } from "../../base/sum.ts";
+import { STORED_CAVEATS } from "../model/caveats.ts";
 import { plural } from "../model/format.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
@@ -8,11 +9,6 @@ import { usedAllCores, wasSaturated } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import type { Scope } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
-
-const LATE_CAVEAT = "the load generator's scheduling delay may be 10 % or more of it";
-const CORES_CAVEAT = "the run used all cores, so requests waited for one";
-const WARMING_CAVEAT = "the members were still warming up";
-const SATURATED_CAVEAT = "a lower bound, because the load generator was saturated";
 
 /** A measure's value in one scope. `samples` is 1 by default. */
 export interface Reading extends Partial<Pick<Metric, "samples" | "interval" | "caveat">> {
@@ -29,7 +25,11 @@ export function readThroughput({ population, run, where, interval }: Scope): Rea
   const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
   const phases = (where === WHOLE_RUN ? (environment.saturated ?? []) : own).map(({ phase }) => phase);
   const isSaturated = wasSaturated(phases, environment);
-  return { value: population.perSecond, samples: population.ok, ...(isSaturated && { caveat: SATURATED_CAVEAT }) };
+  return {
+    value: population.perSecond,
+    samples: population.ok,
+    ...(isSaturated && { caveat: STORED_CAVEATS.saturated }),
+  };
 }
 
 /** The error rate without timeouts and backpressure. */
@@ -42,7 +42,7 @@ export function readUntimedErrors({ population }: Scope): number | undefined {
 export function readLatency({ population, interval }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
   if (population === undefined) return undefined;
   const { latency, timeouts = 0 } = population;
-  const caveat = latency.indicative?.includes(measure) ? { caveat: LATE_CAVEAT } : limitCaveat(interval);
+  const caveat = latency.indicative?.includes(measure) ? { caveat: STORED_CAVEATS.late } : limitCaveat(interval);
   if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
   return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
 }
@@ -55,8 +55,8 @@ export function missingEventsText({ subject, side }: Scope): string | null {
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */
 function limitCaveat(interval: Scope["interval"]): Pick<Reading, "caveat"> {
   if (interval === undefined) return {};
-  if (usedAllCores(interval)) return { caveat: CORES_CAVEAT };
-  return interval.warmingRatio === undefined ? {} : { caveat: WARMING_CAVEAT };
+  if (usedAllCores(interval)) return { caveat: STORED_CAVEATS.allCores };
+  return interval.warmingRatio === undefined ? {} : { caveat: STORED_CAVEATS.warmingUp };
 }
 
 /** Combines one field of each member's serializable reads. */
@@ -75,7 +75,7 @@ export function readCpu({ interval }: Scope): Reading | undefined {
   return {
     value: interval.serverCpuMicrosPerOperation * 1e3,
     samples: sum(interval.classes.map(({ ok }) => ok)),
-    ...(interval.warmingRatio !== undefined && { caveat: WARMING_CAVEAT }),
+    ...(interval.warmingRatio !== undefined && { caveat: STORED_CAVEATS.warmingUp }),
   };
 }
 

@@ -12,11 +12,10 @@ export interface Caveat {
   readonly detail: string;
 }
 
-export type CaveatName =
+type CaveatName =
   | "host-stall"
   | "generator-late"
   | "generator-saturated"
-  | "harness-saturated"
   | "all-cores"
   | "warming-up"
   | "profiled"
@@ -29,11 +28,10 @@ export type CaveatName =
 
 const SLOWED = "The store may be faster than measured";
 
-const CAVEATS: Readonly<Record<CaveatName, Omit<Caveat, "detail">>> = {
+export const CAVEATS: Readonly<Record<CaveatName, Omit<Caveat, "detail">>> = {
   "host-stall": { effect: SLOWED, cause: "the host stalled" },
   "generator-late": { effect: SLOWED, cause: "the load generator was late" },
   "generator-saturated": { effect: SLOWED, cause: "the load generator was saturated" },
-  "harness-saturated": { effect: SLOWED, cause: "the load generator or the proxy was saturated" },
   "all-cores": { effect: SLOWED, cause: "the run used all cores" },
   "warming-up": { effect: SLOWED, cause: "the members were warming up" },
   profiled: { effect: SLOWED, cause: "the members were profiled" },
@@ -47,4 +45,67 @@ const CAVEATS: Readonly<Record<CaveatName, Omit<Caveat, "detail">>> = {
 
 export function caveatOf(name: CaveatName, detail: string): Caveat {
   return { ...CAVEATS[name], detail };
+}
+
+/**
+ * The phrases with which stored results state a caveat, in a metric's `caveat`, a threshold's summary or the warnings
+ * of a run's environment. They are values in JSON, so they never change.
+ */
+export const STORED_CAVEATS = {
+  stalled: "its interval also had a stall of the host, which need not be the cause",
+  mostlyStalled: "stalls of the host affected most of its interval",
+  late: "the load generator's scheduling delay may be 10 % or more of it",
+  saturated: "a lower bound, because the load generator was saturated",
+  allCores: "the run used all cores, so requests waited for one",
+  warmingUp: "the members were still warming up",
+  lowerBound: "a lower bound",
+  beforeFaults: "it covers only the first",
+  unlikeLeaders:
+    "the builds did unlike work, because their leaders were in different sites or only one changed its leader",
+  profiled: "the members ran under a CPU profiler, which adds to their CPU time and latency",
+  inMemory: "the data is in memory",
+} as const;
+
+/** Measured values may follow a phrase, so it is matched as a prefix, and the first match counts. */
+const STORED_NAMES: readonly (readonly [phrase: string, name: CaveatName])[] = [
+  [STORED_CAVEATS.stalled, "host-stall"],
+  [STORED_CAVEATS.mostlyStalled, "host-stall"],
+  [STORED_CAVEATS.late, "generator-late"],
+  [STORED_CAVEATS.saturated, "generator-saturated"],
+  [STORED_CAVEATS.allCores, "all-cores"],
+  [STORED_CAVEATS.warmingUp, "warming-up"],
+  [STORED_CAVEATS.lowerBound, "lower-bound"],
+  [STORED_CAVEATS.beforeFaults, "before-faults"],
+  [STORED_CAVEATS.unlikeLeaders, "unlike-leaders"],
+  [STORED_CAVEATS.profiled, "profiled"],
+  [STORED_CAVEATS.inMemory, "in-memory"],
+];
+
+function nameOf(phrase: string): CaveatName | undefined {
+  return STORED_NAMES.find(([start]) => phrase.startsWith(start))?.[1];
+}
+
+/** The single phrases of a metric's `caveat`. */
+export function phrasesOf(caveat: string | undefined): readonly string[] {
+  return caveat?.split("; ") ?? [];
+}
+
+/** A stored phrase as a caveat on the named values. One from another release is shown too, without its cause. */
+export function storedCaveat(phrase: string, values: readonly string[]): Caveat {
+  const name = nameOf(phrase);
+  const detail = `${values.join(", ")}: ${phrase}.`;
+  return name === undefined ? { effect: "Some values may mislead", detail } : caveatOf(name, detail);
+}
+
+/** Those of a run's `environment.warnings` that only qualify its metrics. */
+export function environmentCaveats(warnings: readonly string[]): readonly Caveat[] {
+  return warnings.flatMap((warning) => {
+    const name = nameOf(warning);
+    return name === undefined ? [] : caveatOf(name, warning);
+  });
+}
+
+/** Whatever slowed the runs of a comparison need not have slowed both sides alike. */
+export function inComparison(caveat: Caveat): Caveat {
+  return caveat.effect === SLOWED ? { ...caveat, effect: "The differences may be distorted" } : caveat;
 }

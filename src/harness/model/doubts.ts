@@ -105,7 +105,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "In etcd and etcd-ts, that is a defect. For another store, list the call under `lacks` in its target file, and remove the check from the plan's `checks`.",
   },
   "host-stall": {
-    meaning: "The store or an application was late while the host was measured to stall.",
+    meaning: "The store or an application was late while the host stalled.",
     advice:
       "Run again. If it recurs, try a lower rate and a longer run, or a runner with dedicated cores and a faster disk.",
   },

@@ -106,6 +106,8 @@ export type Evidence = Classification & {
   readonly isRemark?: true;
   /** A phrase of the summary that JSON and JUnit keep as it was released, and the one that people are shown instead. */
   readonly rewording?: { readonly stored: string; readonly shown: string };
+  /** The phrases of the summary or the details that only qualify a value. Each follows a "; ". Absent up to 0.4.0. */
+  readonly caveats?: readonly string[];
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
 };

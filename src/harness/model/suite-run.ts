@@ -227,3 +227,6 @@ export interface SuiteMetric {
   /** As `Metric.caveat`. */
   readonly caveat?: string;
 }
+
+/** The stored subject of the note that lists the runs which were timed on a shared node. */
+export const SHARED_NODE_SUBJECT = "noisy node";

@@ -24,6 +24,8 @@ const WAIVABLE_CAUSES = DOUBT_CAUSES.filter((cause): cause is WaivableCause =>
 export interface Waiver {
   /** What it forgives, as the phrase that follows "Waived:" in a result. */
   readonly shown: string;
+  /** Set if a result names what was waived by its summary, because its subject says too little. */
+  readonly isQuoted?: true;
   /** Where it applies. The reference has a section for each scope. */
   readonly scope: "run" | "known" | "series" | "conformance" | "metrics";
   /** The kinds of failure and the causes of doubt that it can lower. */
@@ -80,6 +82,7 @@ const OVERLOADED: readonly Waivable[] = ["host-stall", "generator-behind", "unre
 export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   deviation: {
     shown: "a known defect of Go etcd",
+    isQuoted: true,
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
@@ -106,6 +109,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "step-down": {
     shown: "an application that stepped down late, but within its limit",
+    isQuoted: true,
     scope: "run",
     covers: ["violation"],
     becomes: "warning",
@@ -142,6 +146,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "planned-errors": {
     shown: "errors that the plan provokes or allows",
+    isQuoted: true,
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
@@ -152,6 +157,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "default-check": {
     shown: "a default check whose request the store refuses",
+    isQuoted: true,
     scope: "run",
     covers: ["missing-right", "missing-call"],
     becomes: "warning",
@@ -162,6 +168,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "damaged-member": {
     shown: "a member that exited on damaged data",
+    isQuoted: true,
     scope: "run",
     covers: ["liveness"],
     becomes: "warning",
@@ -198,6 +205,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
 
   "known-failure": {
     shown: "a failure that is listed as known",
+    isQuoted: true,
     scope: "known",
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
@@ -270,6 +278,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   },
   "measured-again": {
     shown: "a missed threshold that was measured again",
+    isQuoted: true,
     scope: "series",
     covers: ["threshold"],
     becomes: "warning",
@@ -387,7 +396,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit: "The regression is reported until the metric recovers or you accept it.",
   },
   "noisy-node": {
-    shown: "a timing from a node that other work shared",
+    shown: "a timing from a shared node",
     scope: "metrics",
     covers: ["threshold", "regression", "too-few-samples", "host-stall"],
     becomes: "warning",

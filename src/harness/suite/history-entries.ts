@@ -136,11 +136,11 @@ function measuredEntry(
 /** A threshold fails if most measurements miss it. Baseline thresholds are decided later, against the history. */
 function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
-    const topic = about("threshold", text);
     const misses = ended.filter(({ missed }) => missed.includes(text));
-    const details = misses.flatMap(({ evidence }) =>
-      evidence.flatMap((one) => (sourceName(one, "threshold") === text ? [one.summary] : [])),
-    );
+    const results = misses.flatMap(({ evidence }) => evidence.filter((one) => sourceName(one, "threshold") === text));
+    const details = results.map(({ summary }) => summary);
+    const caveats = [...new Set(results.flatMap((one) => one.caveats ?? []))];
+    const topic = { ...about("threshold", text), ...(caveats.length > 0 && { caveats }) };
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
     if (misses.length >= MAJORITY) return details.length > 0 ? [{ ...topic, kind: "threshold", summary, details }] : [];
     if (ended.length >= MEASUREMENTS_MAX)

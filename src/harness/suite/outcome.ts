@@ -14,7 +14,7 @@ import {
   kindOfExitCode,
   type Outcome,
 } from "../model/outcome.ts";
-import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
+import { runSubject, SHARED_NODE_SUBJECT, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
 
@@ -105,7 +105,7 @@ export function mostlySkipped(
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
   const summary = `Timed on a noisy node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
-  return noisy.size === 0 ? [] : [{ subject: "noisy node", kind: "warning", summary }];
+  return noisy.size === 0 ? [] : [{ subject: SHARED_NODE_SUBJECT, kind: "warning", summary }];
 }
 
 function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {

@@ -7,7 +7,6 @@ import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import { evidenceOf } from "../model/outcome.ts";
 import { runSubject, type SuiteRun } from "../model/suite-run.ts";
-import { hostNoiseText } from "../report/dashboard/text.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
 import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../report/document/result.ts";
@@ -20,6 +19,7 @@ import {
 } from "../report/text/baselines.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
+import { isSuiteCaveat, suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
@@ -36,12 +36,14 @@ export function suiteRunResult(
   baselineDir: string = reportsDir,
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
-  const [builds, noise] = [buildsText(suiteRun), hostNoiseText(suiteRun)];
+  const builds = buildsText(suiteRun);
+  const warnings = distinctWarnings(outcome.notes.filter((note) => !isSuiteCaveat(note)));
   const standings = shownStandings(suiteRun, historyIn(baselineDir));
   return {
     name: suite,
     outcome,
-    headline: suiteHeadline(runs, outcome, distinctWarnings(outcome.notes).length),
+    headline: suiteHeadline(runs, outcome, warnings.length),
+    caveats: suiteCaveats(suiteRun),
     json: suiteRun,
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
@@ -56,12 +58,7 @@ export function suiteRunResult(
       ],
     },
     sections: [
-      {
-        blocks: [
-          builds === "" ? null : `Builds: ${builds}`,
-          noise === "" ? null : { text: `Noisy host: ${noise}`, style: "warning" },
-        ],
-      },
+      { blocks: [builds === "" ? null : `Builds: ${builds}`] },
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
       ...metricSections(baselineRows(standings)),
@@ -69,7 +66,7 @@ export function suiteRunResult(
   };
 }
 
-/** The runs of a search are left out, because their faults differ. A run on a noisy node has no `figures`. */
+/** The runs of a search are left out, because their faults differ. A run on a shared node has no `figures`. */
 function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
   return runs
     .filter(({ part }) => part !== "search")

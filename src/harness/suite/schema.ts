@@ -334,7 +334,9 @@ const suiteSchema = z
         (text) => /^(ts|etcd)[=@]/.test(text),
         `expected a pinned build: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
       )
-      .describe("A pinned build that runs first and last. A change in its CPU per request reveals a noisy host.")
+      .describe(
+        "A pinned build that runs first and last. A change in its CPU per request shows that the host's speed changed.",
+      )
       .optional(),
     mustFail: mustFail
       .nullable()

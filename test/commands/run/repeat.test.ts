@@ -108,7 +108,8 @@ test("the metrics of the runs precede the outcome", () => {
 test("the limits of the runs follow their metrics", () => {
   const repeated = { outcome: result(0).verdict.outcome, runs: [], violations: {} };
   const shown = repeatResult("p", 2, repeated, [], [[{ name: "the host", evidence: "frozen for 3.0 s" }], []]);
-  assert.match(terminalText(shown), /^Limited by the host \(1 of 2 runs\)$/m);
+  assert.match(terminalText(shown), /^ {2}Caveat: The store may be faster than measured, because the host stalled\./m);
+  assert.match(terminalText(shown, { verbose: true }), /^Limited by the host in 1 of 2 runs\.$/m);
 });
 
 test("an error in the first run ends the series; a later error is only counted", async () => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
-import { reworded } from "../../../src/harness/report/text/rewording.ts";
+import { briefText } from "../../../src/harness/report/text/rewording.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
 import { verdictOf } from "../../harness/reproduce/failures.ts";
@@ -42,7 +42,7 @@ test("every outcome fits 80 by 30, and the lines that scripts read stay whole", 
   const command = `faultline run steady${" --set members=5".repeat(5)}`;
   for (const verdict of [...Object.values(VERDICTS), many]) {
     const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
-    const headline = reworded(verdict.headline, verdict.outcome.reasons).replace(/^Inconclusive: /, "");
+    const headline = briefText(verdict.headline, verdict.outcome.reasons).replace(/^Inconclusive: /, "");
     assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${headline}`));
     assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
   }

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { metricSpec } from "../../../src/harness/bench/vary/chart.ts";
-import { caveatNotes, repeatTable } from "../../../src/harness/bench/vary/document.ts";
+import { metricCaveats, repeatTable } from "../../../src/harness/bench/vary/document.ts";
 import { chooseMetrics, summarize } from "../../../src/harness/bench/vary/metrics.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -153,12 +154,23 @@ test("the caveat of one run marks the mean, and is explained", () => {
   const measured = { name: METRIC, value: 2e6, unit: "ns", better: "lower" } as const;
   const metrics = summarize([METRIC], [[[measured], [{ ...measured, caveat: "started late" }]]]);
   assert.match(JSON.stringify(repeatTable(metrics)), /"~2.00 ms"/);
-  assert.deepEqual(caveatNotes(metrics), ["~ put.run.mean: started late."]);
+  assert.deepEqual(metricCaveats(metrics), [
+    { effect: "Some values may mislead", detail: "put.run.mean: started late." },
+  ]);
 });
 
-test("a line below the metrics counts the runs that something other than the store limited", async () => {
-  const { text } = await vary({ a: [1, "cold"], b: [1, 1] }, { rounds: 2 });
-  assert.match(text, /^Limited by cold members \(1 of 4 runs\)$/m);
+test("the last screen names a limit once, and --verbose counts the runs that it affected", async () => {
+  const { text, document } = await vary({ a: [1, "cold"], b: [1, 1] }, { rounds: 2 });
+  assert.match(text, /^ {2}Caveat: The differences may be distorted, because the members were warming up\./m);
+  assert.equal(terminalText(document).match(/warming|cold/g)?.length, 1);
+  assert.match(terminalText(document, { verbose: true }), /^Limited by cold members in 1 of 4 runs\.$/m);
+});
+
+test("a large difference that the runs cannot confirm is not called noise", async () => {
+  const { text, headline } = await vary({ a: [2, 4, 8], b: [6.5, 13, 26] }, { rounds: 3 });
+  assert.equal(headline, "3 runs of each combination are too few to tell whether the differences are real");
+  assert.match(text, /3\.25 times \(too few runs\).*To confirm or rule out these differences/s);
+  assert.doesNotMatch(text, /noise/);
 });
 
 test("a falling slope and a rise of over 100 % keep their means, and an error rate's interval ends at 100 %", () => {

@@ -780,7 +780,7 @@ test("only the latencies of which the scheduling delay is a tenth are indicative
   // Half of the reads are serializable, so the overall median is the slowest of those, which was late.
   assert.match(
     indicativeText(samples) ?? "",
-    /^indicative only \(scheduling delay p99 5\.0\d ms\): overall p50, serializable get p99$/,
+    /^possibly too high, because the load generator was late \(scheduling delay p99 5\.0\d ms\): overall p50, serializable get p99$/,
   );
   assert.match(sectionsMarkdown(metricsSections(samples)), /1\.0\d ms \| \\~6\.0\d ms .*~ marks a latency/s);
   const slower = delayed(100 * MS);

@@ -22,13 +22,16 @@ import { exampleRun } from "../report/example.ts";
 import { OUTAGE, THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 
 /** More rows than Markdown and annotations show. */
-const tolerated = Array.from({ length: 70 }, () => ({ deviation: "own", count: 2, summary: "" }));
+const tolerated = Array.from({ length: 70 }, () => ({ deviation: "own", count: 2, summary: "a late expiry" }));
 const verdict = verdictOf({
   checks: [{ ...VALID, tolerated, tookMs: 1000 }, THREW],
   liveness: [waive("stalled-host", OUTAGE)],
 });
 const { outcome } = verdict;
-const WAIVED = "Waived: a known defect of Go etcd (140 times); unavailability while the host stalled";
+const WAIVED = [
+  "Waived: a known defect of Go etcd: Deviation own: a late expiry (140 times)",
+  "Waived: unavailability while the host stalled: liveness",
+];
 
 test("the terminal, the pages and Markdown name the causes and count the waivers", async () => {
   const document = { name: "own", headline: "", outcome, json: {}, sections: [] };
@@ -46,8 +49,7 @@ test("the terminal, the pages and Markdown name the causes and count the waivers
     dashboard: dashboardPage({ folder: "", suiteRuns: history, history, missing: [], others: null }, new Set()),
   };
   for (const [name, text] of Object.entries(outputs))
-    for (const line of [WAIVED, DOUBTS["check-threw"].meaning, DOUBTS["host-stall"].meaning])
-      assert.ok(text.includes(line), `${name}: ${line}`);
+    for (const line of [...WAIVED, DOUBTS["check-threw"].meaning]) assert.ok(text.includes(line), `${name}: ${line}`);
 });
 
 test("JSON, JUnit and annotations count the waivers", () => {
@@ -58,7 +60,7 @@ test("JSON, JUnit and annotations count the waivers", () => {
   const xml = junitOf("own", detailedOutcome(verdict, exampleRun().samples));
   assert.match(xml, /<properties><property name="waived.deviation" value="140"\/><property name="waived.stalled-host"/);
   assert.match(xml, /name="watch" time="1.000"><system-out>Deviation own/);
-  assert.equal(annotationsOf(outcome).at(-1), `::notice title=faultline waivers::${WAIVED}`);
+  assert.equal(annotationsOf(outcome).at(-1), `::notice title=faultline waivers::${WAIVED.join("%0A")}`);
 });
 
 test("neither line is shown for a plain pass, or for a doubt beside a failure", () => {

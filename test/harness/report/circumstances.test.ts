@@ -7,7 +7,7 @@ import { decideOutcome, type Evidence } from "../../../src/harness/model/outcome
 import type { CheckResult, Finding } from "../../../src/harness/model/verdict.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { timeAxis } from "../../../src/harness/report/run/time-axis.ts";
-import { causesOf, waivedText } from "../../../src/harness/report/text/policy.ts";
+import { causesOf, waivedLines } from "../../../src/harness/report/text/policy.ts";
 
 const STALE: Finding = { text: "stale", class: "stale read", operations: [], atNs: 1e9, shownNs: 5e9, count: 50 };
 
@@ -56,5 +56,5 @@ test("data that an early end left missing is no cause of its own", () => {
 test("a waived default check is named with the right that it needs", () => {
   const summary = "The check hashes was left out: user team may not call HashKV, which needs the role root";
   const outcome = decideOutcome([], [waive("default-check", doubt("missing-right", summary))]);
-  assert.equal(waivedText(outcome), `Waived: a default check whose request the store refuses. ${summary}`);
+  assert.deepEqual(waivedLines(outcome), [`Waived: a default check whose request the store refuses: ${summary}`]);
 });

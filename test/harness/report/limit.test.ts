@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
-import { metricsSections } from "../../../src/harness/report/ci/run-result.ts";
-import { limitsIn, limitsOf, limitText, seriesLimitText } from "../../../src/harness/report/text/limit.ts";
+import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
 import { environmentRemarks } from "../../../src/harness/report/text/warnings.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
@@ -75,8 +75,11 @@ test("the host's evidence leaves out stalls outside the measured phases, unless 
 
 test("a series counts the runs that each limit held back", () => {
   const runs = [{}, stolen(500), { ...stolen(500), ...BUSY }].map((load) => limitsOf(simulate({ load }).samples));
-  assert.equal(seriesLimitText(runs), "Limited by the host (2 of 3 runs) and the load generator (1 of 3 runs)");
-  assert.equal(seriesLimitText([[], []]), null);
+  assert.deepEqual(
+    seriesCaveats(runs).map(({ detail }) => detail),
+    ["Limited by the host in 2 of 3 runs.", "Limited by the load generator in 1 of 3 runs."],
+  );
+  assert.deepEqual(seriesCaveats([[], []]), []);
 });
 
 test("a saturated generator marks the watch latency, although it started every put on time", () => {
@@ -98,18 +101,14 @@ test("every output names a generator that limited an open loop, and only marks t
     const stored = readSamples(EXAMPLE);
     const samples = { ...stored, environment: { ...stored.environment, saturated: [{ phase, busyPercent: 99 }] } };
     const document = runDocument(readVerdict(EXAMPLE), samples);
-    return [
-      terminalText(document),
-      terminalText(document, { verbose: true }),
-      JSON.stringify(metricsSections(samples)),
-    ];
+    return [terminalText(document), terminalText(document, { verbose: true }), resultMarkdown(document)];
   };
   for (const text of outputsWith("steady")) {
-    assert.match(text, /Limited by the load generator/);
+    assert.match(text, /Caveat: .*the load generator was saturated/);
     assert.doesNotMatch(text, /≥/);
   }
   for (const text of outputsWith("serializable capacity")) {
-    assert.doesNotMatch(text, /Limited by the load generator/);
+    assert.doesNotMatch(text, /Limited by the load generator|generator was saturated/);
     assert.equal(text.match(/≥ [\d,]+\/s/g)?.length, 1);
   }
 });

@@ -211,17 +211,17 @@ test("thresholds follow the timeline, then come charts, fault effects and interv
   assert.match(page, /blocked <b>1\.25 MB<\/b> · new leader observed after <b>1\.40 s<\/b>/);
 });
 
-test("metrics from a noisy host are marked indicative only, and stale serializable reads are not a failure", async () => {
+test("latencies from a late load generator are marked, and stale serializable reads are not a failure", async () => {
   const run = exampleRun();
   const pageWith = async (p99Ns: number): Promise<string> => {
     const samples = { ...run.samples, startLag: { ...run.samples.startLag, p99Ns } };
     return await pageOf({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } });
   };
   const busy = await pageWith(13e6);
-  assert.match(headerOf(busy), /Measured over .* indicative only \(scheduling delay p99 13\.0 ms\)/);
-  assert.doesNotMatch(headerOf(busy), /indicative only.* Measured over/);
+  assert.match(headerOf(busy), /Measured over .* the load generator was late \(scheduling delay p99 13\.0 ms\)/);
+  assert.doesNotMatch(headerOf(busy), /the load generator was late.* Measured over/);
   const quiet = await pageWith(1e6);
-  assert.equal(quiet.includes("indicative only"), false);
+  assert.equal(quiet.includes("the load generator was late"), false);
   assert.equal(run.verdict.serializableAsLinearizable, "invalid");
   assert.equal(quiet.includes('class="badge invalid"'), false);
   assert.match(quiet, /some of them were not linearizable/);

@@ -8,8 +8,8 @@ describe("a network fault does not excuse the store", { concurrency: true }, () 
   for (const ailment of ["never-steps-down", "waits-for-slowest", "no-failover-beside-delay"] as const)
     test(ailment, async () => {
       const { code, stdout, stderr } = await runOnBroken(ailment, "--seed", "1", "--verbose");
-      const isStarved = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host starved the run");
-      assert.equal(code, isStarved ? 3 : 1, stdout + stderr);
+      const isStalled = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host stalled");
+      assert.equal(code, isStalled ? 3 : 1, stdout + stderr);
       assert.match(stdout, AILMENTS[ailment].cause);
     });
 });

@@ -47,8 +47,8 @@ describe("a broken store", { concurrency: true }, () => {
         ...flags,
       );
       // A starved host can make the same evidence inconclusive, or only the errors of the load beside it.
-      const isStarved = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host starved the run");
-      assert.equal(code, isStarved ? 3 : 1, stdout + stderr);
+      const isStalled = /^VERDICT INCONCLUSIVE/m.test(stdout) && stdout.includes("The host stalled");
+      assert.equal(code, isStalled ? 3 : 1, stdout + stderr);
       assert.match(stdout, cause);
     });
 });

@@ -15,6 +15,7 @@ import {
   statusText,
   type Text,
 } from "../../report/document/result.ts";
+import { caveatDetails } from "../../report/text/caveats.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { saveResult } from "../../run/series/save-result.ts";
@@ -23,7 +24,7 @@ import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, RegressionProfile } from "./comparison.ts";
 import { answerText, type BisectCommand, comparisonHead, decisionText, loadText } from "./head.ts";
-import { buildTexts, caveatNotes, intervalText, namesOf, proofText, signed, syncText, valuesText } from "./text.ts";
+import { buildTexts, intervalText, namesOf, pairCaveats, proofText, signed, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
@@ -53,9 +54,12 @@ export function comparisonDocument(comparison: Comparison, bisect?: BisectComman
   const head = comparisonHead(comparison, bisect);
   const took = formatDuration(comparison.tookMs * 1e6);
   const columns = [{ title: "metric", kind: "name" } as const, ...names, "change", "interval"];
+  const listed = caveatDetails(head.caveats ?? []);
+  const caveatNotes = (changes: readonly Change[]): readonly string[] =>
+    caveatDetails(pairCaveats(changes, pairs)).flatMap((text) => (listed.includes(text) ? [] : `Caveat on ${text}`));
   const table = (changes: readonly Change[]): readonly Block[] => [
     { columns, rows: changes.map((change) => changeCells(change, intervalText(change))) },
-    ...caveatNotes(changes, pairs),
+    ...caveatNotes(changes),
   ];
   const decisions = {
     columns: [...columns, "result"],
@@ -96,7 +100,7 @@ export function comparisonDocument(comparison: Comparison, bisect?: BisectComman
       {
         title: "Metrics with a limit",
         ...(head.proof && { verbose: true, folded: true }),
-        blocks: [decisions, ...caveatNotes(judged, pairs), ...measured.map((one) => limitChart(one, pairs))],
+        blocks: [decisions, ...caveatNotes(judged), ...measured.map((one) => limitChart(one, pairs))],
       },
       ...diagnosisSections(diagnosis),
       { title: `Thresholds on ${names[1]}`, only: ["page"], blocks: [thresholdTable] },

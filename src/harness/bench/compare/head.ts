@@ -8,11 +8,11 @@ import type { Comparison, LimitResult } from "./comparison.ts";
 import { limitSubject } from "./conclude.ts";
 import { budgetMsFor } from "./schedule.ts";
 import {
-  caveatNotes,
   changeSentence,
   limitText,
   namesOf,
   neededText,
+  pairCaveats,
   proofText,
   regressionText,
   signed,
@@ -54,7 +54,7 @@ export function answerText(comparison: Comparison): string {
 export function comparisonHead(
   comparison: Comparison,
   bisect?: BisectCommand,
-): Pick<ResultDocument, "proof" | "explainsDoubts" | "next" | "evidence"> {
+): Pick<ResultDocument, "proof" | "caveats" | "explainsDoubts" | "next" | "evidence"> {
   const { outcome, judged, pairs, tookMs } = comparison;
   // A failure ends the comparison, so the doubts beside it only say that it ended early.
   const causes = outcome.reasons.filter(({ kind }) => kind !== "inconclusive" || outcome.status !== "FAIL");
@@ -66,7 +66,7 @@ export function comparisonHead(
     const isBroken = causes.some(({ kind }) => kind === "violation" || kind === "crash" || kind === "liveness");
     const text =
       "Fix this failure first: the speed of a broken build means nothing. The report of its run has the evidence.";
-    return { evidence, ...(isBroken && { next: [{ text }] }) };
+    return { evidence, caveats: pairCaveats(judged, pairs), ...(isBroken && { next: [{ text }] }) };
   }
   const isPass = decisive.length === 0;
   const shown = isPass ? judged : decisive;
@@ -80,7 +80,8 @@ export function comparisonHead(
   const rows = shown.map((result) => [...limitRow(result), ...(isPass ? [decisionText(result)] : [])]);
   const basis = `Medians of ${plural(pairs.length, "pair")} of runs at ${loadText(comparison)}, in ${formatDuration(tookMs * 1e6)}.`;
   return {
-    proof: [{ columns, rows }, ...caveatNotes(shown, pairs), basis],
+    proof: [{ columns, rows }, basis],
+    caveats: pairCaveats(shown, pairs),
     explainsDoubts: true,
     ...(decisive[0] && { next: stepsFor(decisive[0], comparison, bisect) }),
   };

@@ -1,7 +1,9 @@
 /** The wording that the evidence, the tables and the charts share. */
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
+import { type Caveat, inComparison, phrasesOf } from "../../model/caveats.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
+import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords, movementText } from "../../report/text/metric-change.ts";
 import { LARGE } from "./changes.ts";
 import type { Build, Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
@@ -95,16 +97,14 @@ export function syncText({ promises: { flushed } }: Build): string {
   return flushed === 1 ? "a flush for every put" : `a flush for ${Math.floor(flushed * 100)} % of the puts`;
 }
 
-/** A line for each caveat that any pair has for these metrics, with the number of such pairs. */
-export function caveatNotes(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly string[] {
-  const doubted = changes.flatMap(({ figure }) => {
-    const caveats = pairs.flatMap((pair) => pair.caveats?.[figure] ?? []);
-    return [...groupBy(caveats, (caveat) => caveat)].map(([caveat, { length }]) => ({
-      caveat,
-      text: `${figure} (${length} of ${pairs.length} pairs)`,
+/** The caveats that any pair has for these metrics. Their details count such pairs. */
+export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
+  const values = changes.flatMap(({ figure }) => {
+    const phrases = pairs.flatMap((pair) => phrasesOf(pair.caveats?.[figure]));
+    return [...groupBy(phrases, (phrase) => phrase)].map(([phrase, { length }]) => ({
+      name: `${figure} (${length} of ${pairs.length} pairs)`,
+      phrases: [phrase],
     }));
   });
-  return [...groupBy(doubted, ({ caveat }) => caveat)].map(
-    ([caveat, metrics]) => `Caveat on ${metrics.map(({ text }) => text).join(", ")}: ${caveat}.`,
-  );
+  return valueCaveats(values).map(inComparison);
 }

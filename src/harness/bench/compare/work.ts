@@ -2,6 +2,7 @@
 
 import { leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
+import { STORED_CAVEATS } from "../../model/caveats.ts";
 import { formatMetric } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { classified, type Evidence } from "../../model/outcome.ts";
@@ -64,5 +65,5 @@ export function leadershipCaveat(a: ObservedPhase | undefined, b: ObservedPhase 
   if (a === undefined || b === undefined) return null;
   const leadership = ({ events, span, topology }: ObservedPhase) => leadershipIn(events, [span], topology);
   if (unlikeLeadership(leadership(a), leadership(b)) === null) return null;
-  return "the builds did unlike work, because their leaders were in different sites or only one changed its leader";
+  return STORED_CAVEATS.unlikeLeaders;
 }

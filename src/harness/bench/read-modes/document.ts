@@ -2,11 +2,13 @@
 
 import { relative } from "node:path";
 import { MEASURES } from "../../metrics/measures.ts";
+import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
+import { partCaveats } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
@@ -66,8 +68,8 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
   const summaryOf = (cluster: ClusterResult): Summary => {
-    if (!isAnswered) return [UNCONFIRMED, ...limitWarnings(cluster)];
-    return cluster === first ? [] : [conclusionsOf(cluster).join(" "), ...limitWarnings(cluster)];
+    if (!isAnswered) return [UNCONFIRMED];
+    return cluster === first ? [] : [conclusionsOf(cluster).join(" ")];
   };
   const runTable: Block = {
     columns: [
@@ -88,6 +90,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     name: "bench read-modes",
     outcome,
     ...(isAnswered ? answerHead(first, checked, others.length > 0) : { headline: headlineOf(outcome, checked) }),
+    caveats: featured.flatMap(caveatsOf),
     json: { command, ...result },
     targets,
     terminal: { footer: [repeat] },
@@ -155,20 +158,24 @@ function answerHead(
   const [answer, ...rest] = [...findings, `${checked}.`];
   return {
     headline: hasOthers ? `${cluster.target}: ${answer}` : answer,
-    proof: [rest.join(" "), ...limitWarnings(cluster)],
+    proof: [rest.join(" ")],
     ...(advice !== undefined && { next: [{ text: advice }] }),
   };
 }
 
 /** What limited the rows of the cluster's table. */
-function limitWarnings({ limits, byRole }: ClusterResult): Summary {
+function caveatsOf({ target, limits, byRole }: ClusterResult): readonly Caveat[] {
   const wasLate = byRole.some(({ serializable }) => serializable.indicative.includes("p50"));
-  const late = wasLate ? "The host was too busy to send requests on time, so these latencies are too high" : null;
-  return [warning(limits.healthy ?? late, "Healthy: "), warning(limits.partitions, "Partitioned: ")];
+  const late = `${target}, healthy: requests were sent late, so even the median latencies are too high.`;
+  return [
+    ...partCaveats(`${target}, healthy`, limits.healthy),
+    ...(wasLate ? [caveatOf("generator-late", late)] : []),
+    ...partCaveats(`${target}, partitioned`, limits.partitions),
+  ];
 }
 
-function warning(text: string | null, label = ""): Text | null {
-  return text === null ? null : { text: `${label}${text}.`, style: "warning" };
+function warning(text: string | null): Text | null {
+  return text === null ? null : { text: `${text}.`, style: "warning" };
 }
 
 function throughputBlocks({ figures, clusters }: Pick<ReadModesResult, "figures" | "clusters">): readonly Block[] {

@@ -1,6 +1,7 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
 
 import { measureOf } from "../../metrics/measures.ts";
+import { type Caveat, inComparison, phrasesOf } from "../../model/caveats.ts";
 import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
@@ -12,8 +13,9 @@ import {
   type Text,
   type TextBlock,
 } from "../../report/document/result.ts";
+import { CAVEAT_LEGEND, valueCaveats } from "../../report/text/caveats.ts";
 import { MARK } from "../../report/text/indicative.ts";
-import { seriesLimitText } from "../../report/text/limit.ts";
+import { seriesCaveats } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -23,8 +25,10 @@ import { type Combination, isInconclusive, isSuitable, THRESHOLDS_SUBJECT, type 
 import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from "./metrics.ts";
 import { variantName } from "./rounds.ts";
 
-const NOISE_NOTE =
-  "A difference is called noise if these runs cannot tell the two apart (Welch's test, 5 % false alarms over all metrics). More rounds may.";
+const TEST_NOTE =
+  "A difference counts only if Welch's test confirms it, with 5 % false alarms over all metrics. More runs may confirm others.";
+/** A difference that the test does not confirm is called noise up to this share. A larger one needs more runs. */
+const NOISE_SHARE_MAX = 0.1;
 const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
 const HEAD_METRICS_MAX = 3;
 const HEAD_COMBINATIONS_MAX = 6;
@@ -44,44 +48,39 @@ export function repeatTable(metrics: readonly MetricSummary[]): TextBlock {
   };
 }
 
-/** Explains the marks on means: a line for each caveat, with the metrics that have it. */
-export function caveatNotes(metrics: readonly MetricSummary[]): readonly string[] {
-  return [...new Set(metrics.flatMap(caveatsOf))].map((caveat) => {
-    const names = metrics.filter((metric) => caveatsOf(metric).includes(caveat)).map(({ name }) => name);
-    return `${MARK} ${names.join(", ")}: ${caveat}.`;
-  });
+export function metricCaveats(metrics: readonly MetricSummary[]): readonly Caveat[] {
+  return valueCaveats(metrics.map((metric) => ({ name: metric.name, phrases: caveatsOf(metric) })));
 }
 
-function caveatsOf({ estimates }: Pick<MetricSummary, "estimates">): readonly string[] {
-  return [...new Set(estimates.flatMap(({ caveats = [] }) => caveats))];
+/** Null if no mean has a mark. */
+export function markLegend(metrics: readonly MetricSummary[]): string | null {
+  return metrics.flatMap(caveatsOf).length === 0 ? null : CAVEAT_LEGEND;
 }
 
-/** The metric in words, followed by its caveats. */
-function qualifiedName(metric: MetricSummary): string {
-  const caveats = caveatsOf(metric);
-  const name = metricPhrase(metric.name);
-  return caveats.length === 0 ? name : `${name} (${caveats.join("; ")})`;
+function caveatsOf({ estimates }: MetricSummary): readonly string[] {
+  return estimates.flatMap(({ caveats = [] }) => caveats.flatMap(phrasesOf));
 }
 
 export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
   const { outcome, combinations } = result;
   const paths = Object.keys(combinations[0]?.settings ?? {});
   const runs = combinations.flatMap((one) => one.runs);
-  const limit = seriesLimitText(runs.map(({ limits }) => limits));
+  const caveats = [...seriesCaveats(runs.map(({ limits }) => limits)), ...metricCaveats(result.metrics)];
   const measured = result.networkPaths.map((path) => PATH_TEXTS[path]).join(" or ");
-  const note = hasIntervals(result) ? (combinations.length > 1 ? NOISE_NOTE : null) : FEW_RUNS_NOTE;
+  const note = hasIntervals(result) ? (combinations.length > 1 ? TEST_NOTE : null) : FEW_RUNS_NOTE;
   return {
     name: plan,
     outcome,
     headline: headlineOf(outcome, answerText(result)),
     ...(outcome.reasons.every(({ subject }) => subject === THRESHOLDS_SUBJECT) && { proof: proofOf(result) }),
+    caveats: caveats.map(inComparison),
     next: stepsAfter(result),
     command,
     json: { command, plan, ...result },
     sections: [
       {
         title: "Metrics",
-        blocks: result.metrics.length === 0 ? [] : [table(result, paths), limit, ...caveatNotes(result.metrics), note],
+        blocks: result.metrics.length === 0 ? [] : [table(result, paths), markLegend(result.metrics), note],
       },
       { title: "Thresholds", verbose: true, blocks: [{ facts: combinations.flatMap(thresholdFacts) }] },
       { title: "Charts", blocks: varyCharts(result) },
@@ -91,11 +90,11 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
   };
 }
 
-/** The first combinations against the thresholds, and the extremes of the metrics that differ, or else of any. */
+/** The first combinations against the thresholds, and the extremes of the metrics that differ, or may, or of any. */
 function proofOf({ combinations, metrics }: VaryResult): readonly (TextBlock | null)[] {
   const facts = combinations.flatMap(thresholdFacts);
-  const differing = metrics.filter(hasDifference);
-  const shown = (differing.length > 0 ? differing : metrics).slice(0, HEAD_METRICS_MAX);
+  const notable = [metrics.filter(hasDifference), metrics.filter(needsMoreRuns)].find(({ length }) => length > 0);
+  const shown = (notable ?? metrics).slice(0, HEAD_METRICS_MAX);
   const hidden = facts.length - HEAD_COMBINATIONS_MAX;
   return [
     { facts: facts.slice(0, HEAD_COMBINATIONS_MAX) },
@@ -106,6 +105,16 @@ function proofOf({ combinations, metrics }: VaryResult): readonly (TextBlock | n
 
 function hasDifference({ estimates }: MetricSummary): boolean {
   return estimates.some(({ differsFrom }) => differsFrom.length > 0);
+}
+
+/** Whether the means are far apart, although the runs cannot confirm any difference. */
+function needsMoreRuns(metric: MetricSummary): boolean {
+  const means = metric.estimates.flatMap(({ mean }) => mean ?? []);
+  return !hasDifference(metric) && !areClose(Math.min(...means), Math.max(...means));
+}
+
+function areClose(a: number, b: number): boolean {
+  return Math.abs(a - b) <= NOISE_SHARE_MAX * Math.min(Math.abs(a), Math.abs(b));
 }
 
 /** For example "Mean put latency: 1.00 ms with members 1, and 3.00 ms with members 5 (3.00 times)." */
@@ -122,16 +131,17 @@ function extremesText(metric: MetricSummary, combinations: readonly Combination[
   const highest = others.at(-1);
   if (lowest === undefined || highest === undefined) return null;
   const change = isRelative(unit) && lowest.value > 0 ? ` (${formatChange(highest.value / lowest.value)})` : "";
-  return `${capitalize(qualifiedName(metric))}: ${lowest.text}, and ${highest.text}${change}.`;
+  return `${capitalize(metricPhrase(metric.name))}: ${lowest.text}, and ${highest.text}${change}.`;
 }
 
 function stepsAfter({ outcome, combinations, metrics }: VaryResult): readonly NextStep[] {
   if (outcome.reasons[0]?.kind === "threshold")
     return [{ text: "Try other values with `--vary`, or relax the thresholds if the measured values are acceptable." }];
   if (outcome.status !== "PASS") return nextStepsOf(outcome);
-  return combinations.some(isSuitable) || metrics.some(hasDifference)
-    ? [{ text: "Compare all metrics in the report, and put the values that you choose into the plan." }]
-    : [{ text: "To detect smaller differences, raise `--repeat` or `--budget`." }];
+  if (combinations.some(isSuitable) || metrics.some(hasDifference))
+    return [{ text: "Compare all metrics in the report, and put the values that you choose into the plan." }];
+  const purpose = metrics.some(needsMoreRuns) ? "confirm or rule out these" : "detect smaller";
+  return [{ text: `To ${purpose} differences, raise \`--repeat\` or \`--budget\`.` }];
 }
 
 function hasIntervals({ metrics }: VaryResult): boolean {
@@ -147,7 +157,7 @@ export function varyCharts(result: VaryResult): readonly MetricChart[] {
   return metrics.map((metric) => {
     const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
     return {
-      title: caveatsOf(metric).length === 0 ? metric.name : `${metric.name} (indicative only)`,
+      title: caveatsOf(metric).length === 0 ? metric.name : `${metric.name} (see the caveat)`,
       caption: `By ${paths}; ${metric.better} is better. A dot is a run, the tick their mean${bar}. ${measureOf(metric.name)?.definition ?? ""}`,
       spec: metricSpec(metric, names, [...new Set(limits)]),
     };
@@ -161,7 +171,7 @@ function answerText({ combinations, metrics }: VaryResult): string {
   if (suitable.length > 0) return `The thresholds are met by ${suitable.join("; ")}`;
   const differences = metrics.flatMap((metric) => {
     const { better, estimates } = metric;
-    const name = qualifiedName(metric);
+    const name = metricPhrase(metric.name);
     if (!hasDifference(metric)) return [];
     const means = estimates.map(({ mean }) => (better === "lower" ? 1 : -1) * (mean ?? 0));
     const best = means.indexOf(Math.min(...means));
@@ -174,7 +184,10 @@ function answerText({ combinations, metrics }: VaryResult): string {
     others.length === 0 ? "" : `, and ${plural(others.length, "more metric differs", "more metrics differ")}`;
   if (first !== undefined) return `Beyond the noise: ${first}${rest}`;
   const isCompared = metrics.some(({ estimates }) => estimates.filter(({ interval }) => interval !== null).length > 1);
-  return isCompared ? "All differences are within the noise" : "All runs passed, but they are too few to compare";
+  if (!isCompared) return "All runs passed, but they are too few to compare";
+  if (!metrics.some(needsMoreRuns)) return "All differences are within the noise";
+  const rounds = Math.min(...combinations.map(({ runs }) => runs.length));
+  return `${plural(rounds, "run")} of each combination are too few to tell whether the differences are real`;
 }
 
 /** Without intervals, it has the runs' own values, and calls no difference noise. */
@@ -200,7 +213,7 @@ function table(result: VaryResult, paths: readonly string[]): TextBlock {
       ];
     }),
   );
-  const rest = isFull ? ["95 % interval", "runs", "against #1", "within noise of"] : ["each run", "against #1"];
+  const rest = isFull ? ["95 % interval", "runs", "against #1", "may equal"] : ["each run", "against #1"];
   return { columns: [{ title: "metric", kind: "name" }, "#", ...paths, "mean", ...rest], rows };
 }
 
@@ -224,7 +237,8 @@ function changeCell(
     isRelative(unit) && mean > 0 && first.mean > 0
       ? formatChange(mean / first.mean)
       : `${mean < first.mean ? "-" : "+"}${formatMetric({ value: Math.abs(mean - first.mean), unit })}`;
-  const doubt = interval === null || first.interval === null ? "too few runs" : "noise";
+  const isNoise = interval !== null && first.interval !== null && areClose(mean, first.mean);
+  const doubt = isNoise ? "noise" : "too few runs";
   if (!differsFrom.includes(0)) return { text: `${text} (${doubt})`, style: "soft" };
   return mean < first.mean === (better === "lower")
     ? { text: `${text} (better)`, style: "good" }

@@ -8,6 +8,7 @@ import type { ThresholdResult } from "../../model/threshold.ts";
 import { PlanError } from "../../plan/error.ts";
 import { settingsOfCell } from "../../plan/grid.ts";
 import { type Limit, limitsOf } from "../../report/text/limit.ts";
+import { briefText } from "../../report/text/rewording.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, RUN_OVERHEAD_MS, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -100,7 +101,8 @@ export async function runRounds<One extends Variant>(
           result?.samples.command ?? null,
         ),
       });
-      context.progress.log(`${subject}: ${result?.verdict.headline ?? end.error?.text}`);
+      const headline = result && briefText(result.verdict.headline, result.verdict.outcome.reasons);
+      context.progress.log(`${subject}: ${headline ?? end.error?.text}`);
     }
     longestMs = Math.max(longestMs, series.elapsedMs - startMs);
   }

@@ -1,24 +1,25 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../../model/outcome.ts";
 import { trimDetails } from "../document/details.ts";
-import { waivedText } from "../text/policy.ts";
+import { waivedLines } from "../text/policy.ts";
+import { inPlainTerms } from "../text/rewording.ts";
 
 /** Maximum number of annotations per level that GitHub shows for a step. */
 const ANNOTATIONS_MAX = 10;
 
 /**
  * An error for every reason that the exit code is not 0, a warning for every warning and known failure, and a notice
- * that counts the waivers. As the only one of its level, the notice is shown however many warnings there are.
+ * that lists the waivers. As the only one of its level, the notice is shown however many warnings there are.
  */
 export function annotationsOf(outcome: Outcome): readonly string[] {
   const { reasons, notes } = outcome;
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
-      return annotation(level, `faultline ${subject}`, [summary, ...trimDetails(details)].join("\n"));
+      return annotation(level, `faultline ${subject}`, [inPlainTerms(summary), ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
-  const waived = waivedText(outcome);
-  const notices = waived === null ? [] : [annotation("notice", "faultline waivers", waived)];
+  const waived = waivedLines(outcome);
+  const notices = waived.length === 0 ? [] : [annotation("notice", "faultline waivers", waived.join("\n"))];
   return [...lines("error", reasons), ...lines("warning", warnings), ...notices];
 }
 

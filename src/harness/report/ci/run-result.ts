@@ -11,7 +11,7 @@ import type { ResultSection, TextBlock } from "../document/result.ts";
 import { withSides } from "../run/intervals.ts";
 import { periodTitle, widePeriods } from "../run/periods.ts";
 import { latencyText, legendFor } from "../text/indicative.ts";
-import { limitsOf, limitText, rateText } from "../text/limit.ts";
+import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { formatTarget } from "../text/target.ts";
@@ -46,7 +46,7 @@ export function metricsSections(samples: Samples): readonly ResultSection[] {
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
   const target = `${formatTarget(samples.environment.target)}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
   return [
-    { only: ["markdown"], blocks: [`${target}, run ${samples.run}`, limitText(limitsOf(samples))] },
+    { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
     { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
   ];
 }

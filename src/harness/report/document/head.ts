@@ -3,19 +3,21 @@
  * and pages begin with it. What is derived here is bounded, so that the head fits one screen.
  */
 
+import { CAVEATS, type Caveat } from "../../model/caveats.ts";
 import { DOUBTS } from "../../model/doubts.ts";
 import { plural } from "../../model/format.ts";
 import {
   type Evidence,
   type EvidenceKind,
+  evidenceOf,
   isFailure,
   type Outcome,
   type Status,
   statusOf,
 } from "../../model/outcome.ts";
-import { caveatDetails, caveatLine } from "../text/caveats.ts";
-import { causesOf, policyLines } from "../text/policy.ts";
-import { reworded, shownSummary } from "../text/rewording.ts";
+import { caveatDetails, caveatLine, valueCaveats } from "../text/caveats.ts";
+import { causesOf, itemized, policyLines } from "../text/policy.ts";
+import { briefText, inPlainTerms, shownSummary } from "../text/rewording.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
 import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
@@ -90,8 +92,9 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 };
 
 export function headOf(document: HeadSource): Head {
-  const { outcome, headline, proof, next = nextStepsOf(outcome), report, success = "PASS", caveats = [] } = document;
-  const sentence = besideStatus(outcome.status, reworded(headline, outcome.reasons));
+  const { outcome, headline, proof, next = nextStepsOf(outcome), report, success = "PASS" } = document;
+  const caveats = caveatsOf(document);
+  const sentence = besideStatus(outcome.status, briefText(headline, outcome.reasons));
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
   const reasons = listed.filter(
@@ -111,7 +114,7 @@ export function headOf(document: HeadSource): Head {
     reasons: shown.map((one, i) => reasonOf(one, i === 0 ? sentence : "")),
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
     waivers: policyLines(outcome, document.explainsDoubts),
-    caveat: caveatLine(caveats),
+    caveat: caveatLine(caveats.filter((caveat) => !isCauseOf(outcome, caveat))),
     caveatDetails: caveatDetails(caveats),
     warnings: warnings.slice(0, WARNINGS_MAX).map(evidenceText),
     next,
@@ -136,6 +139,17 @@ export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
   return advice === undefined ? causesOf(outcome).map((cause) => ({ text: DOUBTS[cause].advice })) : [{ text: advice }];
 }
 
+/** The document's own caveats, and those of the thresholds that have decided its outcome. */
+function caveatsOf({ outcome, caveats = [] }: HeadSource): readonly Caveat[] {
+  const decisive = outcome.status === "PASS" ? outcome.notes : outcome.reasons;
+  return [...caveats, ...valueCaveats(decisive.map((one) => ({ name: one.subject, phrases: one.caveats ?? [] })))];
+}
+
+/** A stall that has made the result inconclusive is its reason, and is not said again as a caveat. */
+function isCauseOf(outcome: Outcome, { cause }: Caveat): boolean {
+  return cause === CAVEATS["host-stall"].cause && causesOf(outcome).includes("host-stall");
+}
+
 /** The warnings that the user can act on, each once. */
 function warningsOf({ warnings = [], caveats = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
   const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
@@ -144,20 +158,25 @@ function warningsOf({ warnings = [], caveats = [] }: HeadSource, listed: readonl
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {
-  const { kind, details = [] } = evidence;
-  const status = statusOf(kind);
+  const status = statusOf(evidence.kind);
+  const brief = (text: string): string => briefText(text, [evidence]);
+  const details = (evidence.details ?? []).map(brief);
   return {
     status,
-    text: sentence.includes(besideStatus(status, shownSummary(evidence))) ? null : evidenceText(evidence),
+    text: sentence.includes(besideStatus(status, brief(evidence.summary)))
+      ? null
+      : withSubject(evidence, brief(evidence.summary)),
     details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || line.startsWith("repeat")),
   };
 }
 
 /** The summary as it is shown beside its status. It follows its subject, unless it mentions that subject. */
 export function evidenceText(evidence: Evidence): string {
-  const { subject, source, kind } = evidence;
-  const summary = shownSummary(evidence);
-  const name = source !== undefined && "name" in source ? source.name : subject;
+  return withSubject(evidence, shownSummary(evidence));
+}
+
+function withSubject({ subject, source, kind }: Evidence, summary: string): string {
+  const name = source !== undefined && "name" in source ? source.name : inPlainTerms(subject);
   const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
   return besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary);
 }
@@ -166,6 +185,11 @@ export function evidenceText(evidence: Evidence): string {
 function mentions(summary: string, name: string): boolean {
   const [, ...following] = summary.toLowerCase().split(name.toLowerCase());
   return following.some((text) => !/^[a-z]/.test(text));
+}
+
+/** All evidence that a full listing shows. A search's own pass would only repeat its headline, under the wrong word. */
+export function allEvidence({ outcome, success }: HeadSource): readonly Evidence[] {
+  return itemized(evidenceOf(outcome)).filter(({ kind }) => success === undefined || kind !== "pass");
 }
 
 /** The word that precedes a piece of evidence in a list. */

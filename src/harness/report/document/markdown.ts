@@ -1,10 +1,8 @@
 /** Renders a result document as Markdown, for a pull request or a job summary. */
 
-import { evidenceOf, type Outcome } from "../../model/outcome.ts";
-import { itemized } from "../text/policy.ts";
-import { shownSummary } from "../text/rewording.ts";
+import { inPlainTerms, shownSummary } from "../text/rewording.ts";
 import { trimDetails } from "./details.ts";
-import { caveatSection, evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
+import { allEvidence, caveatSection, evidenceLabel, type Head, headOf, splitAtCode } from "./head.ts";
 import { html } from "./html.ts";
 import {
   isListing,
@@ -31,12 +29,12 @@ const ROWS_MAX = 60;
 
 export function resultMarkdown(result: ResultDocument): string {
   const document = withShortTargets(result);
-  const { outcome, sections, command } = document;
+  const { sections, command } = document;
   const head = headOf(document);
   const parts = [
     ...headMarkdown(head),
     command === undefined ? "" : `To repeat it:\n\n${codeBlock(command)}`,
-    sectionsMarkdown([...sections, caveatSection(head), evidenceSection(outcome)]),
+    sectionsMarkdown([...sections, caveatSection(head), evidenceSection(document)]),
   ];
   return `${parts.filter((part) => part !== "").join("\n\n")}\n`;
 }
@@ -95,9 +93,11 @@ function lineStart(text: string): string {
 }
 
 /** A row for each piece of evidence, worst first. */
-function evidenceSection(outcome: Outcome): ResultSection {
-  const evidence = itemized(evidenceOf(outcome));
-  const rows = evidence.slice(0, ROWS_MAX).map((one) => [MARKS[evidenceLabel(one)], one.subject, shownSummary(one)]);
+function evidenceSection(document: ResultDocument): ResultSection {
+  const evidence = allEvidence(document);
+  const rows = evidence
+    .slice(0, ROWS_MAX)
+    .map((one) => [MARKS[evidenceLabel(one)], inPlainTerms(one.subject), shownSummary(one)]);
   const more = evidence.length > ROWS_MAX ? `and ${evidence.length - ROWS_MAX} more` : null;
   return { title: "Details", folded: true, blocks: [{ columns: ["", "subject", "result"], rows }, more] };
 }

@@ -8,6 +8,7 @@ import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
 import type { NextStep, ResultDocument } from "../document/result.ts";
+import { inPlainTerms } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { thresholdSentence } from "../text/threshold.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
@@ -58,7 +59,7 @@ function proofOf(verdict: Verdict, more: string): readonly string[] {
   for (const reason of reasons.filter(({ kind }) => hasOnlyDoubts || isFailure(kind)).slice(0, REASONS_MAX)) {
     // A secret that was cut could no longer be redacted.
     const lines = reasonLines(reason, verdict).map((line) =>
-      clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
+      clip(inPlainTerms(redact(line)).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
     );
     if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
     proofs.push(lines);

@@ -23,7 +23,7 @@ export function legendFor(rows: readonly (readonly string[])[]): readonly string
   return rows.some((cells) => cells.slice(1).some((cell) => cell.includes(MARK))) ? [MARK_LEGEND] : [];
 }
 
-/** The warning that headline latencies are unreliable, or null if the scheduling delay was too low to change them. */
+/** Completes "Some latencies are". Null if the scheduling delay was too low to change the headline latencies. */
 export function indicativeText(samples: Samples): string | null {
   if (!isIndicativeOnly(samples)) return null;
   const names = indicativeHeadlines(samples)?.map(
@@ -32,5 +32,5 @@ export function indicativeText(samples: Samples): string | null {
   const which = names?.join(", ") ?? "all latencies";
   const { p99Ns } = samples.startLag;
   const amount = p99Ns === null ? "" : ` p99 ${formatDuration(p99Ns)}`;
-  return `indicative only (scheduling delay${amount}): ${which}`;
+  return `possibly too high, because the load generator was late (scheduling delay${amount}): ${which}`;
 }

@@ -1,4 +1,4 @@
-/** Says beside a run's latencies and rates what limited them, if it was not the store. */
+/** Says what limited a run's latencies and rates, if it was not the store. */
 import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
@@ -9,13 +9,22 @@ import {
   wasLimitedByHost,
   wasSaturated,
 } from "../../metrics/limits.ts";
+import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
 import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
 import { pooledPeriodsOf } from "../run/periods.ts";
 
+/** JSON has these names, alone and within `limitText`. */
+const CAVEAT_NAMES = {
+  "the load generator": "generator-saturated",
+  "the run's use of all cores": "all-cores",
+  "the host": "host-stall",
+  "cold members": "warming-up",
+} as const;
+
 export interface Limit {
-  readonly name: string;
+  readonly name: keyof typeof CAVEAT_NAMES;
   readonly evidence: string;
 }
 
@@ -29,12 +38,22 @@ export function limitText(limits: readonly Limit[]): string | null {
   return `Limited by ${LIST.format(limits.map(({ name }) => name))}`;
 }
 
-/** The line for a series, given the limits of each of its runs. */
-export function seriesLimitText(runs: readonly (readonly Limit[])[]): string | null {
-  const counts = [...groupBy(runs.flat(), ({ name }) => name)].map(
-    ([name, { length }]) => `${name} (${formatCount(length)} of ${plural(runs.length, "run")})`,
+export function limitCaveats(limits: readonly Limit[]): readonly Caveat[] {
+  return limits.map((limit) => caveatOf(CAVEAT_NAMES[limit.name], `${limitText([limit])}.`));
+}
+
+/** The caveats of a series, given the limits of each of its runs. */
+export function seriesCaveats(runs: readonly (readonly Limit[])[]): readonly Caveat[] {
+  return [...groupBy(runs.flat(), ({ name }) => name)].map(([name, { length }]) =>
+    caveatOf(CAVEAT_NAMES[name], `Limited by ${name} in ${formatCount(length)} of ${plural(runs.length, "run")}.`),
   );
-  return counts.length === 0 ? null : `Limited by ${LIST.format(counts)}`;
+}
+
+/** The caveats of a benchmark's result, which keeps only the `limitText` of each part. */
+export function partCaveats(part: string, text: string | null): readonly Caveat[] {
+  return Object.entries(CAVEAT_NAMES)
+    .filter(([limit]) => text?.includes(limit))
+    .map(([, name]) => caveatOf(name, `${part}: ${text}.`));
 }
 
 /** A closed loop's rate in these phases, marked as a lower bound if the load generator limited one of them. */

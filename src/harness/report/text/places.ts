@@ -15,12 +15,14 @@ const SAMPLES_MIN = 100;
 
 /**
  * A line for each of outage, error rate and median latency in which a place stands out over the whole run. A place
- * whose members are all among `hitMembers` must stand out in the time outside faults instead.
+ * whose members are all among `hitMembers` must stand out in the time outside faults instead. `qualify` adds a
+ * value's caveat to its text.
  */
 export function worstPlaceTexts(
   samples: Samples,
   measures: readonly (keyof typeof MARGINS)[] = ["outage", "errors", "p50"],
   hitMembers: readonly string[] = [],
+  qualify: typeof withCaveat = withCaveat,
 ): readonly string[] {
   const metrics = metricsOf(samples, { staleness: [] });
   const byName = new Map(metrics.map((metric) => [metric.name, metric]));
@@ -49,6 +51,6 @@ export function worstPlaceTexts(
     if (worst === undefined) return [];
     const { metric, pooled, where } = worst;
     const when = where === HEALTHY ? " outside faults" : "";
-    return `The ${metricWords(metric.name)} was ${withCaveat(formatMetric(metric), metric.caveat)}${when}, against ${formatMetric(pooled)} over all members`;
+    return `The ${metricWords(metric.name)} was ${qualify(formatMetric(metric), metric.caveat)}${when}, against ${formatMetric(pooled)} over all members`;
   });
 }

@@ -3,50 +3,62 @@
 import { addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
-import type { Evidence, Outcome } from "../../model/outcome.ts";
-import { WAIVERS } from "../../policy/waivers.ts";
+import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
+import { WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
+import { shownSummary } from "./rewording.ts";
+import { besideStatus } from "./status.ts";
 
 const CAUSES_MAX = 2;
-const LEFT_OUT_MAX = 3;
+const NAMES_MAX = 3;
 /** A run that ends for one of these causes skips its remaining load and its final reads. */
 const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "ended-early", "preload-failed"];
 const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
-const EXAMPLE_MAX_CHARACTERS = 140;
+const NAMES_MAX_CHARACTERS = 160;
 
-/** For example "Waived: a failure that is listed as known (3 times)". Null if nothing was waived. */
-export function waivedText({ waived = [], notes }: Outcome): string | null {
+/** A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 times)". */
+export function waivedLines(outcome: Outcome): readonly string[] {
   // What faults explain is shown as a share.
-  const counted = waived.filter(({ by }) => by !== "explained-by-fault");
-  if (counted.length === 0) return null;
-  const times = (count: number): string => (count === 1 ? "" : ` (${formatCount(count)} times)`);
-  const phrases = counted.map(({ by, count }) => WAIVERS[by].shown + times(count));
-  const leftOut = notes.filter((note) => note.waived?.by === "default-check").map(({ summary }) => redact(summary));
-  return [`Waived: ${phrases.join("; ")}`, ...[...new Set(leftOut)].slice(0, LEFT_OUT_MAX)].join(". ");
+  const counted = (outcome.waived ?? []).filter(({ by }) => by !== "explained-by-fault");
+  return counted.map(({ by, count }) => {
+    const waiver = WAIVERS[by];
+    const evidence = evidenceOf(outcome).filter(({ waived }) => waived?.by === by);
+    const names = [...new Set(evidence.map((one) => waivedName(one, waiver)))];
+    const remarks = [
+      ...(evidence.every(({ cause }) => cause === "too-few-samples") ? ["too few samples"] : []),
+      ...(count > names.length ? [`${formatCount(count)} times`] : []),
+    ];
+    const end = remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
+    return `Waived: ${waiver.shown}: ${namesText(names)}${end}`;
+  });
+}
+
+/** The subject, unless that would not tell the waived result from the headline's. */
+function waivedName(evidence: Evidence, { isQuoted }: Waiver): string {
+  const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? shownSummary(evidence) : evidence.subject;
+  // A secret that was cut could no longer be redacted.
+  const line = besideStatus("INCONCLUSIVE", redact(name)).replaceAll("\n", " ").replace(/\.$/, "");
+  return clip(line, NAMES_MAX_CHARACTERS);
+}
+
+/** The first names that fit, and the number of the others. */
+function namesText(names: readonly string[]): string {
+  const fits = (count: number): boolean => names.slice(0, count).join("").length <= NAMES_MAX_CHARACTERS;
+  const shown = names.slice(0, NAMES_MAX).filter((_, i) => i === 0 || fits(i + 1));
+  const others = names.length - shown.length;
+  return [...shown, ...(others === 0 ? [] : [`and ${formatCount(others)} more`])].join("; ");
 }
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
 export function policyLines(outcome: Outcome, areDoubtsExplained = false): readonly string[] {
-  return [
-    causesText(outcome, areDoubtsExplained),
-    waivedText(outcome),
-    waivedFailureText(outcome),
-    availabilityText(outcome),
-  ].filter((line) => line !== null);
+  return [causesText(outcome, areDoubtsExplained), ...waivedLines(outcome), availabilityText(outcome)].filter(
+    (line) => line !== null,
+  );
 }
 
 /** The evidence that gets a line of its own. `policyLines` sums up the rest. */
 export function itemized(evidence: readonly Evidence[]): readonly Evidence[] {
   return evidence.filter(({ coverage }) => coverage === undefined);
-}
-
-/** Names a known failure that was waived, so that the waiver cannot seem to cover the headline's. */
-function waivedFailureText({ notes }: Outcome): string | null {
-  const [first, ...others] = notes.filter(({ waived }) => waived?.by === "deviation" || waived?.by === "known-failure");
-  if (first === undefined) return null;
-  // A secret that was cut could no longer be redacted.
-  const summary = clip(redact(first.summary).replaceAll("\n", " "), EXAMPLE_MAX_CHARACTERS);
-  return `${others.length === 0 ? "The" : "The first"} known failure: ${summary}`;
 }
 
 /** Null beside a violation or a crash, which is a failure however much else was checked. */
@@ -79,7 +91,10 @@ export function causesOf({ reasons }: Outcome): readonly DoubtCause[] {
 }
 
 function causesText(outcome: Outcome, isExplained: boolean): string | null {
-  const meanings = causesOf(outcome).map((cause) => DOUBTS[cause].meaning.replaceAll("`", ""));
-  if (meanings.length === 0) return null;
-  return ["This is neither a pass nor a failure.", ...(isExplained ? [] : meanings)].join(" ");
+  const causes = causesOf(outcome);
+  if (causes.length === 0) return null;
+  // If a waiver has made the doubt, its line gives the cause.
+  const unsaid = causes.filter((cause) => !outcome.reasons.some((one) => one.cause === cause && one.waived));
+  const meanings = isExplained ? [] : unsaid.map((cause) => DOUBTS[cause].meaning.replaceAll("`", ""));
+  return ["This is neither a pass nor a failure.", ...meanings].join(" ");
 }

@@ -1,6 +1,7 @@
 /** Formats the measured value of a threshold. */
 
 import { measureOf } from "../../metrics/measures.ts";
+import { phrasesOf, STORED_CAVEATS } from "../../model/caveats.ts";
 import { formatCount, formatDuration, formatInterval, formatMetric } from "../../model/format.ts";
 import { DEGRADATION_METRIC, splitMetricName } from "../../model/metric.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -15,26 +16,31 @@ export function measuredText({ value, unit, samples, interval, reason }: Thresho
   return reason === undefined ? measured : `${measured}, but ${reason}`;
 }
 
-/** What a reader must know of the value: which part of its phase it covers, and its `caveat`. Each follows a "; ". */
-export function remarksText({ partial, value }: ThresholdResult, caveat?: string): string {
-  const ofValue = caveat === undefined || value === null ? "" : `; ${caveat}`;
+/** What a reader must know of the value, as stored phrases: its `caveat`, and how much of its phase it covers. */
+export function remarksOf({ partial, value }: ThresholdResult, caveat?: string): readonly string[] {
+  const ofValue = value === null ? [] : phrasesOf(caveat);
   if (partial === undefined) return ofValue;
   const part = `${formatDuration(partial.coveredNs)} of its phase's ${formatDuration(partial.phaseNs)}`;
-  return `${ofValue}; it covers only the first ${part}, up to the first fault: for more, use ${partial.instead}`;
+  return [
+    ...ofValue,
+    `${STORED_CAVEATS.beforeFaults} ${part}, up to the first fault: for more, use ${partial.instead}`,
+  ];
+}
+
+/** The remarks as the end of a sentence. */
+export function remarksText(result: ThresholdResult, caveat?: string): string {
+  return ["", ...remarksOf(result, caveat)].join("; ");
 }
 
 const COMPARISONS = { "<": "below", "<=": "at most", ">": "above", ">=": "at least" } as const;
 
-/**
- * For example 'The p99 put latency in steady was 61.2 ms (n = 1,429); it must be below 50.0 ms.' `remarks`
- * come from `remarksText`.
- */
-export function thresholdSentence(result: ThresholdResult, remarks = ""): string {
+/** For example 'The p99 put latency in steady was 61.2 ms (n = 1,429); it must be below 50.0 ms.' */
+export function thresholdSentence(result: ThresholdResult): string {
   const { figure, comparison, limit, value, reason, verdict } = result;
   const unit = result.unit ?? measureOf(figure)?.unit ?? "count";
   const metric = `The ${unit === "count" ? "number of " : ""}${metricPhrase(figure)}`;
   const bound = `${COMPARISONS[comparison]} ${formatMetric({ value: limit, unit })}`;
-  if (value !== null) return `${metric} was ${measuredText(result)}; it must be ${bound}${remarks}.`;
+  if (value !== null) return `${metric} was ${measuredText(result)}; it must be ${bound}.`;
   if (verdict !== "inconclusive") return `${metric} must be ${bound}, ${verdict === "met" ? "and" : "but"} ${reason}.`;
   return `${metric} must be ${bound}, but was not measured: ${reason ?? whyNotMeasured(figure)}.`;
 }

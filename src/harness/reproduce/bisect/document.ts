@@ -70,11 +70,8 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     name: "bisect",
     outcome,
     headline: capitalize(headline),
-    proof: [
-      { facts: factsOf(bisection) },
-      explanation?.text ?? null,
-      outcome.status === "PASS" ? "PASS means that the search succeeded." : null,
-    ],
+    success: "FOUND",
+    proof: [{ facts: factsOf(bisection) }, explanation?.text ?? null],
     explainsDoubts: true,
     next: [stepAfter(bisection, resume)],
     command: repeat({ ...ends, resume: [] }),

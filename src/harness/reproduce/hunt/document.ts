@@ -5,6 +5,7 @@ import { clip, formatCount, plural } from "../../model/format.ts";
 import { issueUrl, matchText } from "../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../model/outcome.ts";
 import type { NextStep, ResultDocument, Text } from "../../report/document/result.ts";
+import { shownSummary } from "../../report/text/rewording.ts";
 import { besideStatus } from "../../report/text/status.ts";
 import { redact } from "../../secrets/known.ts";
 import { type CauseGroup, isUnknown } from "./groups.ts";
@@ -44,7 +45,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
       // A secret that was cut could no longer be redacted.
       ...redact(groups.slice(0, HEAD_FINDINGS_MAX)).flatMap((group) => findingTexts(group, plans)),
       hidden > 0 ? `The report has ${plural(hidden, "more finding")}.` : null,
-      ...doubts.map(({ summary }) => besideStatus("INCONCLUSIVE", summary)),
+      ...doubts.map((doubt) => besideStatus("INCONCLUSIVE", shownSummary(doubt))),
       { text: tallyText(result, seed), style: "soft" },
     ],
     ...(followed && { next: stepsFor(followed, setup) }),

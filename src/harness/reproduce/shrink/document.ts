@@ -1,11 +1,13 @@
 /** The result of `shrink`, as a document. The plan itself is printed before it. */
 
+import type { Caveat } from "../../model/caveats.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
 import { decideOutcome, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
 import type { Fact, ResultDocument } from "../../report/document/result.ts";
+import { inPlainTerms } from "../../report/text/rewording.ts";
 import { rateText } from "./shrink.ts";
 import type { ShrinkResult } from "./shrink-run.ts";
 import { stockText } from "./stock.ts";
@@ -21,7 +23,7 @@ export function shrinkDocument(
   runCommand: string,
   interruptedBy: StopSignal | null,
 ): ResultDocument {
-  const { plan, failure, after, without, stock, doubt, stoppedBy, runs, file } = shrunk;
+  const { plan, failure, after, without, stock, stoppedBy, runs, file } = shrunk;
   const headline = `The smallest plan found in ${plural(runs, "run")} has ${plural(plan.faults.length, "fault")}, and the same failure: ${failure}`;
   const facts: readonly Fact[] = [
     ["before", sizeText(original)],
@@ -35,20 +37,25 @@ export function shrinkDocument(
       [{ subject: SUBJECT, kind: "pass", summary: headline }, ...interruptEvidence(SUBJECT, interruptedBy)],
     ),
     headline,
-    proof: [
-      { facts },
-      stock === undefined ? null : stockText(stock),
-      interruptedBy === null ? "PASS means that the search succeeded: the store still fails." : null,
+    success: "REPRODUCED",
+    proof: [{ facts }, stock === undefined ? null : stockText(stock)],
+    caveats: caveatsOf(shrunk),
+    next: [
+      { text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand },
+      ...(stoppedBy === null ? [] : [{ text: "Shrink the new plan to continue the search." }]),
     ],
-    warnings: [
-      ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}. Shrink the new plan to continue.`]),
-      ...(doubt === undefined ? [] : [`Inconclusive runs may have hidden the failure in smaller plans. ${doubt}`]),
-    ],
-    next: [{ text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand }],
     terminal: { footer: [["plan", file]] },
     json: shrunk,
     sections: [],
   };
+}
+
+function caveatsOf({ stoppedBy, doubt }: ShrinkResult): readonly Caveat[] {
+  const effect = "A smaller plan may fail too";
+  return [
+    ...(stoppedBy === null ? [] : [{ effect, cause: stoppedBy, detail: `The plan may not be minimal: ${stoppedBy}.` }]),
+    ...(doubt === undefined ? [] : [{ effect, cause: "some runs were inconclusive", detail: inPlainTerms(doubt) }]),
+  ];
 }
 
 function sizeText(plan: Plan): string {

@@ -11,8 +11,9 @@ import type { Plan } from "../../model/plan.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
-import { measuredText, remarksText } from "../../report/text/threshold.ts";
+import { measuredText, remarksOf } from "../../report/text/threshold.ts";
 
+const STALLED = "the host stalled";
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 
 /**
@@ -51,14 +52,18 @@ export function concludeThreshold(
   if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
   const evidence = thresholdEvidence(result);
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
-  if (!isStalled && !isMissedInStalls)
-    return { result, evidence: { ...evidence, summary: evidence.summary + remarksText(result, caveat) } };
-  const reason = `the host stalled${isMissedInStalls ? ", and too few samples outside its stalls miss the limit" : ""}`;
-  const summary = `${evidence.summary}, but ${reason}${remarksText(result)}`;
+  if (!isStalled && !isMissedInStalls) return { result, evidence: withCaveats(evidence, remarksOf(result, caveat)) };
+  const reason = `${STALLED}${isMissedInStalls ? ", and too few samples outside its stalls miss the limit" : ""}`;
+  const summary = `${evidence.summary}, but ${reason}`;
+  const shortened = isMissedInStalls ? { rewording: { stored: reason, shown: STALLED } } : {};
   return {
     result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive("stalled-metric", { ...evidence, summary }),
+    evidence: waive("stalled-metric", withCaveats({ ...evidence, summary, ...shortened }, remarksOf(result))),
   };
+}
+
+function withCaveats(evidence: Evidence, caveats: readonly string[]): Evidence {
+  return caveats.length === 0 ? evidence : { ...evidence, summary: [evidence.summary, ...caveats].join("; "), caveats };
 }
 
 function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeThreshold> {

@@ -15,6 +15,7 @@ import { samplesOf } from "../../metrics/samples.ts";
 import type { RunFacts } from "../../metrics/summaries.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
 import { warmingWarnings } from "../../metrics/warm-up.ts";
+import { STORED_CAVEATS } from "../../model/caveats.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -29,8 +30,6 @@ import type { SystemUnderTest } from "../launch/launch.ts";
 import type { HostReadings } from "../observe/host-meter.ts";
 import { type LoadResult, sharesStore } from "../observe/load.ts";
 import { electionTimeoutMsOf } from "../observe/recovery.ts";
-
-const PROFILED = "the members ran under a CPU profiler, which adds to their CPU time and latency";
 
 export interface Recorded {
   readonly plan: Plan;
@@ -79,7 +78,11 @@ export function environmentOf(
   const { cluster, machine, description, build, buildName } = subject;
   return {
     ...machine,
-    warnings: [...machine.warnings, ...saturated.map(saturationWarning), ...(profile === true ? [PROFILED] : [])],
+    warnings: [
+      ...machine.warnings,
+      ...saturated.map(saturationWarning),
+      ...(profile === true ? [STORED_CAVEATS.profiled] : []),
+    ],
     ...(saturated.length === 0 ? {} : { saturated }),
     faultlineVersion: version,
     target: description,

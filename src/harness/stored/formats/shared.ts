@@ -76,6 +76,7 @@ const evidence = z.object({
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
   isRemark: z.literal(true).optional(),
+  caveats: texts.optional(),
   rewording: z.object({ stored: text, shown: text }).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),
 });

@@ -1,7 +1,7 @@
 /** Tests the wording of a comparison's changes and caveats. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { caveatNotes, intervalText, signed } from "../../../../src/harness/bench/compare/text.ts";
+import { intervalText, pairCaveats, signed } from "../../../../src/harness/bench/compare/text.ts";
 import { CAPACITY, CPU, P50, P99, pairOf } from "./simulated.ts";
 
 test("a caveat names the table's metrics that have it, and in how many pairs", () => {
@@ -9,7 +9,10 @@ test("a caveat names the table's metrics that have it, and in how many pairs", (
     (caveats) => ({ ...pairOf(() => 1), caveats }),
   );
   const changes = [CPU, P50, P99].map((figure) => ({ figure }));
-  assert.deepEqual(caveatNotes(changes, pairs), [`Caveat on ${P50} (1 of 3 pairs), ${P99} (2 of 3 pairs): late.`]);
+  assert.deepEqual(
+    pairCaveats(changes, pairs).map(({ detail }) => detail),
+    [`${P50} (1 of 3 pairs), ${P99} (2 of 3 pairs): late.`],
+  );
 });
 
 test("a large change is a factor, and an interval keeps both units if they differ", () => {

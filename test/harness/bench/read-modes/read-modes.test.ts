@@ -21,14 +21,14 @@ test("a busy host makes a lower bound of the throughput that was being measured,
 test("each part of the page names what limited its latencies, and no limit of another phase", async () => {
   const limitsWith = async (saturatedPhase: string, delayMs = 20): Promise<readonly string[]> => {
     const result = await measured({ delaysMs: [delayMs] }, [], { saturatedPhase });
-    const { proof, sections } = readModesDocument(result, "faultline bench read-modes", "out");
-    const shown = JSON.stringify([proof, sections.find(({ title }) => title === "Latency and load")]);
+    const { caveats, sections } = readModesDocument(result, "faultline bench read-modes", "out");
+    const shown = JSON.stringify([caveats, sections.find(({ title }) => title === "Latency and load")]);
     return shown.match(/[^"]*Limited by[^"]*/g) ?? [];
   };
   const cores = "Limited by the run's use of all cores: for 5.00 s of";
-  assert.deepEqual(await limitsWith(STEADY_PHASE), [`Healthy: ${cores} 5.00 s.`]);
+  assert.deepEqual(await limitsWith(STEADY_PHASE), [`ts, healthy: ${cores} 5.00 s.`]);
   for (const delayMs of [0, 20])
-    assert.deepEqual(await limitsWith("without leader", delayMs), [`Partitioned: ${cores} 10.0 s.`]);
+    assert.deepEqual(await limitsWith("without leader", delayMs), [`ts, partitioned: ${cores} 10.0 s.`]);
   assert.match((await limitsWith("serializable-90")).join(), /^Limited by the run's use of all cores/);
   assert.deepEqual(await limitsWith(capacityPhase("leader", "serializable", 2)), []);
 });

@@ -2,12 +2,14 @@
 
 import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
+import { CAVEATS, type Caveat } from "../../../model/caveats.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
 import { pathText } from "../../../report/text/method.ts";
+import { shownSummary } from "../../../report/text/rewording.ts";
 import { formatTarget } from "../../../report/text/target.ts";
 import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
@@ -56,6 +58,7 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     outcome,
     headline,
     ...(outcome.status === "PASS" && headOfPass(result)),
+    caveats: caveatsOf(result),
     command,
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
@@ -69,6 +72,25 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
       ...pageSections(shortened).map((section): ResultSection => ({ ...section, only: ["page"] })),
     ],
   };
+}
+
+const HIGHER = "The store may sustain more";
+const IMPRECISE = "The capacity is imprecise";
+
+/** The warnings that are about the search and not about the store, by their subjects. */
+const SEARCH_CAVEATS: ReadonlyMap<string, Omit<Caveat, "detail">> = new Map([
+  ["lower bound", { effect: HIGHER, cause: "the load generator or the proxy was saturated" }],
+  ["busy host", { ...CAVEATS["host-stall"], effect: HIGHER }],
+  ["CPU steal", { ...CAVEATS["host-stall"], effect: HIGHER }],
+  ["noisy", { effect: IMPRECISE, cause: "the steps disagree" }],
+  ["not confirmed", { effect: IMPRECISE, cause: "--budget was too short to confirm it" }],
+]);
+
+function caveatsOf({ outcome }: CapacityResult): readonly Caveat[] {
+  return outcome.notes.flatMap((note) => {
+    const caveat = note.kind === "warning" ? SEARCH_CAVEATS.get(note.subject) : undefined;
+    return caveat === undefined ? [] : { ...caveat, detail: shownSummary(note) };
+  });
 }
 
 function headOfPass({ thresholds, searches }: CapacityResult): Pick<ResultDocument, "proof" | "next"> {

@@ -1,0 +1,27 @@
+/** The caveats of a run's measurements and checks. Those of its thresholds come with their evidence. */
+import { indicativeHeadlines } from "../../metrics/indicative.ts";
+import { type Caveat, caveatOf, environmentCaveats } from "../../model/caveats.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import { indicativeText } from "../text/indicative.ts";
+import { limitCaveats, limitsOf } from "../text/limit.ts";
+
+export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[] {
+  // Beside a violation or a crash, a doubt about speed would read as a doubt about the failure.
+  const isBroken = verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash");
+  const ofSpeed = isBroken ? [] : [...limitCaveats(limitsOf(samples)), ...lateCaveats(samples)];
+  return [...ofSpeed, ...environmentCaveats(samples.environment.warnings), ...checkCaveats(verdict)];
+}
+
+/** What the checks had to leave out. */
+export function checkCaveats({ checks }: Verdict): readonly Caveat[] {
+  const partial = checks.filter(({ unchecked = [] }) => unchecked.length > 0);
+  const effect = `Checked only in part: ${partial.map(({ check }) => check).join(", ")}`;
+  return partial.flatMap(({ unchecked = [] }) => unchecked.map((detail) => ({ effect, detail })));
+}
+
+/** Most runs have a few late requests, which only mark the tail in the table. A caveat takes a late median. */
+function lateCaveats(samples: Samples): readonly Caveat[] {
+  const isMedianLate = indicativeHeadlines(samples)?.some(({ measures }) => measures.includes("p50")) ?? false;
+  return isMedianLate ? [caveatOf("generator-late", `Some latencies are ${indicativeText(samples)}.`)] : [];
+}

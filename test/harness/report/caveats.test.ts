@@ -1,0 +1,106 @@
+/** Tests that a result says its caveats once, on one line, and keeps their details and its stored texts. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
+import { storageEnvironment } from "../../../src/harness/host/environment.ts";
+import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
+import { decideOutcome, evidenceOfPart, headlineOf } from "../../../src/harness/model/outcome.ts";
+import { waive } from "../../../src/harness/policy/waivers.ts";
+import { headOf } from "../../../src/harness/report/document/head.ts";
+import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { resultPage } from "../../../src/harness/report/document/page.ts";
+import { caveatLine, valueCaveats } from "../../../src/harness/report/text/caveats.ts";
+import { waivedLines } from "../../../src/harness/report/text/policy.ts";
+import { suiteCaveats } from "../../../src/harness/report/text/suite-caveats.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
+import { verdictOf } from "../reproduce/failures.ts";
+import { partitionedRun } from "./partitioned-run.ts";
+
+const { stalled, mostlyStalled, late } = STORED_CAVEATS;
+const PASSED = verdictOf({ checks: VERDICTS["a pass"].checks });
+const [MISSED] = VERDICTS["a missed threshold"].thresholds;
+const HEADLINE = "Threshold missed: put.steady.p50 < 5ms, measured: 6.01 ms (n = 480)";
+const SLOWED = "The store may be faster than measured";
+const QUALIFIED = gate(PASSED, [MISSED], () => false, [{ name: MISSED.figure, caveat: `${late}; ${stalled}` }]);
+
+test("the line says each cause once, however many values have it", () => {
+  const caveats = valueCaveats([
+    { name: "a", phrases: [stalled, mostlyStalled] },
+    { name: "b", phrases: [late, stalled, stalled] },
+  ]);
+  assert.equal(caveatLine(caveats), `Caveat: ${SLOWED}, because the host stalled and the load generator was late.`);
+  assert.equal(caveats[0].detail, `a, b: ${stalled}.`);
+  assert.equal(caveatLine([]), null);
+});
+
+test("every stored phrase has an effect of its own", () => {
+  const caveats = valueCaveats([{ name: "a", phrases: Object.values(STORED_CAVEATS) }]);
+  assert.doesNotMatch(caveatLine(caveats), /may mislead/);
+});
+
+test("a missed threshold has a short headline, and every output keeps the details", async () => {
+  assert.ok(QUALIFIED.headline.startsWith(`${HEADLINE}; ${late}; ${stalled}; it covers only the first 3.00 s`));
+  const document = runDocument(QUALIFIED);
+  assert.equal(headOf(document).sentence, HEADLINE);
+  assert.equal(terminalText(document).match(/stall/g)?.length, 1);
+  const outputs = [terminalText(document, { verbose: true }), resultMarkdown(document), await resultPage(document)];
+  for (const output of outputs) {
+    assert.equal(output.match(/Caveat:/g)?.length, 1);
+    assert.ok(output.includes(`${stalled}.`) && output.includes("for more, use put.run.p50."));
+  }
+});
+
+test("a series moves the caveats of its runs' thresholds to its own line", () => {
+  const runs = ["run 1", "run 2"];
+  const evidence = runs.flatMap((subject) => evidenceOfPart({ subject, summary: "" }, QUALIFIED.outcome));
+  const outcome = decideOutcome(runs, evidence);
+  const { sentence, reasons, caveatDetails } = headOf({ outcome, headline: headlineOf(outcome, "") });
+  assert.equal(sentence, `run 1: ${HEADLINE} (and 1 more)`);
+  assert.deepEqual(
+    reasons.map(({ text }) => text),
+    [null, `run 2: ${HEADLINE}`],
+  );
+  assert.ok(caveatDetails.includes(`run 1, run 2: ${stalled}.`));
+});
+
+test("a stall that leaves a threshold undecided is the reason, and no caveat", () => {
+  const verdict = gate(PASSED, [{ ...MISSED, onlyInStalls: true }]);
+  const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", phrases: [stalled] }]) });
+  assert.equal(head.sentence, `${HEADLINE}, but the host stalled`);
+  assert.match(head.proof.join(), /too few samples outside its stalls/);
+  assert.doesNotMatch(head.caveat, /stall/);
+});
+
+test("a warning about the store keeps its own line, and one about the measurement joins the caveats", () => {
+  const { samples } = partitionedRun([]);
+  const environment = { ...samples.environment, ...storageEnvironment("tmpfs", null) };
+  const summary = "2 elections without a fault";
+  const verdict = amendVerdict(PASSED, [{ subject: "elections", kind: "warning", summary }]);
+  const head = headOf(runDocument(verdict, { ...samples, environment }));
+  assert.deepEqual(head.warnings, [summary]);
+  assert.equal(head.caveat, "Caveat: A disk would be slower, because the data was in memory.");
+  assert.deepEqual(head.caveatDetails, environment.warnings);
+});
+
+test("a suite tells a change of speed, a shared node and a stall apart", () => {
+  const outcome = decideOutcome([], [{ subject: "noisy node", kind: "warning", summary: "Timed on a noisy node" }]);
+  const caveats = suiteCaveats({
+    outcome,
+    machine: { probes: [{ name: "cpu", ratio: 1.5, beforeNs: 1, afterNs: 1 }] },
+    runs: [{ part: "plans", plan: "steady", target: "ts", figures: [{ name: "put.run.p50", caveat: stalled }] }],
+  });
+  const head = headOf({ outcome, headline: "", caveats });
+  assert.match(head.caveat, /the host's speed changed\..*their node was shared\..*the host stalled\.$/);
+  assert.deepEqual([head.warnings, head.caveatDetails[1]], [[], "Timed on a shared node"]);
+});
+
+test("a waiver names the first results that it waived, and counts the others", () => {
+  const evidence = [..."abcde"].map((subject) =>
+    waive("ungated-metric", { subject, kind: "inconclusive", cause: "too-few-samples", summary: "" }),
+  );
+  assert.deepEqual(waivedLines(decideOutcome([], evidence)), [
+    "Waived: a worse or undecided metric that is not a gate: a; b; c; and 2 more (too few samples)",
+  ]);
+});
