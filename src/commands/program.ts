@@ -112,7 +112,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "plans [options]",
-      description: "list the built-in plans",
+      description: "list the built-in plans by use",
       load: async () => (await import("./plans.ts")).PLANS,
     },
     {

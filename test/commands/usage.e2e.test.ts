@@ -86,12 +86,13 @@ test("a missing plan is reported by name, and an invalid one with file, line and
   assert.equal(stderr, `${broken}:${LATE_LINE}:5 faults.0.duration: the fault ends after its phase (4000 ms)\n`);
 });
 
-test("faultline run without a plan lists the built-in plans, as faultline plans does", async () => {
+test("faultline run without a plan lists the plans with which faultline plans begins", async () => {
   const [run, plans] = [await faultline("run"), await faultline("plans")];
   assert.deepEqual([run.code, run.stdout, plans.code, plans.stderr], [64, "", 0, ""]);
   assert.match(run.stderr, /^faultline run: missing argument: a plan\n/);
   assert.match(plans.stdout, /^ {2}quickstart +Reads in both modes, .*\n/m);
-  assert.ok(run.stderr.endsWith(plans.stdout), run.stderr);
+  const starters = /^Start here:\n(.*?\n)\n/s.exec(plans.stdout)?.[1];
+  assert.ok(run.stderr.endsWith(`Start with one of these:\n${starters}`), run.stderr);
 });
 
 test("errors in a plan from standard input are reported with line and column", () => {

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { nearest } from "../../base/nearest.ts";
 import { PACKAGE_FOLDER } from "../host/package.ts";
+import { plansIn, STARTER_GROUP } from "./shipped-groups.ts";
 import { readPlanText } from "./text.ts";
 
 const FOLDER: string = join(PACKAGE_FOLDER, "workloads");
@@ -66,11 +67,12 @@ export function planLines(plans: readonly ShippedPlan[]): string {
   return plans.map(({ name, description }) => `  ${name.padEnd(width)}  ${description}`).join("\n");
 }
 
-/** The error text for a plan argument that is not found. Only a missing one ("") gets the long list of plans. */
+/** The error text for a plan argument that is not found. A missing one ("") gets the plans to start with. */
 export function noSuchPlan(argument: string): string {
   const plans = shippedPlans();
-  const names = argument === "" ? `one of these:\n${planLines(plans)}` : "a name that `faultline plans` lists.";
-  return noSuch(argument, "run", "plan", plans, `A plan is a YAML file, the folder of a run, or ${names}`);
+  const forms = "A plan is a YAML file, the folder of a run, or a name that `faultline plans` lists.";
+  const starters = `Start with one of these:\n${planLines(plansIn(STARTER_GROUP, plans))}`;
+  return noSuch(argument, "run", "plan", plans, argument === "" ? `${forms}\n${starters}` : forms);
 }
 
 /** Like `noSuchPlan`, for suites, which are few enough to list. */

@@ -1,0 +1,84 @@
+/** Groups the shipped plans by what a user wants them for. */
+
+interface PlanGroup {
+  /** The value of `group` in `faultline plans --json`. */
+  readonly name: string;
+  readonly title: string;
+  /** The names of its plans, in the order to try them. One that ends in "/" stands for all plans in that folder. */
+  readonly plans: readonly string[];
+}
+
+export const STARTER_GROUP: PlanGroup = {
+  name: "start",
+  title: "Start here",
+  plans: ["quickstart", "trial", "steady", "faults", "kubernetes"],
+};
+
+export const PLAN_GROUPS: readonly PlanGroup[] = [
+  STARTER_GROUP,
+  {
+    name: "performance",
+    title: "Measure performance",
+    plans: [
+      "reads",
+      "writes",
+      "mixed",
+      "classes",
+      "clients",
+      "objects",
+      "ranges",
+      "large-values",
+      "watch-fan-out",
+      "lease-churn",
+      "connection-storm",
+      "latency",
+      "regions",
+    ],
+  },
+  {
+    name: "faults",
+    title: "Test partitions, crashes and damaged disks",
+    plans: [
+      "short",
+      "safety",
+      "failover",
+      "partial-partition",
+      "five-members",
+      "elections",
+      "pauses",
+      "crashes",
+      "power",
+      "corruption",
+      "failpoints",
+      "soak",
+    ],
+  },
+  {
+    name: "api",
+    title: "Test more of the API under faults",
+    plans: ["api", "locks", "recipes", "users", "permissions", "v2"],
+  },
+  {
+    name: "operations",
+    title: "Rehearse operations and incidents",
+    plans: ["upgrade", "restore", "growth", "operations", "operators", "relist-storm"],
+  },
+  { name: "apps", title: "Test an application", plans: ["apps/"] },
+  { name: "bugs", title: "Reproduce a known bug", plans: ["bugs/"] },
+];
+
+/** Those of `all` that are in the group, in its order. */
+export function plansIn<Plan extends { readonly name: string }>(group: PlanGroup, all: readonly Plan[]): Plan[] {
+  return group.plans.flatMap((entry) =>
+    all.filter(({ name }) => (entry.endsWith("/") ? name.startsWith(entry) : name === entry)),
+  );
+}
+
+/** The groups that have plans. A last one has those that a user has added to the folder. */
+export function groupPlans<Plan extends { readonly name: string }>(
+  all: readonly Plan[],
+): readonly { readonly name: string; readonly title: string; readonly plans: readonly Plan[] }[] {
+  const groups = PLAN_GROUPS.map((group) => ({ ...group, plans: plansIn(group, all) }));
+  const others = all.filter((plan) => !groups.some(({ plans }) => plans.includes(plan)));
+  return [...groups, { name: "other", title: "Other plans", plans: others }].filter(({ plans }) => plans.length > 0);
+}
