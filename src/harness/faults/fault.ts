@@ -30,6 +30,8 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   readonly needsApp?: true;
   /** @internal The cluster loses the fault's members, in the sense of a target file's promise. */
   readonly losesMembers?: true;
+  /** @internal The setting `every` switches the fault on and off. */
+  readonly flaps?: true;
   /**
    * Flags that members must be started with. If two faults set the same flag, the smaller value applies. `settings` may
    * be empty when a nemesis chooses them later.

@@ -37,6 +37,7 @@ const SIZE = /^(\d+(?:\.\d+)?)\s*(?:([kKMG])(i?))?B$/;
 const PER_HOUR = /^\+?(.*\S)\s*\/\s*h(?:our)?$/;
 const SLOPE_EXAMPLES = { "bytes-per-hour": "20MB/h", "count-per-hour": "10/h", "ns-per-hour": "1ms/h" } as const;
 const SUGGESTIONS_MAX = 3;
+const LISTED_MAX = 12;
 
 /** The unit of each metric that a plan's run can produce, by name. */
 type KnownMetrics = ReadonlyMap<string, MetricUnit>;
@@ -106,24 +107,34 @@ function hintFor(name: string, known: KnownMetrics): string {
     );
     return meant === null ? `; ${prefix.slice(0, -1)} has ${measures.join(", ")}` : `; did you mean ${prefix}${meant}?`;
   }
-  const containing = withOverlappingFaults(parts, known);
-  if (containing.length > 0) return `; did you mean ${containing.slice(0, SUGGESTIONS_MAX).join(" or ")}?`;
+  const all = standard.flatMap((one) => splitMetricName(one) ?? []);
+  const nameIn = (where: string): string => joinMetricName({ ...parts, where });
+  const intervals = [...new Set(all.map(({ where }) => where))];
+  const measured = intervals.filter((where) => unitOf(nameIn(where), known) !== undefined);
+  const meant = measured.filter((where) => hasFaults(where, parts.where.split("+")));
+  if (meant.length > 0) return `; did you mean ${meant.slice(0, SUGGESTIONS_MAX).map(nameIn).join(" or ")}?`;
   const candidates =
     percentileOf(measure) === null
       ? [...known.keys()]
       : standard.flatMap((one) => (one.endsWith(".p50") ? [one.replace(/p50$/, measure)] : []));
   const close = nearest(name, candidates);
-  return close === null ? "" : `; did you mean ${close}?`;
+  if (close !== null) return `; did you mean ${close}?`;
+  if (measured.length > 0) return `; the intervals that have it are ${listText(measured)}`;
+  const ofSubject = all.filter(({ what }) => what === parts.what);
+  if (ofSubject.length > 0)
+    return `; the intervals of ${parts.what} are ${listText(ofSubject.map(({ where }) => where))}`;
+  return all.length === 0 ? "" : `; the subjects are ${listText(all.map(({ what }) => what))}`;
 }
 
-/** The same metric in each interval that has the named faults among its own. */
-function withOverlappingFaults(parts: MetricName, known: KnownMetrics): readonly string[] {
-  const faults = parts.where.split("+");
-  const intervals = new Set([...known.keys()].flatMap((metric) => splitMetricName(metric)?.where ?? []));
-  return [...intervals]
-    .filter((where) => faults.every((fault) => where.split("+").includes(fault)))
-    .map((where) => joinMetricName({ ...parts, where }))
-    .filter((metric) => unitOf(metric, known) !== undefined);
+/** Whether the interval has all these faults among its own. A name may be cut short, as `partition` is. */
+function hasFaults(interval: string, faults: readonly string[]): boolean {
+  return faults.every((fault) => interval.split("+").some((own) => own === fault || own.startsWith(`${fault}-`)));
+}
+
+function listText(names: readonly string[]): string {
+  const distinct = [...new Set(names)];
+  const more = distinct.length > LISTED_MAX ? ` and ${distinct.length - LISTED_MAX} more` : "";
+  return distinct.slice(0, LISTED_MAX).join(", ") + more;
 }
 
 /** Null unless the name's place is what is wrong with it. */

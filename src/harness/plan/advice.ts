@@ -98,6 +98,8 @@ function* pathsIn(schema: JsonSchema | undefined, path: readonly string[]): Gene
 function keysOf(schema: JsonSchema | undefined): readonly string[] {
   const maps = alternativesOf(itemsOf(schema) ?? schema);
   return [
-    ...new Set(maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? [])])),
+    ...new Set(
+      maps.flatMap((one) => [...Object.keys(one.properties ?? {}), ...(one.propertyNames?.enum ?? []).map(String)]),
+    ),
   ];
 }

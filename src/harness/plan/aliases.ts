@@ -84,15 +84,19 @@ export function standardize(written: unknown, schema: JsonSchema): Standardized 
   };
 }
 
-/** Replaces faultline's own keywords by standard JSON Schema, in which aliases are valid but deprecated. */
+/**
+ * Replaces faultline's own keywords by standard JSON Schema, in which aliases are valid but deprecated, and free text
+ * in a list or a map needs no quotes.
+ */
 export function forEditors(schema: JsonSchema): JsonSchema {
   const { "x-aliases": aliases, "x-duration": _, "x-random": _random, ...plain } = schema;
-  const { properties, items, additionalProperties: others, anyOf, oneOf } = plain;
+  const { properties, propertyNames, items, additionalProperties: others, anyOf, oneOf } = plain;
   const converted: JsonSchema = {
     ...plain,
     ...(properties && { properties: mapValues(properties, forEditors) }),
-    ...(items && { items: forEditors(items) }),
-    ...(typeof others === "object" && { additionalProperties: forEditors(others) }),
+    ...(propertyNames && { propertyNames: allowingUnquoted(propertyNames) }),
+    ...(items && { items: forEditors(allowingUnquoted(items)) }),
+    ...(typeof others === "object" && { additionalProperties: forEditors(allowingUnquoted(others)) }),
     ...(anyOf && { anyOf: anyOf.map(forEditors) }),
     ...(oneOf && { oneOf: oneOf.map(forEditors) }),
   };
@@ -108,6 +112,13 @@ export function forEditors(schema: JsonSchema): JsonSchema {
     return { ...setting, ...deprecated(name) };
   });
   return { ...converted, properties: { ...converted.properties, ...old } };
+}
+
+/** An editor sees numbers in `{ 100: 90 }`, `{ PORT: 80 }` and `[sleep, 5]`, where faultline reads them as text. */
+function allowingUnquoted(schema: JsonSchema): JsonSchema {
+  const isFreeText =
+    schema.type === "string" && !["enum", "const", "pattern", "x-duration"].some((key) => key in schema);
+  return isFreeText ? { anyOf: [schema, { type: "number" }, { type: "boolean" }] } : schema;
 }
 
 function mapValues<From, To>(map: Readonly<Record<string, From>>, convert: (value: From) => To): Record<string, To> {

@@ -6,7 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import { WAL_SEGMENT_VARIABLE } from "../../base/control-file.ts";
 import { placeholderWarnings } from "../apps/runtimes/role.ts";
 import { nemesisWarnings } from "../faults/kinds/nemesis.ts";
-import { isExternal, type Plan } from "../model/plan.ts";
+import { formatDuration } from "../model/format.ts";
+import { isExternal, LEASE_EXPIRED, NEEDS_SNAPSHOT, type Plan } from "../model/plan.ts";
 import { idleChecks } from "../plan/checks.ts";
 import { setsWalSegments } from "../plan/member-env.ts";
 import type { Registry } from "../registry.ts";
@@ -20,6 +21,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...thresholdWarnings(plan, registry),
     ...checkWarnings(plan, registry),
     ...triggerWarnings(plan),
+    ...flapWarnings(plan, registry),
     ...startWarnings(plan),
     ...segmentWarnings(plan, registry),
     ...lengthWarnings(plan, registry),
@@ -41,6 +43,18 @@ function triggerWarnings({ faults, target }: Plan): readonly string[] {
   return [
     "the run is likely to be INCONCLUSIVE, because every fault waits for a trigger and none causes one: add a fault without `after`",
   ];
+}
+
+/** A fault that ends before its first flap has its `every` in the wrong place: beside `duration`, it would repeat. */
+function flapWarnings({ faults }: Plan, registry: Registry): readonly string[] {
+  return faults.flatMap(({ name, fault: { kind, everyMs }, durationMs, until }) => {
+    const flaps = registry.faults.some((one) => one.name === kind && one.flaps);
+    const mayLastLonger = until === NEEDS_SNAPSHOT || until === LEASE_EXPIRED;
+    if (!flaps || mayLastLonger || typeof everyMs !== "number" || everyMs < durationMs) return [];
+    return [
+      `fault ${name} lasts ${formatDuration(durationMs * 1e6)}, so it cannot flap every ${formatDuration(everyMs * 1e6)}: to repeat it, move \`every\` out of \`${kind}\`, beside \`duration\``,
+    ];
+  });
 }
 
 /** The keys that need members that faultline starts. */

@@ -81,6 +81,16 @@ test("an invalid threshold's error suggests the nearest metric or the missing un
     assert.match(errorOf(`${name} < 1s`), /unknown metric/);
 });
 
+test("an unknown interval or subject gets the plan's own as suggestions", () => {
+  const hintOf = (name: string) => String(parseThreshold(`${name} < 5s`, known)).split("; ")[1];
+  assert.equal(hintOf("put.partition.outage"), "did you mean put.partition-leader.outage?");
+  assert.equal(hintOf("put.after-partition.p97"), "did you mean put.after-partition-leader.p97?");
+  const intervals = "steady, partition-leader, after-partition-leader, healthy, run";
+  assert.equal(hintOf("put.failover.p99"), `the intervals that have it are ${intervals}`);
+  assert.equal(hintOf("put.warm-up.average"), `the intervals of put are ${intervals}`);
+  assert.match(hintOf("insertion.steady.p99"), /^the subjects are .*\bput\b/);
+});
+
 test("a threshold on an absent metric is inconclusive, never a pass", () => {
   const metric = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
   const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];

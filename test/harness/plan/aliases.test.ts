@@ -5,10 +5,11 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { z } from "zod";
 import type { Plan } from "../../../src/harness/model/plan.ts";
-import { alternativesOf, type JsonSchema } from "../../../src/harness/plan/json-schema.ts";
+import { alternativesOf, type JsonSchema, schemaAt } from "../../../src/harness/plan/json-schema.ts";
 import { parsePlan, planJsonSchema, planText } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
+import { targetJsonSchema } from "../../../src/harness/targets/file/schema.ts";
 
 const RELEASED = readFileSync("test/harness/plan/released-spellings.yaml", "utf8");
 /** The plan.json that release 2d1094b wrote for released-spellings.yaml. */
@@ -76,6 +77,18 @@ test("the schema for editors accepts both spellings, and has only standard keywo
   for (const wrong of ["ways: in", "way: up"])
     assert.equal(editor.safeParse(parse(RELEASED.replace("way: in", wrong))).success, false);
   assert.doesNotMatch(JSON.stringify(schema), /"x-/);
+});
+
+test("editors accept a number as a key, a value or an item wherever faultline reads it as text", () => {
+  const plan = planJsonSchema(BUILT_IN);
+  const takesNumber = (schema: JsonSchema): boolean => z.fromJSONSchema(schema).safeParse(100).success;
+  const sizes = alternativesOf(schemaAt(plan, ["keys", "valueBytes"])).find(({ type }) => type === "object");
+  assert.ok(takesNumber(sizes.propertyNames));
+  assert.ok(takesNumber(schemaAt(plan, ["apps", 0, "env", "PORT"])));
+  assert.ok(takesNumber(schemaAt(plan, ["apps", 0, "command", 1])));
+  assert.ok(takesNumber(schemaAt(targetJsonSchema(), ["roles", 0, "environment", "PORT"])));
+  assert.ok(!takesNumber(schemaAt(plan, ["phases", 0, "mix"]).propertyNames));
+  assert.ok(!takesNumber(schemaAt(plan, ["topology", "links", "east/west"])));
 });
 
 test("every key in the schema has a description", () => {

@@ -6,6 +6,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { announce } from "../../../src/commands/shared/announce.ts";
 import { validate } from "../../../src/commands/validate.ts";
+import { every } from "../../../src/harness/faults/network/flap.ts";
+import { jsonSchemaOf, propertyOf } from "../../../src/harness/plan/json-schema.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { loadPlanFile, loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
@@ -89,6 +91,21 @@ test("the warning of many keys counts the lists of `kubernetes`, and their value
   assert.match(await said(...listed, "keys.count=500000"), /500,000 keys .* about 1\.8 GB.* keys\.count=170000$/);
   assert.equal(await said(...listed, "keys.count=200000"), "");
   assert.match(await said(...listed, "keys.count=150000", "keys.valueBytes=2048"), /about 1\.6 GB/);
+});
+
+test("a fault that ends before its first flap is told how to repeat", async () => {
+  assert.equal(
+    await said("faults.0.partition.every=4s"),
+    "fault partition-leader lasts 3.00 s, so it cannot flap every 4.00 s: " +
+      "to repeat it, move `every` out of `partition`, beside `duration`",
+  );
+  assert.match(await said("faults.0.partition.every=3s"), /cannot flap/);
+  assert.equal(await said("faults.0.every=4s"), "");
+  assert.equal(await said("faults.0.partition.every=1s"), "");
+  assert.equal(await said("faults.0.partition.every=4s", "faults.0.until=needs-snapshot"), "");
+  assert.equal(await said("faults.0={ compact: { every: 4s }, duration: 3s }"), "");
+  for (const { name, settings, flaps = false } of (await load()).registry.faults)
+    assert.equal(flaps, propertyOf(jsonSchemaOf(settings), "every")?.description === every.description, name);
 });
 
 test("no shipped plan has a warning", async () => {

@@ -21,6 +21,7 @@ export const BRIDGE: BuiltInFault<PartitionSettings> = {
   name: "bridge",
   description: "Partitions the members into two halves that are connected only through one follower, the bridge.",
   explains: EXPLAINS.links,
+  flaps: true,
   settings,
   dropsPackets: isBlackhole,
   clusterNeeds: ["leader", "peers"],

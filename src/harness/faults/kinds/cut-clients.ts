@@ -28,6 +28,7 @@ export const CUT_CLIENTS: BuiltInFault<CutClients> = {
   name: "cut-clients",
   description: "Partitions a member from its clients. Its peer links stay up.",
   explains: "The errors and waits of that member's clients.",
+  flaps: true,
   settings,
   dropsPackets: isBlackhole,
   ranges: {

@@ -32,6 +32,7 @@ export const CUT_LINK: BuiltInFault<CutLink> = {
   name: "cut-link",
   description: "Cuts one link. Both ends still reach all other members.",
   explains: EXPLAINS.links,
+  flaps: true,
   settings,
   dropsPackets: isBlackhole,
   clusterNeeds: ["peers"],

@@ -123,6 +123,7 @@ export const LATENCY: BuiltInFault<Latency> = {
   name: "latency",
   description: "Adds delay, jitter or a bandwidth limit to the links between members, or between clients and members.",
   explains: EXPLAINS.links,
+  flaps: true,
   settings,
   onlyDelays: true,
   refuseRole(latency, role) {

@@ -60,6 +60,7 @@ export const PARTITION: BuiltInFault<Partition> = {
   explains:
     "If it is steady and cuts both directions, the errors and waits of the smaller side, and everything if no quorum remains. Otherwise, what [its links](checks.md#network-faults) explain. A target file's `isolate` command leaves the floor.",
   losesMembers: true,
+  flaps: true,
   settings,
   dropsPackets: isBlackhole,
   targetCommands: ["isolate"],

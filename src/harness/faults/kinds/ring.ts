@@ -15,6 +15,7 @@ export const RING: BuiltInFault<PartitionSettings> = {
   name: "ring",
   description: "Each member reaches only its neighbours in a ring, so that every member sees a different majority.",
   explains: EXPLAINS.links,
+  flaps: true,
   settings,
   dropsPackets: isBlackhole,
   clusterNeeds: ["peers"],

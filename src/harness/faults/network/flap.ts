@@ -7,7 +7,9 @@ import type { Draw } from "../../plan/ranges.ts";
 
 export const every: z.ZodOptional<typeof duration> = duration
   .optional()
-  .describe("Flap: the fault is alternately on and off for this long. Default: always on.");
+  .describe(
+    "Flap: the fault is alternately on and off for this long. To repeat it instead, put `every` beside its `duration`. Default: always on.",
+  );
 
 /** Draws how a cut behaves, for a kind's `ranges`. */
 export function drawCut(draw: Draw): object {

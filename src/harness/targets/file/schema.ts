@@ -6,6 +6,7 @@ import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, RECOVERY_ELECTIONS, type StatedAv
 import { type Action, LOSS_WORDS, type Loss } from "../../model/roles.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import { suggestion } from "../../plan/advice.ts";
+import { forEditors } from "../../plan/aliases.ts";
 import {
   argument,
   commandLine,
@@ -257,5 +258,5 @@ export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
 
 /** The JSON schema of a target file, for editors. */
 export function targetJsonSchema(): object {
-  return { ...jsonSchemaOf(targetFileSchema), patternProperties: { "^x-": {} } };
+  return { ...forEditors(jsonSchemaOf(targetFileSchema)), patternProperties: { "^x-": {} } };
 }
