@@ -16,6 +16,7 @@ import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
+import { OPEN } from "./shared/open-page.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
 import { longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
@@ -48,6 +49,7 @@ const OPTIONS = {
   seed: seedOption("the seed of the first run (default: the plan's)"),
   out: outOption("directory for the folder of the bisection"),
   ...outputOptions("print the result as JSON"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;

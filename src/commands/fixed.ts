@@ -19,6 +19,7 @@ import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
+import { OPEN } from "./shared/open-page.ts";
 import { argument, option, repeatable, type Values } from "./shared/option.ts";
 import { outOption, RUNTIME, SET } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
@@ -43,6 +44,7 @@ const OPTIONS = {
   set: SET,
   out: outOption("directory for the folders of failed runs"),
   ...outputOptions("print the result as JSON"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;

@@ -29,6 +29,7 @@ import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
+import { OPEN } from "./shared/open-page.ts";
 import { option, toggle, type Values } from "./shared/option.ts";
 import { countUpTo, imposedRuntime, JOBS, longBudgetOption, outOption, SET, seedOption } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
@@ -55,6 +56,7 @@ const OPTIONS = {
   jobs: JOBS,
   out: outOption("directory for the results"),
   ...outputOptions("print the findings as JSON"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
 };

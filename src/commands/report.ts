@@ -11,6 +11,7 @@ import { SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
+import { OPEN } from "./shared/open-page.ts";
 import { argument, toggle } from "./shared/option.ts";
 
 export const REPORT: Command = defineCommand({
@@ -19,27 +20,35 @@ export const REPORT: Command = defineCommand({
     folder: argument("[folder]", "a run folder, or a reports folder to index (default: the latest run in reports/)"),
     second: argument("[run]", "a second run folder, to compare the two runs side by side"),
     csv: toggle("instead of a page, write one run's metrics and time series into its folder as CSV"),
+    open: OPEN,
   },
-  async run({ folder = latestRun(FINISHED_RUN), second, csv }) {
+  async run({ folder = latestRun(FINISHED_RUN), second, csv, open }) {
     if (csv) {
+      if (open) throw new CommandError("--open cannot be used with --csv, which writes no page");
       if (second !== undefined) throw new CommandError("--csv takes one run");
       await requireFinishedRun(folder);
       const { writeCsv } = await import("../harness/report/csv.ts");
       return { text: writeCsv(folder).join("\n") };
     }
-    if (second === undefined && (await isReportsFolder(folder))) {
-      const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
-      return { text: writeDashboard(folder) };
-    }
-    for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
-    if (second === undefined) {
-      const { writeReport } = await import("../harness/report/run/write.ts");
-      return { text: await writeReport(folder) };
-    }
-    const { writePair } = await import("../harness/report/pair/write.ts");
-    return { text: writePair(folder, second) };
+    const page = await writePage(folder, second);
+    return { text: page, opens: page };
   },
 });
+
+/** Resolves with the path of the page. */
+async function writePage(folder: string, second: string | undefined): Promise<string> {
+  if (second === undefined && (await isReportsFolder(folder))) {
+    const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
+    return writeDashboard(folder);
+  }
+  for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
+  if (second === undefined) {
+    const { writeReport } = await import("../harness/report/run/write.ts");
+    return await writeReport(folder);
+  }
+  const { writePair } = await import("../harness/report/pair/write.ts");
+  return writePair(folder, second);
+}
 
 /** Whether the folder holds suite runs, runs or hunts. Throws rather than replace an index.html that is not ours. */
 async function isReportsFolder(folder: string): Promise<boolean> {

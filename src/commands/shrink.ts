@@ -1,5 +1,6 @@
 /** `faultline shrink`: its options and its output. */
 
+import { join } from "node:path";
 import { EXIT } from "../harness/model/exit.ts";
 import { isExternal } from "../harness/model/plan.ts";
 import { sharedPlan } from "../harness/plan/secrets.ts";
@@ -10,6 +11,7 @@ import { selectFailure } from "../harness/reproduce/trials/selection.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import { redact } from "../harness/secrets/known.ts";
+import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { announce } from "./shared/announce.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "./shared/command.ts";
@@ -17,6 +19,7 @@ import { CommandError } from "./shared/exit.ts";
 import { stoppedBy } from "./shared/interrupt.ts";
 import { latestRun, type WantedRun } from "./shared/latest-run.ts";
 import { terminalWidth } from "./shared/layout.ts";
+import { OPEN, openPage } from "./shared/open-page.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
 import { countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
 import { terminalText } from "./shared/outcome-text.ts";
@@ -52,6 +55,7 @@ const OPTIONS = {
   out: option("<dir>", "directory for the folder of its runs (default: beside the run, or reports)"),
   json: jsonOption("print the plan and its failure rates as JSON"),
   quiet: toggle("print no progress"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;
@@ -82,18 +86,23 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
       pluginArguments: line.words(PLUGIN_OPTIONS),
     });
     const runsMax = options.runs ?? (options.budget === undefined ? RUNS_DEFAULT : RUNS_MAX);
-    const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out }, trials);
+    let report: string | undefined;
+    const onKept = (folder: string, hasFailure: boolean): void => {
+      if (hasFailure) report = join(folder, RUN_FILES.report);
+    };
+    const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out, onKept }, trials);
     const exitCode = interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);
     for (const needed of supply) context.progress.log(`the printed plan needs ${needed}`);
-    if (options.json) return { text, json: { ...redact(shrunk), text }, exitCode };
+    if (options.json) return { text, json: { ...redact(shrunk), text }, opens: report, exitCode };
     context.progress.end();
     await print(text.trimEnd());
     const runCommand = commandText(["run", shrunk.file, ...line.words(PLUGIN_OPTIONS)]);
     const document = redact(shrinkDocument(plan, shrunk, runCommand, interruption.by));
     // Standard output holds only the plan, so that it can be redirected into a file.
     console.error(`\n${printable(terminalText(document, { width: terminalWidth() }))}`);
+    if (options.open) await openPage(report);
     return exitCode;
   });
 }

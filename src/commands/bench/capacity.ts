@@ -12,6 +12,7 @@ import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { loadPlanFile, readPlanOnce, readThresholdFile } from "../../harness/run/plan-file.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, type Values } from "../shared/option.ts";
 import {
   ACCESS_OPTIONS,
@@ -55,6 +56,7 @@ const OPTIONS = {
   seed: seedOption("random seed of the first step (overrides the plan)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the result as JSON instead of the table"),
+  open: OPEN,
   ...ACCESS_OPTIONS,
   ...PLUGIN_OPTIONS,
 };

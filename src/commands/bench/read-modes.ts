@@ -11,6 +11,7 @@ import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { loadPlanFile } from "../../harness/run/plan-file.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, type Values } from "../shared/option.ts";
 import { outOption, RUNTIME, SET } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -40,6 +41,7 @@ const OPTIONS = {
   budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 9m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
 };
 type Options = Values<typeof OPTIONS>;

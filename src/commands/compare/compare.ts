@@ -17,6 +17,7 @@ import { mayHaveLineage } from "../../harness/targets/lineage.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { LABEL, outOption, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -55,6 +56,7 @@ const OPTIONS = {
   calibrate: toggle("instead of comparing, measure how small a regression this host can detect"),
   out: outOption("directory for the results"),
   ...outputOptions("print the comparison as JSON instead of the table"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
   seed: seedOption("seeds the launch order, keys and arrival times (default: random)"),
 };

@@ -16,6 +16,7 @@ import { whyTargetMissing } from "../../harness/targets/missing.ts";
 import { targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { ACCESS_OPTIONS, membersOption, outOption, parsePrefix, RUNTIME, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -49,6 +50,7 @@ const OPTIONS = {
   ).default("10s"),
   out: outOption("parent directory of the report's folder"),
   ...outputOptions("print the rows and verdicts as JSON instead of the table"),
+  open: OPEN,
   ...ACCESS_OPTIONS,
   plugin: PLUGIN_OPTIONS.plugin,
 };

@@ -4,6 +4,7 @@ import { fetchRun } from "../../harness/worker/remote-run/fetch-run.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument } from "../shared/option.ts";
 import { outOption } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -16,6 +17,7 @@ export const FETCH: Command = defineCommand({
     namespace: argument("<namespace>", "the run's namespace, such as faultline-0123456789ab"),
     out: outOption("directory in which to create the run folder"),
     ...outputOptions("print the metrics and verdict as JSON instead of the summary"),
+    open: OPEN,
     kubeContext: KUBE_OPTIONS.kubeContext,
     kubeconfig: KUBE_OPTIONS.kubeconfig,
     kubeRetryTimeout: KUBE_OPTIONS.kubeRetryTimeout,

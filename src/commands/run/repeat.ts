@@ -32,6 +32,7 @@ export function repeatResult(
     // The lines of the runs precede it, and have shown the evidence.
     proof: [rate],
     ...(example?.report ? { report: example.report } : {}),
+    opens: example?.report ?? runs.findLast(({ report }) => report !== null)?.report ?? undefined,
     ...(example === undefined ? {} : { terminal: { footer: [["repeat", example.command]] } }),
     caveats: [...seriesCaveats(limits), ...metricCaveats(metrics)],
     sections: [{ blocks: [repeatTable(metrics), markLegend(metrics)] }],

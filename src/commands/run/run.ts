@@ -25,6 +25,7 @@ import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { KUBE_OPTIONS, kubernetesOptionsOf } from "../shared/kubernetes-options.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, section, toggle, type Values } from "../shared/option.ts";
 import {
   ACCESS_OPTIONS,
@@ -97,6 +98,7 @@ const OPTIONS = {
     ).notRepeated(),
   }),
   ...outputOptions("print the metrics and verdict as JSON instead of the summary"),
+  open: OPEN,
   ...TRACKER_OPTIONS,
   ...ACCESS_OPTIONS,
   ...PLUGIN_OPTIONS,

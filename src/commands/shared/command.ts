@@ -5,6 +5,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { withPinnedSources } from "../../harness/targets/source/pinned.ts";
 import { CommandError } from "./exit.ts";
+import { openPage } from "./open-page.ts";
 import { type Declarations, flagOf, type Option, type Values } from "./option.ts";
 import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
@@ -26,6 +27,8 @@ export interface CommandLine<All extends Declarations> {
 export interface Printout {
   readonly text: string;
   readonly json?: unknown;
+  /** The page that `--open` shows. */
+  readonly opens?: string | undefined;
   /** Default: 0. */
   readonly exitCode?: number;
 }
@@ -63,6 +66,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
         texts.set(key, [values[key] ?? []].flat());
       }
       if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
+      if (values["open"] && values["list"]) throw new CommandError("--open cannot be used with --list");
       showProgress(values["quiet"] !== true);
       publishUnfinished(name, values);
       const path = parent.parent === null ? [name] : [parent.name(), name];
@@ -70,6 +74,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       if (typeof result === "number") return exit(result);
       if ("outcome" in result) return exit(await publishResult(result, values));
       await print(values["json"] ? JSON.stringify(result.json, null, 2) : result.text);
+      if (values["open"]) await openPage(result.opens);
       exit(result.exitCode ?? EXIT.pass);
     });
   };

@@ -1,4 +1,4 @@
-/** Publishes a command's result wherever the options ask: terminal or JSON, files, and GitHub annotations. */
+/** Publishes a command's result wherever the options ask: terminal or JSON, files, GitHub and the browser. */
 
 import { appendFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -21,6 +21,7 @@ import { type ResultDocument, withShortTargets } from "../../harness/report/docu
 import { redact } from "../../harness/secrets/known.ts";
 import { CommandError } from "./exit.ts";
 import { terminalWidth } from "./layout.ts";
+import { openPage } from "./open-page.ts";
 import { type Declared, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
 import { terminalText } from "./outcome-text.ts";
@@ -57,7 +58,7 @@ interface OutcomeOptions extends DetailOptions {
   readonly json?: true;
 }
 
-type OutputOptions = OutcomeOptions & TrackerOptions;
+type OutputOptions = OutcomeOptions & TrackerOptions & { readonly open?: true };
 
 /** The options that `publishResult` follows. `jsonHelp` describes `--json`. */
 export function outputOptions(jsonHelp: string): Declared<OutcomeOptions> {
@@ -121,6 +122,7 @@ export async function publishResult(document: ResultDocument, options: OutputOpt
   const published = { ...result, headline, outcome: outcome() };
   if (first !== undefined) writeFiles(published, options);
   announce(published, options);
+  if (options.open) await openPage(document.opens ?? document.report);
   return published.outcome.exitCode;
 }
 

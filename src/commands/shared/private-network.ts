@@ -6,7 +6,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
-import type { Writable } from "node:stream";
+import type { Readable, Writable } from "node:stream";
 import {
   adoptPrivateNetwork,
   currentNetwork,
@@ -23,10 +23,13 @@ import { networkNeedOf, whyNotInPrivateNetwork } from "../../harness/run/launch/
 import { type LoadedPlan, PIPED_INPUTS } from "../../harness/run/plan-file.ts";
 import { CommandError } from "./exit.ts";
 import { HandedOver, OUTER_NETWORK_VARIABLE } from "./handover.ts";
+import { leaveOpeningTo, openPage } from "./open-page.ts";
 import { withSeriesContext } from "./series-context.ts";
 
 /** The descriptor on which the inner process gets the `PIPED_INPUTS`. They may hold secrets. */
 const INPUTS_DESCRIPTOR = 3;
+/** The descriptor on which it names the page that `--open` shows. */
+const PAGE_DESCRIPTOR = 4;
 
 interface EntryOptions extends Pick<BuildOptions, "reportsDir" | "profile" | "derivesPlans"> {
   /** Why the command cannot work in the namespace, with the remedy. Default: it can. */
@@ -67,17 +70,20 @@ export async function enterPrivateNetwork(all: readonly LoadedPlan[], options: E
 async function executeInside(): Promise<number> {
   const [unshare = "", ...flags] = unshareCommand();
   const child = spawn(unshare, [...flags, process.execPath, ...process.execArgv, ...process.argv.slice(1)], {
-    stdio: ["inherit", "inherit", "inherit", "pipe"],
+    stdio: ["inherit", "inherit", "inherit", "pipe", "pipe"],
     env: { ...process.env, [OUTER_NETWORK_VARIABLE]: currentNetwork() ?? "" },
   });
   watchChild(child, "process");
   const inputs = child.stdio[INPUTS_DESCRIPTOR] as Writable;
   // A process that ends before it has read them reports its own reason.
   inputs.on("error", () => undefined).end(JSON.stringify([...PIPED_INPUTS]));
+  const page: Buffer[] = [];
+  (child.stdio[PAGE_DESCRIPTOR] as Readable).on("data", (chunk: Buffer) => page.push(chunk));
   // A terminal signals both processes, and the inner one ignores the duplicate.
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const signal of Object.keys(SIGNAL_EXITS)) process.on(signal, forward);
   const [code, signal] = (await once(child, "close")) as [number, null] | [null, NodeJS.Signals];
+  if (page.length > 0) await openPage(Buffer.concat(page).toString());
   if (signal === null) return code;
   process.off(signal, forward);
   process.kill(process.pid, signal);
@@ -89,6 +95,7 @@ export function takeOver(outerNetwork: string): void {
   // The processes that this one starts have not been handed anything.
   delete process.env[OUTER_NETWORK_VARIABLE];
   adoptPrivateNetwork(outerNetwork);
+  leaveOpeningTo(PAGE_DESCRIPTOR);
   const inputs = JSON.parse(readFileSync(INPUTS_DESCRIPTOR, "utf8")) as readonly (readonly [string, string])[];
   closeSync(INPUTS_DESCRIPTOR);
   for (const [file, text] of inputs) PIPED_INPUTS.set(file, text);

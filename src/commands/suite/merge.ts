@@ -3,6 +3,7 @@
 import { mergeFolders } from "../../harness/suite/merge-folders.ts";
 import { suiteRunResult } from "../../harness/suite/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option } from "../shared/option.ts";
 import { outOption, timeBetween } from "../shared/options.ts";
 import { outputOptions, TRACKER_OPTIONS } from "../shared/outputs.ts";
@@ -24,6 +25,7 @@ export const MERGE: Command = defineCommand({
       timeBetween(1000, MAX_AGE_MAX_MS, "must be between 1s and 8760h"),
     ).default("12h"),
     ...outputOptions("print the merged suite run as JSON instead of the table"),
+    open: OPEN,
     ...TRACKER_OPTIONS,
   },
   run: async ({ folders, out, maxAge }) => suiteRunResult(mergeFolders(folders, out, maxAge), out),

@@ -18,6 +18,7 @@ import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
 import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, repeatable, toggle, type Values } from "../shared/option.ts";
 import { imposedRuntime, LABEL, longBudgetOption, outOption, seedOption } from "../shared/options.ts";
 import { outputOptions, publishResult, TRACKER_OPTIONS } from "../shared/outputs.ts";
@@ -45,6 +46,7 @@ const OPTIONS = {
   out: outOption("directory for the suite run's folder and the history"),
   new: toggle("start over instead of resuming an interrupted suite run"),
   ...outputOptions("print the suite run as JSON instead of the table"),
+  open: OPEN,
   ...TRACKER_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,

@@ -18,6 +18,7 @@ import { announce } from "../shared/announce.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { Interrupt } from "../shared/interrupt.ts";
+import { OPEN } from "../shared/open-page.ts";
 import { argument, option, toggle, type Values } from "../shared/option.ts";
 import { membersOption, outOption, PROXY, RUNTIME, SET, seedOption, timeBetween } from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
@@ -59,6 +60,7 @@ const OPTIONS = {
   out: outOption("parent directory of the cluster's folder"),
   keep: toggle("keep the members' data and logs after stopping"),
   ...outputOptions("print the endpoints as one line of JSON; with a command, the result of the run"),
+  open: OPEN,
   ...PLUGIN_OPTIONS,
   command: argument("[command...]", "after --, with --plan: run this against $ETCD_ENDPOINTS, and end with an outcome"),
 };
@@ -100,7 +102,9 @@ async function runCommand(options: Options, line: CommandLine<typeof OPTIONS>): 
 
 /** Runs the cluster until a signal arrives. That is the normal way to stop it, so the exit code is 0. */
 async function up(options: Options): Promise<number> {
-  const misplaced = (["timeout", "junit", "markdown", "github"] as const).find((name) => options[name] !== undefined);
+  const misplaced = (["timeout", "junit", "markdown", "github", "open"] as const).find(
+    (name) => options[name] !== undefined,
+  );
   if (misplaced !== undefined) throw new CommandError(`--${misplaced} requires a command after --`);
   const loaded = await planOf(options);
   if (loaded.plan.apps !== undefined)

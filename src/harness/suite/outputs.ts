@@ -49,6 +49,7 @@ export function suiteRunResult(
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
     next: stepsAfter(suiteRun, standings, reportsDir),
+    opens: join(reportsDir, DASHBOARD_FILE),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
       footer: [

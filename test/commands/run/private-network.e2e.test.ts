@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { type TestContext, test } from "node:test";
+import { pathToFileURL } from "node:url";
 import { RuleTable } from "../../../src/harness/host/nftables.ts";
 import { hasExited } from "../../../src/harness/host/pid.ts";
 import { readRegistry } from "../../../src/harness/host/pid-registry.ts";
@@ -12,6 +13,7 @@ import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { launchCluster } from "../../../src/library/cluster.ts";
 import { eventually } from "../../harness/cluster/support.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
+import { FakeBrowser } from "../../support/fake-browser.ts";
 import { FAULTLINE, faultline, Workspace } from "../../support/faultline.ts";
 import { skipWithout } from "../../support/private-network.ts";
 
@@ -46,9 +48,13 @@ const skipEtcd = skipWithout("redirect") || (!isInstalled("etcd") && "no etcd on
 
 test("a Go etcd that dials its peers' real addresses is partitioned, by a piped plan", { skip: skipEtcd }, (t) => {
   const place = workspace(t, "");
-  const args = [FAULTLINE, "run", "-", "--target", ADVERTISING, "--out", place.reports, "--json"];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { input: PARTITION, encoding: "utf8" });
+  const args = [FAULTLINE, "run", "-", "--target", ADVERTISING, "--out", place.reports, "--json", "--open"];
+  const browser = new FakeBrowser(dirname(place.reports), 'echo "$1"; readlink /proc/self/ns/net');
+  const env = { ...process.env, BROWSER: browser.program };
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { input: PARTITION, env, encoding: "utf8" });
   assert.equal(status, 0, stderr + stdout);
+  const report = pathToFileURL(join(place.runs()[0] as string, "report.html")).href;
+  assert.deepEqual(browser.lines(), [report, readlinkSync("/proc/self/ns/net")], "the browser starts outside");
   assert.equal(JSON.parse(stdout).outcome.status, "PASS");
   assert.equal(stderr.match(/entering a private network namespace/g)?.length, 1);
   const events = readEvents(place.runs()[0] as string);

@@ -45,6 +45,8 @@ export interface ResultDocument {
   readonly evidence?: readonly Evidence[];
   /** The path of the page, once `saveResult` has written it. */
   readonly report?: string;
+  /** The page that `--open` shows. Default: `report`. */
+  readonly opens?: string | undefined;
   readonly terminal?: {
     /** Precedes the headline. */
     readonly label?: string;

@@ -46,8 +46,8 @@ export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | 
   readonly failure: Failure;
   /** The parent of the folder for the search's runs. Default: that of `source`. */
   readonly out?: string | undefined;
-  /** Gets the folder of each run that the search has kept. */
-  readonly onKept?: (folder: string) => void;
+  /** Gets the folder of each run that the search has kept, and whether it is the last one with `failure`. */
+  readonly onKept?: (folder: string, hasFailure: boolean) => void;
 }
 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML, and `file` is where it was written. */
@@ -125,7 +125,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     const { writeReport } = await import("../../report/run/write.ts");
     for (const keptFolder of kept.folders) {
       await writeReport(keptFolder);
-      request.onKept?.(keptFolder);
+      request.onKept?.(keptFolder, keptFolder === kept.latest);
     }
     if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
     return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt === null ? {} : { doubt }) };
@@ -152,6 +152,11 @@ export class KeptRuns {
 
   get folders(): ReadonlySet<string> {
     return new Set(this.#folders.values());
+  }
+
+  /** The folder of the latest run with the wanted failure. */
+  get latest(): string | undefined {
+    return this.#folders.get("");
   }
 
   /** Returns the texts of the other failures that no earlier run had. */
