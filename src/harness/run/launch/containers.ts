@@ -8,7 +8,6 @@ import { whyNoRoleDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, inspectMachine, storageEnvironment } from "../../host/environment.ts";
 import { type FileTarget, isFileTarget, type LaunchedTarget } from "../../model/plan.ts";
-import { setsWalSegments } from "../../plan/member-env.ts";
 import type { Registry } from "../../registry.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
@@ -21,6 +20,7 @@ import { buildHash } from "../../targets/build-hash.ts";
 import { findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findServers, withHash } from "../../targets/resolve.ts";
 import { type Program, type ResolveContext, TargetError } from "../../targets/target.ts";
+import { needsDiskHooks } from "./disk-hooks.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
 /** Prepares a launch in containers, on the engine that the Docker CLI would use. */
@@ -31,7 +31,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
   const engine = await connectEngine(options.environment);
   for (const line of await sweepEngine(engine)) log(line);
   const { dockerode, environment } = engine;
-  const diskHooks = disks?.injectable === true || setsWalSegments(options);
+  const diskHooks = needsDiskHooks(options);
   const imageOptions = { dockerode, environment, log, signal, restoresBackup, diskHooks };
   const { target, others } = await findServers(options, (one) => findMemberImage(one, kinds, imageOptions));
   const launchOptions = {

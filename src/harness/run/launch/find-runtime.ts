@@ -6,13 +6,13 @@ import { proxyProgram } from "../../faults/network/proxy-program.ts";
 import { inspectEnvironment, storageEnvironment } from "../../host/environment.ts";
 import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
-import { setsWalSegments } from "../../plan/member-env.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type FoundRole, findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findProgram, findServers } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import { RunError } from "../error.ts";
+import { needsDiskHooks } from "./disk-hooks.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
 /**
@@ -31,14 +31,11 @@ export async function findRuntime(options: RuntimeOptions, reportsDir: string): 
 async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
   const { environment, log, signal, registry } = options;
   const { megabytes, ...needs } = options.disks ?? {};
-  const diskHooks = [needs.injectable, options.failpoints, options.instruments, setsWalSegments(options)].includes(
-    true,
-  );
   const context = {
     environment,
     log,
     signal,
-    diskHooks,
+    diskHooks: needsDiskHooks(options),
     profile: options.profile,
     restoresBackup: options.restoresBackup,
   };
