@@ -12,7 +12,7 @@ import type { Standing, StatedConsequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
-import type { Fault, PlannedFault, ProxyChoice } from "../model/plan.ts";
+import type { Fault, Plan, PlannedFault, ProxyChoice } from "../model/plan.ts";
 import type { RestoreFacts } from "../model/restore.ts";
 import type { Topology } from "../model/topology.ts";
 import type { EffectiveSettings } from "../plan/effective-settings.ts";
@@ -63,7 +63,7 @@ export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
    */
   pinned?(settings: Settings, events: readonly RunEvent[]): Settings | null;
   /** For `shrink`: the nearest fault that a build without instruments can take. Default: the fault is left out. */
-  onStock?(settings: Settings): Fault;
+  onStock?(settings: Settings, plan: Plan): Fault;
   /** Injects the fault. A rejection makes the run inconclusive; the registered undo steps run either way. */
   inject(settings: Settings, context: FaultContext): Promise<ActiveFault>;
 }

@@ -2,7 +2,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { plural } from "../../model/format.ts";
-import { MEMBER_ROLES } from "../../model/plan.ts";
+import { MEMBER_ROLES, memberNames, type Plan } from "../../model/plan.ts";
+import { isSiteChoice, membersAt } from "../../model/topology.ts";
 import { durationOrZero } from "../../plan/duration.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
@@ -80,9 +81,9 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
     const sites = recordedSites(events);
     return sites.length === 0 || fault.sleep === 0 ? null : { ...fault, sites: shortened(sites) };
   },
-  // A kill of all members would be an outage for the whole duration.
-  onStock: (fault) =>
-    fault.restart === true && fault.member !== "all"
+  // A kill that leaves no quorum would be an outage for the whole duration.
+  onStock: (fault, plan) =>
+    fault.restart === true && leavesQuorum(fault, plan)
       ? { kind: KILL.name, member: fault.member }
       : { ...fault, kind: "delay-locks" },
   async inject(fault, context) {
@@ -121,6 +122,12 @@ export const DELAY_LOCKS: BuiltInFault<Settings> = {
     };
   },
 };
+
+function leavesQuorum({ member }: Settings, { members, topology }: Plan): boolean {
+  if (member === "all") return false;
+  const affected = isSiteChoice(member) ? membersAt(member.site, memberNames(members), topology).length : 1;
+  return affected < members / 2;
+}
 
 /** The sites, without as many of their outer callers as it takes to fit them into a plan. */
 function shortened(sites: readonly string[]): readonly string[] {

@@ -31,7 +31,7 @@ export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Pla
   const builds = { initial: describeTarget(target, targets), others: new Map() };
   const faults = plan.faults.map((planned) => {
     const kind = kinds.find(({ name }) => name === planned.fault.kind);
-    return { ...planned, fault: kind?.onStock?.(planned.fault) ?? planned.fault };
+    return { ...planned, fault: kind?.onStock?.(planned.fault, plan) ?? planned.fault };
   });
   const kept = faults.filter(({ fault }) => {
     const kind = kinds.find(({ name }) => name === fault.kind);

@@ -81,3 +81,15 @@ test("only the same failure counts, and an inconclusive run does not", async () 
   const same: Trial = { status: "FAIL", failures: [wanted] };
   assert.deepEqual((await resultOf(...others, same, same)).rate, { failed: 1, runs: 2 });
 });
+
+test("lock delays from a restart on become a kill only if that leaves a quorum", () => {
+  const kindsOf = (member: string, cluster: string) => {
+    const plan = planOn(`etcd@3.7.5+instrumented\n${cluster}`, [`delay-locks: { member: ${member}, restart: true }`]);
+    return stockPlan(plan, BUILT_IN)?.faults.map(({ fault }) => fault.kind);
+  };
+  const twoSites = "topology: { sites: [east, west], rtt: 10ms }";
+  assert.deepEqual(kindsOf("{ site: west }", twoSites), ["kill"]);
+  assert.deepEqual(kindsOf("{ site: east }", twoSites), []);
+  assert.deepEqual(kindsOf("all", "members: 3"), []);
+  assert.deepEqual(kindsOf("leader", "members: 2"), []);
+});
