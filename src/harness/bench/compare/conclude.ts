@@ -2,7 +2,7 @@
 
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
-import { about, decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -63,12 +63,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   });
   const thresholds = concluded.map(({ result }) => result);
   const outcome = decideOutcome(
-    [
-      ...safety,
-      WORK_SUBJECT,
-      ...limits.filter(({ required }) => required).map(limitSubject),
-      ...thresholds.map(({ text }) => about("threshold", text).subject),
-    ],
+    [...safety, WORK_SUBJECT, ...limits.filter(({ required }) => required).map(limitSubject)],
     [
       ...ofRuns,
       // Attach the duration of all pairs to one piece of evidence only, because all metrics come from the same runs.

@@ -166,15 +166,17 @@ test("a threshold applies to B's median run, or its worst for an outage, and a t
   assert.equal(verdictOf("put.steady.p99", []), "INCONCLUSIVE");
 });
 
-test("a miss of a build with the race detector decides nothing, unless it is not a matter of time", () => {
+test("a miss of a build with the race detector is waived as in a run, unless it is not a matter of time", () => {
   const threshold: Threshold = { text: P99, figure: P99, comparison: "<", limit: 10 };
   const missed: ThresholdResult = { ...threshold, verdict: "missed", value: 20, unit: "ns", samples: 100 };
-  const statusOf = (result: ThresholdResult): string => {
+  const outcomeOf = (result: ThresholdResult) => {
     const findings = { ...findingsOf(pairsWith({})), thresholds: [threshold], thresholdRuns: [[result]] };
-    return conclude({ ...findings, isSlowed: true }).outcome.status;
+    return conclude({ ...findings, isSlowed: true }).outcome;
   };
-  assert.equal(statusOf(missed), "INCONCLUSIVE");
-  assert.equal(statusOf({ ...missed, beyondTiming: true }), "FAIL");
+  const { reasons, notes } = outcomeOf(missed);
+  assert.deepEqual(reasons, []);
+  assert.equal(notes.find(({ waived }) => waived?.by === "race-detector")?.kind, "warning");
+  assert.equal(outcomeOf({ ...missed, beyondTiming: true }).status, "FAIL");
 });
 
 test("waiver unlucky-seeds stops at a threshold that over a third of B's runs could not decide", () => {
