@@ -123,10 +123,13 @@ export function isLogged(failure: Failure): boolean {
   return failure.kind === "crash" && failure.isLogged === true;
 }
 
+/** The signature of a race whose report has no stack. Those of other races start with it. */
+export const DATA_RACE = "data race";
+
 /** Whether a report of the race with the signature `whole` can have the signature `part` if it lacks a stack. */
 export function isPartOfRace(part: string, whole: string): boolean {
   const [, ...accesses] = /^data race between (.+) and (.+)$/.exec(whole) ?? [];
-  return accesses.some((name) => part === "data race" || part === `data race in ${name}`);
+  return accesses.some((name) => part === DATA_RACE || part === `${DATA_RACE} in ${name}`);
 }
 
 /** What is stuck; undefined for any other failure. */

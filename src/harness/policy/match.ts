@@ -2,7 +2,7 @@
  * The one matcher of failures. A suite's `known` entry, a bug of the catalogue, `--check` and a failure to reproduce
  * are each written as patterns.
  */
-import { type Failure, failureName, isLogged, type LivenessCause } from "../model/failure.ts";
+import { DATA_RACE, type Failure, failureName, isLogged, isPartOfRace, type LivenessCause } from "../model/failure.ts";
 
 /** A set of failures. An absent field stands for any value, and null for none. */
 export interface FailurePattern {
@@ -35,11 +35,29 @@ export function matchesAny(failure: Failure, patterns: readonly FailurePattern[]
 }
 
 /**
- * Whether one of `failures` reproduces `wanted`. A violation without a rule or a class stands for any, and so does a
- * liveness failure without `stuck`. The shapes of violations are not compared, because a simpler plan may expose the
- * same bug through another request. A member that has only logged the signature of a crash does not reproduce it.
+ * Whether one of `failures` reproduces `wanted`. The race detector loses a stack by chance, so a partial and a complete
+ * report of a race reproduce each other. A report without any stack could be of any race, and reproduces only itself.
  */
 export function includesFailure(failures: readonly Failure[], wanted: Failure): boolean {
-  const candidates = isLogged(wanted) ? failures : failures.filter((failure) => !isLogged(failure));
-  return candidates.some((failure) => matches(failure, { ...wanted, shape: undefined }));
+  if (surelyIncludesFailure(failures, wanted)) return true;
+  if (wanted.kind !== "crash" || wanted.site === null) return false;
+  const wantedSite = wanted.site;
+  return candidatesFor(wanted, failures).some((failure) => {
+    if (failure.kind !== "crash" || failure.site === null || failure.site === DATA_RACE) return false;
+    return isPartOfRace(failure.site, wantedSite) || isPartOfRace(wantedSite, failure.site);
+  });
+}
+
+/**
+ * Whether one of `failures` is `wanted`. A violation without a rule or a class stands for any, and so does a
+ * liveness failure without `stuck`. The shapes of violations are not compared, because a simpler plan may expose the
+ * same bug through another request.
+ */
+export function surelyIncludesFailure(failures: readonly Failure[], wanted: Failure): boolean {
+  return candidatesFor(wanted, failures).some((failure) => matches(failure, { ...wanted, shape: undefined }));
+}
+
+/** A member that has only logged the signature of a crash does not reproduce it. */
+function candidatesFor(wanted: Failure, failures: readonly Failure[]): readonly Failure[] {
+  return isLogged(wanted) ? failures : failures.filter((failure) => !isLogged(failure));
 }

@@ -2,8 +2,10 @@
  * Reads the reports of Go's race detector and of the sanitizers (ASan, LSan, MSan, TSan, UBSan) from the lines of a
  * log. A report begins only at the start of a line, where no key, value or flag that a member quotes can stand.
  */
+
 import { stripVTControlCharacters } from "node:util";
 import type { ProcessExit } from "../host/managed-process.ts";
+import { DATA_RACE } from "../model/failure.ts";
 import { isLogEntry, withoutMajorVersion } from "./log-lines.ts";
 
 export interface SanitizerReport {
@@ -22,7 +24,6 @@ const REPORT_LINES_MAX = 2000;
 const NAME_MAX_CHARACTERS = 65;
 const FRAME_MAX_CHARACTERS = 2000;
 
-const DATA_RACE = "data race";
 const LEAK = "LeakSanitizer: memory leak";
 /** Go writes the newline separately, so another thread's log entry may follow on the same line. */
 const GO_HEADER = "WARNING: DATA RACE";

@@ -12,6 +12,7 @@ import { includesFailure } from "../../../src/harness/policy/match.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
 import { momentOf } from "../../../src/harness/reproduce/shrink/sighting.ts";
+import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
 import { crashOf } from "../../../src/harness/reproduce/trials/runner.ts";
 import { requireSelectable, selectFailure } from "../../../src/harness/reproduce/trials/selection.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
@@ -84,6 +85,20 @@ test("a report that lacks a stack counts as the complete report of a race in its
 test("a logged failure does not reproduce a crash, but a crash over its report reproduces it", () => {
   assert.equal(includesFailure([loggedWith(RACE)], crashWith(RACE)), false);
   assert.equal(includesFailure([crashWith(RACE)], loggedWith(RACE)), true);
+});
+
+test("for shrink and fixed, a partial and a complete report of a race reproduce each other", async () => {
+  const whole = loggedWith(RACE);
+  const part = loggedWith("data race in mvcc.(*store).Put");
+  assert.equal(includesFailure([whole], part), true);
+  assert.equal(includesFailure([part], crashWith(RACE)), false);
+  for (const other of ["data race", "data race in a.b", "data race between a.b and mvcc.(*store).Put"])
+    assert.equal(includesFailure([loggedWith(other)], whole), false, other);
+  const events = [{ atNs: 1e9, kind: "phase-started", phase: "a" }, logged(part.site)];
+  assert.equal(momentOf(whole, verdictWith(...events), events)?.afterMs, 2000);
+  const run = async () => ({ status: "FAIL", failures: [part], evidence: [] });
+  const { text } = await testFix({ old: run, new: run, failure: whole, oldRate: null, log() {} });
+  assert.match(text, /^the new build still fails/);
 });
 
 test("a bisection takes a run with another logged failure for clean, but not one with a crash", () => {

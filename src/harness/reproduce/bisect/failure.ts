@@ -5,7 +5,7 @@ import { type Failure, failureText } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { withTarget } from "../../plan/overrides.ts";
-import { includesFailure } from "../../policy/match.ts";
+import { surelyIncludesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
@@ -36,7 +36,8 @@ export function failureInRun(folder: string, check: string | undefined): Failure
  * nothing else that went wrong could have hidden that failure.
  */
 export function observationOf(trial: Trial, wanted: Failure | null, check?: string): Observation {
-  if (wanted !== null && includesFailure(trial.failures, wanted)) return { kind: "failed" };
+  // One failed run marks a build as bad, so a report that may be of another race does not suffice.
+  if (wanted !== null && surelyIncludesFailure(trial.failures, wanted)) return { kind: "failed" };
   const evidence = waiveUnrelated(trial.evidence, wanted, check);
   const obstacle = evidence.find(({ kind }) => statusOf(kind) !== "PASS");
   if (obstacle !== undefined) return { kind: "inconclusive", reason: obstacle.summary };
