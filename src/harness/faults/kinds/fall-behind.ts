@@ -1,8 +1,7 @@
 /** The fault `fall-behind`: keeps a member down until it can catch up only by snapshot. */
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { readMetrics } from "../../../client/metrics.ts";
-import { allMemberNames, isMember, lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
+import { allMemberNames, isMember, lastingMemberNames } from "../../cluster/cluster.ts";
 import type { MemberChoice } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import { Maintenance } from "../admin/maintenance.ts";
@@ -20,6 +19,7 @@ import { keepDown } from "../members/down.ts";
 import { lockMembership } from "../members/membership-lock.ts";
 import { isTaskFailure, Operator } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
+import { expectSnapshot } from "../members/snapshot-counters.ts";
 import { peerLinks } from "../network/links.ts";
 import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts";
 
@@ -27,8 +27,6 @@ import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts"
 const START_MS = 5000;
 /** The number of recent revisions that the MVCC compaction keeps for readers and watchers. */
 const KEPT_REVISIONS = 100;
-const RECEIVED = "etcd_network_snapshot_receive_success";
-const SENT = "etcd_network_snapshot_send_success";
 
 interface FallBehind {
   readonly member: MemberChoice;
@@ -91,12 +89,6 @@ async function forceSnapshot(
 ): Promise<void> {
   const { cluster, undo, metric } = context;
   const others = lastingMemberNames(cluster).filter((name) => name !== member);
-  const sent = (): Promise<readonly number[]> => Promise.all(others.map((other) => countOf(other, SENT, context)));
-  const sentBefore = await sent();
-  // A member that another fault has restarted since its snapshot counts from zero again.
-  const hadSnapshot = async (pid: number | null | undefined): Promise<boolean> =>
-    (await countOf(member, RECEIVED, context)) > 0 ||
-    (memberOf(cluster, member)?.pid !== pid && (await sent()).some((count, i) => count > (sentBefore[i] ?? 0)));
   let untilMs: number | undefined;
   // Members compact their logs only up to what their backends have persisted. That index is not exposed and can lag far
   // behind fast writes, so retry with twice as many entries until a snapshot is needed.
@@ -113,28 +105,26 @@ async function forceSnapshot(
       value: await appendEntries(operator, others, behind, { untilMs }, context),
       unit: "count",
     });
+    const hasSnapshot = await expectSnapshot(cluster, member);
     const storeBytes = await compact(others, operator, context);
     const toxics = bandwidthLimits(context.name, member, allMemberNames(cluster), storeBytes / transferMs);
     await addToxics(context, toxics);
     const startMs = performance.now();
     await start();
     unlock();
-    const pid = memberOf(cluster, member)?.pid;
     const back = waitUntilServing(member, context);
     // Lift the bandwidth limit in time: the load may exceed it, and the member would then never catch up.
     await atMost(START_MS + transferMs, back);
     await removeToxics(context.toxiproxy, toxics);
     await back;
     metric({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
-    if (context.interrupted.aborted || (await hadSnapshot(pid))) return;
-    if (performance.now() > untilMs) throw new Error(`${member} came back without a snapshot`);
+    if (context.interrupted.aborted) return;
+    const isReceived = await hasSnapshot();
+    if (isReceived === true) return;
+    if (performance.now() <= untilMs) continue;
+    if (isReceived === null) throw new Error(`cannot read ${member}'s metrics to tell whether it received a snapshot`);
+    throw new Error(`${member} came back without a snapshot`);
   }
-}
-
-/** One of the member's counters, or 0 if it does not report it. */
-async function countOf(member: string, counter: string, { cluster }: FaultContext): Promise<number> {
-  const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
-  return (await readMetrics(directClientEndpoint, [counter]))?.get(counter) ?? 0;
 }
 
 /**
