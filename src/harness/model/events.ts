@@ -53,6 +53,12 @@ export interface HealthMismatch {
   readonly isAlarmUnknown?: true | undefined;
 }
 
+/** A member whose health endpoint could not be held to its reads: it had an alarm, or refused the read's login. */
+export interface HealthExcuse {
+  readonly member: string;
+  readonly excuse: "alarm" | "login";
+}
+
 /** What an audit does: it reads the keys and the metadata back, and compares the members' hashes. */
 export const AUDIT_PARTS = ["reads", "hashes"] as const;
 export type AuditPart = (typeof AUDIT_PARTS)[number];
@@ -251,6 +257,7 @@ export type RunEvent = { readonly atNs: number } & (
       readonly startNs: number;
       readonly members: readonly string[];
       readonly mismatches: readonly HealthMismatch[];
+      readonly excused?: readonly HealthExcuse[] | undefined;
     }
   /** The run ended itself as an interrupt would: at a limit, near a quota, or as the plan's `stopEarly` asks. */
   | { readonly kind: "ended-early"; readonly cause: EarlyEnd; readonly reason: string }

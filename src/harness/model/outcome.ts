@@ -41,6 +41,7 @@ export type WaiverName =
   | "explained-by-fault"
   | "planned-errors"
   | "damaged-member"
+  | "explained-health"
   | "default-check"
   | "known-failure"
   | "known-bug"

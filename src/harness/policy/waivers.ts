@@ -176,6 +176,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "A member refused to start, or exited later, after a fault had damaged its data. A later exit also draws a warning.",
     limit: "The other members must go on serving if they are a quorum.",
   },
+  "explained-health": {
+    shown: "a health endpoint during an alarm or a refused login",
+    scope: "run",
+    covers: ["liveness"],
+    becomes: "warning",
+    needs:
+      "A member lists an alarm while its health endpoint fails, or refuses the login for the read that the endpoint is compared with.",
+    limit: "An alarm explains only a status of 500 or above: no timeout, refused connection or missing endpoint.",
+  },
   "stalled-metric": {
     shown: "a threshold that was not met while the host stalled",
     scope: "run",

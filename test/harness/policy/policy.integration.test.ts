@@ -65,6 +65,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "damaged-member": { from: ["liveness"], to: "warning" },
   "assumed-timing": { from: ["liveness"], to: "unknown-timing" },
   "stalled-metric": { from: ["threshold", "too-few-samples"], to: "host-stall" },
+  "explained-health": { from: ["liveness"], to: "warning" },
   "race-detector": { from: ["threshold"], to: "warning" },
   "unsettled-cluster": { from: ["liveness"], to: "unsettled" },
   "known-bug": { from: ["violation", "crash", "liveness"], to: "known" },

@@ -1,11 +1,16 @@
 /** Checks that the members' health endpoints agreed with their linearizable reads after the load. */
-import type { HealthMismatch, RunEvent } from "../../model/events.ts";
+import type { HealthExcuse, HealthMismatch, RunEvent } from "../../model/events.ts";
 import { HEALTH_ENDPOINT } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { Disruptions } from "./disruptions.ts";
 import { unhealedExcuse } from "./recovery.ts";
 import type { Stalls } from "./stalls.ts";
-import { doubt, failure, seconds } from "./texts.ts";
+import { doubt, failure, seconds, tolerated } from "./texts.ts";
+
+const EXCUSES: Readonly<Record<HealthExcuse["excuse"], string>> = {
+  alarm: "failed after the load, which an active alarm explains",
+  login: "was not checked, because the login for a read was refused",
+};
 
 /**
  * Returns a failure, or a doubt if a stalled host, an unhealed fault or an alarm may explain it. A run without the
@@ -29,6 +34,16 @@ export function checkHealth(
   const isStalled = mismatches.every(({ hasTimedOut }) => hasTimedOut) && stalls.explainsWait(wait);
   const excuse = unhealedExcuse(disruptions) ?? (isStalled ? stalls.excuse : null);
   return [failure([{ what: HEALTH_ENDPOINT, sinceNs: wait.startNs }], symptoms, excuse, wait)];
+}
+
+/** A note on the members whose endpoint was not held to their reads. */
+export function excusedHealth(events: readonly RunEvent[]): readonly Evidence[] {
+  const { excused = [] } = events.find((event) => event.kind === "health-probed") ?? {};
+  const texts = Object.entries(EXCUSES).flatMap(([name, text]) => {
+    const members = excused.filter(({ excuse }) => excuse === name).map(({ member }) => member);
+    return members.length === 0 ? [] : `The health endpoint of ${members.join(", ")} ${text}`;
+  });
+  return tolerated("explained-health", texts, excused.length);
 }
 
 function symptomOf({ member, isHealthy, reason }: HealthMismatch, duration: string): string {

@@ -33,7 +33,7 @@ import {
 import { type ClassTotal, classTotals, gapRates } from "./error-rates.ts";
 import { checkFloor, excusedOutages, type FloorState, followWrites } from "./floor.ts";
 import { checkGenerator, countDrops, type Drops } from "./generator.ts";
-import { checkHealth } from "./health.ts";
+import { checkHealth, excusedHealth } from "./health.ts";
 import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { checkRecovery } from "./recovery.ts";
@@ -132,7 +132,7 @@ export function checkLiveness(
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];
   if (noSpaceErrors > 0 && options.hasQuota)
     notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
-  notes.push(...excusedOutages(state.floor, found));
+  notes.push(...excusedOutages(state.floor, found), ...excusedHealth(events));
   if (!wasCutShort(events))
     notes.push(...coverageEvidence(coverage, disruptions, state.floor.isChecked, options.lacksPromise));
   if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];

@@ -10,7 +10,7 @@ import { readSection } from "../../cluster/metadata/read.ts";
 import { votersOf } from "../../faults/members/learners.ts";
 import { isRefusedCall, isUnimplementedCall } from "../../load/outcomes.ts";
 import { classifyError, isLoginRefused } from "../../model/etcd-errors.ts";
-import type { HealthMismatch } from "../../model/events.ts";
+import type { HealthExcuse, HealthMismatch } from "../../model/events.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
@@ -41,6 +41,9 @@ export interface HealthQueries {
   hasAlarm(): Promise<boolean | null>;
 }
 
+/** Null if the endpoint agrees with the read. */
+type ProbeResult = HealthMismatch | HealthExcuse | null;
+
 interface Waiting {
   readonly clock: Clock;
   readonly timeoutMs: number;
@@ -61,41 +64,45 @@ export async function verifyHealth(context: HealthContext): Promise<void> {
   if (all.length === 0) return;
   const startNs = journal.nowNs();
   const waiting = { clock: nodeClock, timeoutMs: recoveryMsOf(plan, registry), signal };
-  const results = await Promise.all(all.map((queries) => lastingMismatch(queries, waiting)));
+  const results = await Promise.all(all.map((queries) => probeHealth(queries, waiting)));
   if (signal.aborted) return;
   const members = all.map(({ member }) => member);
-  const mismatches = results.filter((result) => result !== null);
-  journal.record({ atNs: journal.nowNs(), kind: "health-probed", startNs, members, mismatches });
+  const mismatches = results.filter((result) => result !== null && "reason" in result);
+  const excused = results.filter((result) => result !== null && "excuse" in result);
+  journal.record({ atNs: journal.nowNs(), kind: "health-probed", startNs, members, mismatches, excused });
 }
 
-/** Resolves with null as soon as the endpoint agrees with a read, or with the last mismatch at the timeout. */
-export async function lastingMismatch(queries: HealthQueries, waiting: Waiting): Promise<HealthMismatch | null> {
-  let last = await mismatchOf(queries);
-  if ((await unlessAlarmed(last, queries)) === null) return null;
-  const agrees = async (): Promise<boolean> => {
-    last = await mismatchOf(queries);
-    return last === null;
+/** Resolves as soon as the endpoint agrees with a read or is excused, or with the last mismatch at the timeout. */
+export async function probeHealth(queries: HealthQueries, waiting: Waiting): Promise<ProbeResult> {
+  let last = await attempt(queries);
+  const isSettled = (): boolean => last === null || "excuse" in last;
+  if (isSettled()) return last;
+  const retry = async (): Promise<boolean> => {
+    last = await attempt(queries);
+    return isSettled();
   };
-  await pollUntil(agrees, { ...waiting, intervalMs: POLL_MS });
-  // An alarm may have been raised meanwhile.
-  return await unlessAlarmed(last, queries);
+  await pollUntil(retry, { ...waiting, intervalMs: POLL_MS });
+  return last;
 }
 
-/** An alarm of any member makes every member unhealthy by design, although NOSPACE leaves the reads working. */
-async function unlessAlarmed(mismatch: HealthMismatch | null, queries: HealthQueries): Promise<HealthMismatch | null> {
-  if (mismatch === null || mismatch.isHealthy) return mismatch;
+async function attempt(queries: HealthQueries): Promise<ProbeResult> {
+  const { member, health, read } = queries;
+  const [response, readError] = await Promise.all([health().catch((error: Error) => error), read()]);
+  // The endpoint has no login, so it cannot know that the store refuses one.
+  if (readError !== null && isLoginRefused(readError.message)) return { member, excuse: "login" };
+  const mismatch = mismatchOf(member, response, readError);
+  // An alarm of any member makes every member report itself unhealthy, although NOSPACE leaves the reads working. It
+  // does not explain an endpoint that is missing or silent.
+  if (mismatch === null || response instanceof Error || response.status < 500) return mismatch;
   const hasAlarm = await queries.hasAlarm();
   if (hasAlarm === null) return { ...mismatch, isAlarmUnknown: true };
-  return hasAlarm ? null : mismatch;
+  return hasAlarm ? { member, excuse: "alarm" } : mismatch;
 }
 
-async function mismatchOf({ member, health, read }: HealthQueries): Promise<HealthMismatch | null> {
-  const [response, readError] = await Promise.all([health().catch((error: Error) => error), read()]);
+function mismatchOf(member: string, response: HttpResponse | Error, readError: Error | null): HealthMismatch | null {
   // A kubelet reads only the status.
   const isHealthy = !(response instanceof Error) && response.status >= 200 && response.status < 400;
   if (isHealthy === (readError === null)) return null;
-  // The endpoint has no login, so it cannot know that the store refuses one.
-  if (readError !== null && isLoginRefused(readError.message)) return null;
   const mismatch = (text: string, hasTimedOut: boolean): HealthMismatch => {
     return { member, isHealthy, reason: text.replace(/\s+/g, " ").trim().slice(0, REASON_MAX_CHARACTERS), hasTimedOut };
   };

@@ -191,6 +191,7 @@ export const EVENT: Format<StoredEvent> = format(
           isAlarmUnknown: z.literal(true).optional(),
         }),
       ),
+      excused: z.array(z.object({ member: text, excuse: z.enum(["alarm", "login"]) })).optional(),
     }),
     event.extend({ kind: z.literal("ended-early"), cause: z.enum(["limit", "quota", ...STOP_CAUSES]), reason: text }),
     event.extend({ kind: z.literal("harness-broke"), reason: text }),

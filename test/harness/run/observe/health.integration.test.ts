@@ -35,6 +35,7 @@ test("an alarm explains a failing endpoint, and a member that cannot write or is
   assert.equal((await cluster.httpGet("n1", "/health", LONG_TIMEOUT.timeoutMs))?.status, 503);
   const probed = await probedAfter();
   assert.deepEqual([probed?.members, probed?.mismatches], [["n1"], []]);
+  assert.deepEqual(probed?.excused, [{ member: "n1", excuse: "alarm" }]);
 
   const readOnly = { atNs: 0, kind: "converged", converged: false, revisions: {}, unserved: { n1: "writes" } } as const;
   assert.equal(await probedAfter(readOnly), undefined);

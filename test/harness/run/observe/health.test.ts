@@ -1,10 +1,10 @@
 /** When a member's health endpoint and its reads disagree, and what the liveness check makes of it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkHealth } from "../../../../src/harness/checks/liveness/health.ts";
+import { checkHealth, excusedHealth } from "../../../../src/harness/checks/liveness/health.ts";
 import { Stalls } from "../../../../src/harness/checks/liveness/stalls.ts";
 import type { HealthMismatch } from "../../../../src/harness/model/events.ts";
-import { type HealthQueries, lastingMismatch } from "../../../../src/harness/run/observe/health.ts";
+import { type HealthQueries, probeHealth } from "../../../../src/harness/run/observe/health.ts";
 import { fault, kindOf as kindOfRun, S } from "../../checks/liveness/scenario.ts";
 
 const HEALTHY = { status: 200, body: Buffer.from('{"health":"true"}') };
@@ -22,7 +22,7 @@ async function probe(changes: (nowMs: () => number) => Partial<HealthQueries>) {
   const clock = { monotonicMs: () => nowMs, after };
   const queries = { member: "n1", health: async () => HEALTHY, read: async () => null, hasAlarm: async () => false };
   const waiting = { clock, timeoutMs: 20_000, signal: new AbortController().signal };
-  const mismatch = await lastingMismatch({ ...queries, ...changes(clock.monotonicMs) }, waiting);
+  const mismatch = await probeHealth({ ...queries, ...changes(clock.monotonicMs) }, waiting);
   return { mismatch, waitedMs: nowMs };
 }
 
@@ -31,12 +31,8 @@ function evidenceOf(mismatch: HealthMismatch | null, starvation: readonly object
   return checkHealth([event], { unhealed: [] }, new Stalls(starvation, 10e9))[0];
 }
 
-test("agreement either way, or an alarm, ends the probe without a wait", async () => {
-  for (const changes of [
-    {},
-    { health: async () => NO_LEADER, read: async () => TIMEOUT },
-    { health: async () => NO_LEADER, hasAlarm: async () => true },
-  ])
+test("agreement either way ends the probe without a wait", async () => {
+  for (const changes of [{}, { health: async () => NO_LEADER, read: async () => TIMEOUT }])
     assert.deepEqual(await probe(() => changes), { mismatch: null, waitedMs: 0 });
 });
 
@@ -66,7 +62,7 @@ test("alarms that cannot be listed are a doubt, and one that is raised during th
   const health = async () => NO_LEADER;
   const unknown = await probe(() => ({ health, hasAlarm: async () => null }));
   assert.equal(evidenceOf(unknown.mismatch).cause, "missing-data");
-  assert.equal((await probe((nowMs) => ({ health, hasAlarm: async () => nowMs() > 0 }))).mismatch, null);
+  assert.equal((await probe((nowMs) => ({ health, hasAlarm: async () => nowMs() > 0 }))).mismatch.excuse, "alarm");
   for (const answer of [true, null]) {
     const { mismatch } = await probe(() => ({ read: async () => TIMEOUT, hasAlarm: async () => answer }));
     assert.equal(evidenceOf(mismatch).kind, "liveness", "no alarm explains a healthy endpoint");
@@ -75,7 +71,10 @@ test("alarms that cannot be listed are a doubt, and one that is raised during th
 
 test("a read that is refused for its login says nothing about the endpoint", async () => {
   const refused = (message: string) => probe(() => ({ read: async () => new Error(message) }));
-  assert.deepEqual(await refused("etcdserver: invalid auth token"), { mismatch: null, waitedMs: 0 });
+  assert.deepEqual(await refused("etcdserver: invalid auth token"), {
+    mismatch: { member: "n1", excuse: "login" },
+    waitedMs: 0,
+  });
   assert.equal((await refused("etcdserver: no leader")).mismatch?.isHealthy, true);
 });
 
@@ -84,4 +83,33 @@ test("a mismatch fails the liveness check, unless a fault was not healed", () =>
   const probed = { kind: "health-probed", startNs: 62 * S, atNs: 82 * S, members: ["n1"], mismatches } as const;
   assert.equal(kindOfRun({ events: [...fault(5, 6), probed] }), "liveness");
   assert.equal(kindOfRun({ events: [...fault(5, 6).slice(0, 1), probed] }), "inconclusive");
+});
+
+test("waiver explained-health stops at an endpoint that is missing or does not respond", async () => {
+  const underAlarm = (health: HealthQueries["health"]) => probe(() => ({ health, hasAlarm: async () => true }));
+  assert.deepEqual(await underAlarm(async () => NO_LEADER), {
+    mismatch: { member: "n1", excuse: "alarm" },
+    waitedMs: 0,
+  });
+  const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
+  const missing = { status: 404, body: Buffer.from("") };
+  for (const health of [() => Promise.reject(refused), () => Promise.reject(TIMEOUT), async () => missing])
+    assert.equal(evidenceOf((await underAlarm(health)).mismatch).kind, "liveness");
+});
+
+test("during an alarm, one response among timeouts is enough", async () => {
+  const { mismatch } = await probe((nowMs) => ({
+    health: async () => (nowMs() === 1000 ? NO_LEADER : Promise.reject(TIMEOUT)),
+    hasAlarm: async () => true,
+  }));
+  assert.equal(mismatch.excuse, "alarm");
+});
+
+test("the verdict names and counts the excused members", () => {
+  const excused = ["alarm", "alarm", "login"].map((excuse, i) => ({ member: `n${i + 1}`, excuse }));
+  const [{ kind, summary, details, waived }] = excusedHealth([{ kind: "health-probed", excused }]);
+  assert.deepEqual([kind, waived.by, waived.count], ["warning", "explained-health", 3]);
+  assert.match(summary, /of n1, n2 failed .* alarm/);
+  assert.match(details.join(), /of n3 was not checked.* login/);
+  assert.deepEqual(excusedHealth([{ kind: "health-probed" }]), []);
 });
