@@ -54,7 +54,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "log-unchecked": {
     meaning:
-      "The members' logs were not searched in full: one could not be read, a pattern was too slow, or there were too many different failures.",
+      "The members' logs were not searched in full: one could not be read or grew faster than it was searched, a pattern was too slow, or there were too many different failures.",
     advice:
       "The summary says which. Simplify a pattern of `failOnLog`, or make it match only the part of a line that stays the same. If a sanitizer has too many reports, fix or suppress some.",
   },

@@ -15,6 +15,7 @@ import type { Verdict } from "../model/verdict.ts";
 import type { Registry } from "../registry.ts";
 import type { Measurements, Recorded } from "./evaluate/samples.ts";
 import type { Journal } from "./journal.ts";
+import type { LogWatch } from "./observe/logged-failures.ts";
 
 export interface HistoryLayout {
   /** Starts to store the history of a load that is about to begin. Throws system errors. */
@@ -35,6 +36,8 @@ export interface RecordingOptions {
   readonly header: HistoryHeader;
   readonly recorder: Recorder;
   readonly journal: Journal;
+  /** Absent for an external cluster. */
+  readonly logs?: LogWatch | undefined;
   /** Writes no report while the run goes on. Default: false. */
   readonly noPage?: boolean | undefined;
   /** Follows the checks that remain when the load has ended. */

@@ -207,6 +207,7 @@ class Run {
             header,
             recorder: driver.recorder,
             journal,
+            logs: subject.logs,
             noPage: this.#options.noPage,
             onProgress: (text) => progress.status(text),
             measure: () => measurementsOf(run, { ...recorded, load: soFar() }),

@@ -43,3 +43,23 @@ test("a crashed member is recorded with its crash signature, and a killed member
   );
   assert.equal(logged[0], "n1 exited with code 2: crashed (out of room)");
 });
+
+test("a missing log is a doubt for every process that has started, and for no other", async (t) => {
+  const listeners: ((member: string, pid: number) => void)[] = [];
+  const cluster = {
+    members: [{ name: "n1", pid: 7 }],
+    spares: ["n2", "n3"].map((name) => ({ name, pid: null })),
+    onStart: (listener: (typeof listeners)[number]) => listeners.push(listener),
+    onExit: () => undefined,
+  };
+  const runtime = { launch: async () => ({ cluster }) } as unknown as Runtime;
+  const journal = new Journal({ log() {}, status() {}, end() {} });
+  const plan = { target: { kind: "etcd" } } as Plan;
+  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
+  for (const listener of listeners) listener("n2", 8);
+  await logs?.finish();
+  assert.deepEqual(
+    journal.events.filter((event) => event.kind === "log-unchecked").map(({ reason }) => reason.split(":")[0]),
+    ["n1's log cannot be read (ENOENT", "n2's log cannot be read (ENOENT"],
+  );
+});

@@ -6,12 +6,13 @@ import { SamplesAccumulator } from "../../metrics/samples.ts";
 import type { EpochSpan } from "../../model/epochs.ts";
 import { isSystemError } from "../../model/exit.ts";
 import type { HistoryHeader } from "../../model/history.ts";
+import { isFailure, isOfLogs } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes } from "../../stored/epochs/files.ts";
-import { LogTrimmer } from "../../stored/epochs/log-trimmer.ts";
+import { type LogCut, LogTrimmer } from "../../stored/epochs/log-trimmer.ts";
 import { EpochRetention } from "../../stored/epochs/retention.ts";
 import { readPlan, writeEvents, writeSamples, writeServer } from "../../stored/run-files.ts";
 import { type Measurements, samplesSettingsOf, samplesWith } from "../evaluate/samples.ts";
@@ -48,6 +49,12 @@ export interface RunSoFar {
   readonly samples: Samples | null;
   /** Why the run cannot go on; null if it can. */
   readonly obstacle: string | null;
+  /** Whether it is time for `trimLogs`. */
+  readonly hasLongLogs: boolean;
+}
+
+export interface TrimmedLogs extends Pick<RunSoFar, "obstacle"> {
+  readonly cuts: readonly LogCut[];
 }
 
 export class EpochChecker {
@@ -91,16 +98,32 @@ export class EpochChecker {
     const unfinished = facts.isLast ? null : GOES_ON;
     const verdict = verdictOfEpochs(this.#merged, { ...job, plan: this.#plan, header, samples, unfinished });
     let obstacle: string | null;
+    let hasLongLogs = false;
     try {
       obstacle = this.#store(facts, result, findingNs);
       if (!facts.isLast) await this.#refresh(job, samples, verdict);
-      if (verdict.outcome.status === "FAIL") this.#logs.keepAll();
-      this.#logs.trim();
+      // The logs can be kept only once. A logged failure does not need that, since its event quotes the report.
+      if (verdict.outcome.reasons.some((reason) => isFailure(reason.kind) && !isOfLogs(reason))) this.#logs.keepAll();
+      hasLongLogs = this.#logs.isDue();
     } catch (error) {
-      if (!isSystemError(error)) throw error;
-      obstacle = `cannot write to ${folder}: ${error.message}`;
+      obstacle = this.#obstacleOf(error);
     }
-    return { verdict, samples: facts.isLast ? samples : null, obstacle };
+    return { verdict, samples: facts.isLast ? samples : null, obstacle, hasLongLogs };
+  }
+
+  /** A step of its own, because the search of the logs must wait while their lines move. */
+  trimLogs(): TrimmedLogs {
+    try {
+      return { cuts: this.#logs.trim(), obstacle: null };
+    } catch (error) {
+      return { cuts: [], obstacle: this.#obstacleOf(error) };
+    }
+  }
+
+  /** Rethrows all but system errors. */
+  #obstacleOf(error: unknown): string {
+    if (!isSystemError(error)) throw error;
+    return `cannot write to ${this.#setup.folder}: ${error.message}`;
   }
 
   /** Returns the obstacle, if the carry has outgrown its limit. */

@@ -39,7 +39,7 @@ const STOP_REASONS: Readonly<Record<StopCause, string>> = {
 interface LiveEpochsOptions extends RecordingOptions {
   readonly everyMs: number;
   readonly clock: Clock;
-  readonly checker: Pick<CheckerThread, "check">;
+  readonly checker: Pick<CheckerThread, "check" | "trimLogs">;
 }
 
 /** The creator must call `finish` or `abandon`. */
@@ -157,6 +157,13 @@ export class LiveEpochs {
     this.#soFar = await checker.check({ ...input, measurements, secrets: knownSecrets() });
     this.#backlog.shift();
     if (!this.#isLoadOver) this.#actOn(facts.epoch, this.#soFar);
+    if (this.#soFar.hasLongLogs) await this.#trimLogs();
+  }
+
+  async #trimLogs(): Promise<void> {
+    const { checker, logs } = this.#options;
+    const { obstacle } = await (logs?.whileTrimming(() => checker.trimLogs()) ?? checker.trimLogs());
+    if (obstacle !== null) this.#endEarly("limit", obstacle);
   }
 
   #actOn(epoch: number, { verdict, obstacle }: RunSoFar): void {

@@ -1,7 +1,7 @@
 /** Runs an `EpochChecker` on a thread of its own, so that the load never waits for it. */
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import type { CheckerSetup, EpochJob, RunSoFar } from "./checker.ts";
+import type { CheckerSetup, EpochJob, RunSoFar, TrimmedLogs } from "./checker.ts";
 import { EXPOSED_GC, LIMITED_GROWTH } from "./heap-flags.ts";
 
 /** The creator must call `close`. */
@@ -23,8 +23,16 @@ export class CheckerThread {
     this.#worker.on("exit", () => this.#ended.abort(new Error("the checking thread has exited")));
   }
 
+  check(job: EpochJob): Promise<RunSoFar> {
+    return this.#call(job);
+  }
+
+  trimLogs(): Promise<TrimmedLogs> {
+    return this.#call("trim-logs");
+  }
+
   /** Calls must not overlap. Rejects if the thread has failed, for example for lack of memory. */
-  async check(job: EpochJob): Promise<RunSoFar> {
+  async #call<Response>(job: EpochJob | "trim-logs"): Promise<Response> {
     const { signal } = this.#ended;
     this.#worker.postMessage(job);
     const [response] = await once(this.#worker, "message", { signal }).catch(() => Promise.reject(signal.reason));

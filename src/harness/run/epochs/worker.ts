@@ -26,6 +26,10 @@ const port = parentPort as MessagePort;
 const checker = new EpochChecker(workerData);
 let liveBytes = bytesInUse();
 for await (const [job] of on(port, "message")) {
+  if (job === "trim-logs") {
+    port.postMessage(checker.trimLogs());
+    continue;
+  }
   port.postMessage(await checker.check(job));
   if (job.facts.isLast || bytesInUse() < liveBytes + GARBAGE_MAX_BYTES) continue;
   collectGarbage();

@@ -98,7 +98,11 @@ export async function launchMembers(
 
 function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: Journal): LogWatch {
   const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
-  return new LogWatch({ files, patterns: logPatternsOf(plan), nowNs, record });
+  const logs = new LogWatch({ files, patterns: logPatternsOf(plan), nowNs, record });
+  for (const role of cluster.roles?.values() ?? [cluster])
+    for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
+  cluster.onStart((member) => logs.expectLog(member));
+  return logs;
 }
 
 function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journal): void {

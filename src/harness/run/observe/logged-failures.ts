@@ -1,10 +1,12 @@
 /** Follows the members' logs for the failures that they report themselves: sanitizers' reports, and `failOnLog`. */
 import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { basename } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
 import { redact } from "../../secrets/known.ts";
+import type { LogCut } from "../../stored/epochs/log-trimmer.ts";
 import { type SanitizerReport, SanitizerReports } from "../../targets/sanitizer-reports.ts";
 import { LogPatterns } from "./log-patterns.ts";
 
@@ -19,7 +21,7 @@ export const SIGNATURES_MAX = 50;
 const SANITIZERS = "the sanitizers";
 
 interface LogWatchOptions {
-  /** Each member's log, which need not exist yet. */
+  /** Each member's log, which need not exist before `expectLog`. */
   readonly files: ReadonlyMap<string, string>;
   readonly patterns: readonly string[];
   readonly nowNs: () => number;
@@ -39,6 +41,8 @@ export class LogWatch {
   readonly #doubts = new Set<string>();
   readonly #finishing = new AbortController();
   readonly #following: Promise<void>;
+  /** Null unless the logs are being trimmed. Never rejects. */
+  #trimming: Promise<unknown> | null = null;
 
   constructor(options: LogWatchOptions) {
     this.#options = options;
@@ -46,6 +50,26 @@ export class LogWatch {
     const onSlow = (pattern: string): void => this.#doubt(`the pattern ${pattern} of failOnLog is too slow`);
     this.#patterns = new LogPatterns(options.patterns, onSlow, options.patternTimeoutMs);
     this.#following = this.#follow();
+  }
+
+  /** Call it when a member has started. A spare that never does has no log to miss. */
+  expectLog(member: string): void {
+    for (const log of this.#logs) if (log.member === member) log.isExpected = true;
+  }
+
+  /** Reads nothing while `trim` runs, and then follows the lines that it has moved. Calls must not overlap. */
+  async whileTrimming<Result extends { readonly cuts: readonly LogCut[] }>(
+    trim: () => Promise<Result>,
+  ): Promise<Result> {
+    const trimmed = trim().then((result) => {
+      for (const cut of result.cuts) this.#followCut(cut);
+      return result;
+    });
+    this.#trimming = Promise.allSettled([trimmed]).then(() => {
+      this.#trimming = null;
+    });
+    await this.#trimming;
+    return await trimmed;
   }
 
   /** Call it once the members have stopped, since a sanitizer also reports at the exit. Never rejects. */
@@ -59,6 +83,12 @@ export class LogWatch {
     }
   }
 
+  #followCut(cut: LogCut): void {
+    const log = this.#logs.find(({ name }) => name === cut.name);
+    if (log?.followCut(cut) === "lines-lost")
+      this.#doubt(`${log.member}'s log was trimmed before it had been searched`);
+  }
+
   async #follow(): Promise<void> {
     const { signal } = this.#finishing;
     while (await delay(READ_INTERVAL_MS, true, { signal, ref: false }).catch(() => false)) await this.#catchUp();
@@ -68,9 +98,11 @@ export class LogWatch {
   async #catchUp(): Promise<void> {
     for (const log of this.#logs)
       try {
+        while (this.#trimming !== null) await this.#trimming;
         for (let chunks = Math.ceil(log.unreadBytes() / CHUNK_BYTES); chunks > 0; chunks--) {
           this.#search(log, log.read(this.#chunk));
           if (chunks > 1) await nextTurn();
+          while (this.#trimming !== null) await this.#trimming;
         }
       } catch (error) {
         this.#doubt(`${log.member}'s log cannot be read (${(error as Error).message})`);
@@ -115,6 +147,10 @@ function printable(text: string): string {
 /** Its methods throw system errors. */
 class FollowedLog {
   readonly member: string;
+  /** The file's name without its folder. */
+  readonly name: string;
+  /** Whether a missing file is an error. */
+  isExpected = false;
   readonly reports = new SanitizerReports();
   /** What has been read after the last newline. */
   lastLine = "";
@@ -124,17 +160,30 @@ class FollowedLog {
 
   constructor(member: string, file: string) {
     this.member = member;
+    this.name = basename(file);
     this.#file = file;
   }
 
   unreadBytes(): number {
-    const size = statSync(this.#file, { throwIfNoEntry: false })?.size ?? 0;
-    // Trimming the log of a long run moves its unread lines forward, so it is read again from its start.
+    const size = statSync(this.#file, { throwIfNoEntry: this.isExpected })?.size ?? 0;
+    // A script that redirects to /dev/stderr truncates its own log.
     if (size < this.#position) {
       this.#position = 0;
       this.lastLine = "";
     }
     return size - this.#position;
+  }
+
+  followCut({ fromByte, toByte }: LogCut): "complete" | "lines-lost" {
+    if (this.#position >= fromByte) {
+      this.#position -= fromByte - toByte;
+      return "complete";
+    }
+    if (this.#position > toByte) {
+      this.#position = toByte;
+      this.lastLine = "";
+    }
+    return "lines-lost";
   }
 
   /** Returns the lines that the next chunk completes. */

@@ -1,5 +1,6 @@
 /** Bounds the logs of a long run by cutting out their middle, while their processes go on appending to them. */
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, statSync, writeSync } from "node:fs";
+import { basename } from "node:path";
 import { type ConfinedPath, filesIn, findConfined } from "../confined-path.ts";
 import { RUN_FILES } from "../run-files.ts";
 
@@ -10,6 +11,14 @@ const GAP_LINE = "faultline: lines were deleted here to limit the size of this l
 interface KeptParts {
   readonly headBytes: number;
   readonly tailBytes: number;
+}
+
+/** What a log had from `fromByte` on is now at `toByte`. */
+export interface LogCut {
+  /** The file's name in the run's folder of logs. */
+  readonly name: string;
+  readonly fromByte: number;
+  readonly toByte: number;
 }
 
 /** A log of this size is within what reports read (`LOG_READ_MAX_BYTES`), also after `keepAll`. */
@@ -33,13 +42,24 @@ export class LogTrimmer {
     this.#keptBytes ??= new Map(this.#logs().map((path) => [path, statSync(path).size]));
   }
 
+  /** Whether `trim` would cut a log. */
+  isDue(): boolean {
+    return this.#logs().some((path) => this.#isTooLong(path));
+  }
+
   /** Reduces each log to its head and its tail, if that frees more than it has to copy. */
-  trim(): void {
-    const { tailBytes } = this.#kept;
-    for (const path of this.#logs()) {
-      const headBytes = Math.max(this.#kept.headBytes, this.#keptBytes?.get(path) ?? 0);
-      if (statSync(path).size > headBytes + 2 * tailBytes) cutMiddle(path, { headBytes, tailBytes });
-    }
+  trim(): readonly LogCut[] {
+    const long = this.#logs().filter((path) => this.#isTooLong(path));
+    return long.map((path) => cutMiddle(path, this.#keptOf(path)));
+  }
+
+  #isTooLong(path: string): boolean {
+    const { headBytes, tailBytes } = this.#keptOf(path);
+    return statSync(path).size > headBytes + 2 * tailBytes;
+  }
+
+  #keptOf(path: string): KeptParts {
+    return { ...this.#kept, headBytes: Math.max(this.#kept.headBytes, this.#keptBytes?.get(path) ?? 0) };
   }
 
   #logs(): readonly ConfinedPath[] {
@@ -52,7 +72,7 @@ export class LogTrimmer {
  * Works in place, because a member keeps its log open. As with logrotate's `copytruncate`, a line that arrives between
  * the last read and the truncation is lost.
  */
-function cutMiddle(path: string, { headBytes, tailBytes }: KeptParts): void {
+function cutMiddle(path: string, { headBytes, tailBytes }: KeptParts): LogCut {
   const log = openSync(path, "r+");
   const chunk = Buffer.alloc(CHUNK_BYTES);
   const readAt = (position: number): Buffer => chunk.subarray(0, readSync(log, chunk, 0, CHUNK_BYTES, position));
@@ -61,12 +81,14 @@ function cutMiddle(path: string, { headBytes, tailBytes }: KeptParts): void {
     let from = lineStartFrom(fstatSync(log).size - tailBytes);
     let to = lineStartFrom(headBytes);
     to += writeSync(log, GAP_LINE, to);
+    const cut = { name: basename(path), fromByte: from, toByte: to };
     for (let bytes = readAt(from); bytes.length > 0; bytes = readAt(from)) {
       const written = writeSync(log, bytes, 0, bytes.length, to);
       from += written;
       to += written;
     }
     ftruncateSync(log, to);
+    return cut;
   } finally {
     closeSync(log);
   }

@@ -31,6 +31,7 @@ import {
   type RunSoFar,
 } from "../../../../src/harness/run/epochs/checker.ts";
 import { LiveEpochs } from "../../../../src/harness/run/epochs/live.ts";
+import { CheckerThread } from "../../../../src/harness/run/epochs/thread.ts";
 import { Journal } from "../../../../src/harness/run/journal.ts";
 import { concludeIfKilled } from "../../../../src/harness/run/layouts.ts";
 import { deleteEpoch, epochFolder, keptEpochs } from "../../../../src/harness/stored/epochs/files.ts";
@@ -102,7 +103,7 @@ class ScriptedRun {
       header: HEADER,
       everyMs: EPOCH_MS,
       recorder: this.#recorder,
-      checker: { check: (job) => this.check(job) },
+      checker: { check: (job) => this.check(job), trimLogs: async () => checker.trimLogs() },
       measure: this.#measure,
       onCustom() {},
     });
@@ -322,6 +323,36 @@ test("stopEarly does not end the run at a logged failure", async (t) => {
   await run.play("good", "good", "good");
   assert.equal(run.ending, "");
   assert.equal((await run.finish()).outcome.reasons[0].kind, "crash");
+});
+
+/** Gives n1 a sparse log of this size, and returns its path. */
+function growLog(folder: string, mebibytes: number): string {
+  const log = join(folder, "logs", "n1.log");
+  mkdirSync(join(folder, "logs"), { recursive: true });
+  appendFileSync(log, "");
+  truncateSync(log, mebibytes * 2 ** 20);
+  return log;
+}
+
+test("the logs before a violation are kept, also after a logged failure", async (t) => {
+  const run = new ScriptedRun(t);
+  run.journal.record({ atNs: 0, kind: "failure-logged", member: "n1", signature: "data race", lines: [] });
+  const log = growLog(run.folder, 1);
+  await run.play("good", "good", "good");
+  growLog(run.folder, 20);
+  await run.play("stale", "good", "good");
+  growLog(run.folder, 100);
+  await run.finish();
+  assert.equal(Math.round(statSync(log).size / 2 ** 20), 20 + 32);
+});
+
+test("the checker's thread trims the logs, and says where", async (t) => {
+  const run = new ScriptedRun(t);
+  await run.live.abandon();
+  growLog(run.folder, 100);
+  const thread = new CheckerThread({ folder: run.folder, header: HEADER, keepMegabytes: 1 });
+  const { cuts, obstacle } = await thread.trimLogs().finally(() => thread.close());
+  assert.deepEqual([cuts[0].name, cuts[0].fromByte, obstacle], ["n1.log", (100 - 32) * 2 ** 20, null]);
 });
 
 test("stopEarly ends the run within minutes of a hang, also if no fault or phase follows", async (t) => {

@@ -6,13 +6,15 @@ import { type TestContext, test } from "node:test";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { LogWatch, SIGNATURES_MAX } from "../../../../src/harness/run/observe/logged-failures.ts";
 import { addSecrets } from "../../../../src/harness/secrets/known.ts";
+import { LogTrimmer } from "../../../../src/harness/stored/epochs/log-trimmer.ts";
 import { eventually, temporaryDirectory } from "../../cluster/support.ts";
 
 const overflowIn = (file: string): string => `${file}:1:2: runtime error: signed integer overflow: 1 + 2\n`;
 
 function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutMs = 60_000) {
   const folder = temporaryDirectory(t);
-  const file = join(folder, "n1.log");
+  mkdirSync(join(folder, "logs"));
+  const file = join(folder, "logs", "n1.log");
   const files = new Map(Object.entries({ n1: file, spare: join(folder, "spare.log") }));
   const events: RunEvent[] = [];
   const logs = new LogWatch({ files, patterns, patternTimeoutMs, nowNs: () => 0, record: (one) => events.push(one) });
@@ -20,7 +22,7 @@ function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutM
     await logs.finish();
     return events.map((event) => event.signature ?? event.reason);
   };
-  return { file, events, finish };
+  return { file, events, finish, logs, trimmer: new LogTrimmer(folder, { headBytes: 100, tailBytes: 200 }) };
 }
 
 test("thousands of reports with one signature are one event, and a last line needs no newline", async (t) => {
@@ -56,7 +58,7 @@ test("a pattern that backtracks for ever is given up with a doubt", async (t) =>
   assert.deepEqual(await finish(), ["the pattern ^(a+)+b of failOnLog is too slow", "data race"]);
 });
 
-test("a report is recorded while the run goes on, and one is found after the log was trimmed", async (t) => {
+test("a report is recorded while the run goes on, and one is found after the log was truncated", async (t) => {
   const { file, events, finish } = watch(t);
   writeFileSync(file, `${overflowIn("a.c")}${"entry\n".repeat(100)}`);
   await eventually(() => events.length === 1);
@@ -75,4 +77,27 @@ test("a huge line hides nothing after it, and an unreadable log is a doubt", asy
   const unreadable = watch(t);
   mkdirSync(join(unreadable.file, "folder"), { recursive: true });
   assert.match((await unreadable.finish()).join(), /^n1's log cannot be read \(EISDIR/);
+});
+
+test("no line is skipped if a log is trimmed and then outgrows its old size", async (t) => {
+  const { file, events, finish, logs, trimmer } = watch(t, ["BUG.*"]);
+  writeFileSync(file, `${"entry\n".repeat(200)}BUG one\nBU`);
+  await eventually(() => events.length === 1);
+  const trimmed = logs.whileTrimming(async () => {
+    const cuts = trimmer.trim();
+    appendFileSync(file, `G two\n${"entry\n".repeat(400)}`);
+    await new Promise(setImmediate);
+    return { cuts };
+  });
+  assert.deepEqual(await finish(), ["BUG one", "BUG two"]);
+  assert.equal((await trimmed).cuts.length, 1);
+});
+
+test("lines that are trimmed before they are searched are a doubt, and hide no later ones", async (t) => {
+  const { file, events, finish, logs, trimmer } = watch(t, ["BUG.*"]);
+  writeFileSync(file, `${"entry\n".repeat(40)}BUG one\n`);
+  await eventually(() => events.length === 1);
+  appendFileSync(file, `BUG two\n${"entry\n".repeat(200)}BUG three\n${"entry\n".repeat(30)}`);
+  await logs.whileTrimming(async () => ({ cuts: trimmer.trim() }));
+  assert.deepEqual(await finish(), ["BUG one", "n1's log was trimmed before it had been searched", "BUG three"]);
 });

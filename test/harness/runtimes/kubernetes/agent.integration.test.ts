@@ -63,6 +63,7 @@ test("the agent serves only the run's token, and pauses, kills and restarts its 
 test("a crash is reported after the whole log has arrived", async (t) => {
   const { pod, supervisor, events, logFile } = await memberOf(t, 'seq 100000; echo "panic: $WORD"; exit 2');
   await pod.connect(t.signal);
+  assert.equal(readFileSync(logFile, "utf8"), "", "the log exists before any output");
   await supervisor.start();
   await eventually(() => supervisor.hasCrashed);
   assert.equal(events.at(-1), "2 planned false crashed true");

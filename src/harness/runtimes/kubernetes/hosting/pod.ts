@@ -55,6 +55,8 @@ export class AgentPod {
   async connect(signal: AbortSignal): Promise<void> {
     const { name, address: host, ports, token, logFile } = this.#options;
     makeDirectories(dirname(logFile));
+    // A server that prints nothing has an empty log, not a missing one.
+    appendQuietly(logFile, Buffer.alloc(0));
     const listener = {
       log: (bytes: Buffer) => appendQuietly(logFile, bytes),
       exited: (exit: AgentExit) => this.#exited(exit),
