@@ -5,6 +5,7 @@ import { z } from "zod";
 import { instanceNames } from "../harness/apps/model/app.ts";
 import { COMPACT } from "../harness/faults/kinds/compact.ts";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
+import { loggedText } from "../harness/model/exit-texts.ts";
 import type { PlanFlags, PlannedFault } from "../harness/model/plan.ts";
 import { MEMBERS_MAX } from "../harness/model/plan.ts";
 import { PlanError } from "../harness/plan/error.ts";
@@ -103,7 +104,7 @@ export interface TestCluster extends AsyncDisposable {
   compact(): Promise<void>;
   /**
    * Heals all faults, stops the members, and removes `folder` or writes the report into it. Rejects with `RunError` if
-   * a member has crashed, or if a `compact` has compacted nothing.
+   * a member has crashed, if a `compact` has compacted nothing or, without `report`, if a member has logged a failure.
    */
   stop(): Promise<void>;
   /** Calls `stop`, and resolves with the outcome. It is no pass if a fault is unverified. Needs the option `report`. */
@@ -192,8 +193,9 @@ function testCluster(
   let stopped: Promise<RunResult | null> | undefined;
   const stop = async (): Promise<RunResult | null> => {
     const healed = await Promise.allSettled([...compactions].map((fault) => fault.heal()));
-    const { crashed, result } = await stopCluster();
+    const { crashed, logged: [logged] = [], result } = await stopCluster();
     if (crashed.length > 0) throw new RunError(`${crashed.join(", ")} crashed; the logs are in ${folder}`, "gate");
+    if (logged !== undefined) throw new RunError(`${loggedText(logged)}; the logs are in ${folder}`, "gate");
     for (const one of healed) if (one.status === "rejected") throw one.reason;
     return result;
   };

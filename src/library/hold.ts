@@ -1,6 +1,7 @@
 /** Keeps a cluster running for a caller whose use of it is not one function. */
 import { once } from "node:events";
 import { shellLine } from "../base/shell-word.ts";
+import { type LoggedFailure, loggedFailures, type RunEvent } from "../harness/model/events.ts";
 import { withManagedCluster } from "../harness/run/managed-cluster.ts";
 import type { Session } from "../harness/run/observe/load.ts";
 import type { LoadedPlan } from "../harness/run/plan-file.ts";
@@ -10,8 +11,15 @@ import { interruptionOf, type RunResult, runResultOf } from "./run.ts";
 
 export interface HeldCluster {
   readonly session: Session & { readonly folder: string };
-  /** Stops the cluster. Resolves with the members that have crashed, and with the result if there is a report. */
-  stop(): Promise<{ readonly crashed: readonly string[]; readonly result: RunResult | null }>;
+  stop(): Promise<StoppedCluster>;
+}
+
+interface StoppedCluster {
+  readonly crashed: readonly string[];
+  /** The failures that members have logged. Absent if `result` has them. */
+  readonly logged?: readonly LoggedFailure[];
+  /** Null without a report. */
+  readonly result: RunResult | null;
 }
 
 interface HoldOptions extends OutputOptions {
@@ -30,6 +38,7 @@ export function holdCluster(loaded: LoadedPlan, { out, keep, log, report }: Hold
     environment: process.env,
     interruption,
   };
+  const logEvents: RunEvent[] = [];
   const released = new AbortController();
   return new Promise((resolve, reject) => {
     const hold = async (session: HeldCluster["session"]): Promise<void> => {
@@ -47,10 +56,10 @@ export function holdCluster(loaded: LoadedPlan, { out, keep, log, report }: Hold
           command: () => shellLine("node", process.argv.slice(1)),
           progress: { log: (text) => log(text), status: () => undefined, end: () => undefined },
         }).then((run) => ({ crashed: run.verdict.crashed ?? [], result: runResultOf(run) }))
-      : withManagedCluster({ ...options, log }, async (managed) => {
+      : withManagedCluster({ ...options, log, onLogEvent: (event) => logEvents.push(event) }, async (managed) => {
           await hold(managed);
-          return { crashed: managed.crashed, result: null };
-        });
+          return managed.crashed;
+        }).then((crashed) => ({ crashed, logged: loggedFailures(logEvents), result: null }));
     stopped.catch(reject);
   });
 }

@@ -21,6 +21,7 @@ import type { Continuation } from "./index/past.ts";
 import type { AppEvidence, CheckKind, CheckReport, RestoreEvidence } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
 import { checkLiveness, type LivenessOptions, RECOVERY_ELECTIONS, stallsOf } from "./liveness/liveness.ts";
+import { uncheckedLogDoubt } from "./logs.ts";
 import { CheckProgress, type OnProgress } from "./progress.ts";
 import { MODEL_CHECKS } from "./replay/anomaly.ts";
 import { type Fork, forkOf } from "./restore/fork.ts";
@@ -275,8 +276,7 @@ export function usableEvents(events: readonly RunEvent[]): readonly RunEvent[] {
 
 function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: LivenessOptions | undefined): Doubt[] {
   if (event.kind === "harness-broke") return [{ cause: "harness-failed", text: event.reason }];
-  if (event.kind === "log-unchecked")
-    return [{ cause: "log-unchecked", text: `the logs were not checked in full: ${event.reason}` }];
+  if (event.kind === "log-unchecked") return [uncheckedLogDoubt(event.reason)];
   if (event.kind === "ended-early")
     return [
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },

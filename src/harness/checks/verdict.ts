@@ -2,7 +2,6 @@
 
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
 import type { DeniedCheck, LoggedFailure, StopSignal } from "../model/events.ts";
-import { loggedText } from "../model/exit-texts.ts";
 import {
   ABOUT_RUN,
   about,
@@ -17,8 +16,9 @@ import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { harmRank, LEAST_HARM_RANK } from "../policy/anomaly-classes.ts";
-import { loggedWith, withFailures } from "../policy/identify.ts";
+import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
+import { loggedEvidence } from "./logs.ts";
 
 export interface VerdictInput extends HasTraits {
   readonly run: string;
@@ -224,12 +224,6 @@ function declaredEvidence(target: HasTraits): readonly Evidence[] {
   return traitsOf(target).deviations.map((name) =>
     waive("declared-deviation", { subject: `deviation ${name}`, kind: "violation", summary: deviationNote(name) }),
   );
-}
-
-function loggedEvidence(event: LoggedFailure): Evidence {
-  const { signature, lines } = event;
-  const summary = loggedText(event);
-  return { subject: `log: ${signature}`, kind: "crash", summary, details: lines, failures: [loggedWith(signature)] };
 }
 
 function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interruptedBy }: VerdictInput): Evidence[] {

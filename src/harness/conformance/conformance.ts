@@ -2,7 +2,9 @@
 
 import { join } from "node:path";
 import type { BenchTarget } from "../bench/target.ts";
+import { evidenceOfLogs } from "../checks/logs.ts";
 import type { ApiRow } from "../model/api-rows.ts";
+import type { RunEvent } from "../model/events.ts";
 import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
 import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
@@ -64,14 +66,17 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   const evidence: Evidence[] = [];
   for (const index of series.steps(options.targets.length)) {
     const target = options.targets[index] as BenchTarget;
+    const logEvents: RunEvent[] = [];
+    const watched = { ...options, onLogEvent: (event: RunEvent) => logEvents.push(event) };
     const { result, error } = await series.run(null, () =>
-      withSubject(target, options, context, async (subject) => {
+      withSubject(target, watched, context, async (subject) => {
         const tested = await testSubject(subject, target, options, context);
         evidence.push(...evidenceOfQuota(target.name, subject));
         if (tested.rows.some(({ status }) => status !== "supported")) subject.keepLogsIn?.(logsFolder(options, index));
         return tested;
       }),
     );
+    evidence.push(...evidenceOfLogs(target.name, logEvents));
     if (error !== null) {
       evidence.push(evidenceOfFailure(target.name, error));
       continue;

@@ -5,6 +5,7 @@ import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { isDenied } from "../model/etcd-errors.ts";
+import type { RunEvent } from "../model/events.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
@@ -34,6 +35,8 @@ export interface SubjectOptions {
   readonly timeoutMs: number;
   /** Where a launched cluster keeps its data. */
   readonly reportsDir: string;
+  /** Gets what is found in the logs of a launched cluster. */
+  readonly onLogEvent?: (event: RunEvent) => void;
 }
 
 /** A store that is ready for rows. */
@@ -86,7 +89,7 @@ export async function withSubject<Result>(
   body: (subject: Subject) => Promise<Result>,
 ): Promise<Result> {
   const { plan, registry, access } = target;
-  const { reportsDir, timeoutMs } = options;
+  const { reportsDir, timeoutMs, onLogEvent } = options;
   const log = (text: string): void => progress.log(text);
   const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
   const storeAt = (endpoints: readonly string[], isDisposable: boolean): Store =>
@@ -128,7 +131,7 @@ export async function withSubject<Result>(
     return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
   }
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, sparesLinks: true };
-  return await withManagedCluster(launch, async (managed) => {
+  return await withManagedCluster({ ...launch, onLogEvent }, async (managed) => {
     const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
     const store = storeAt(endpoints, true);
     const kills = faultsOf(plan, NO_QUORUM);

@@ -35,6 +35,8 @@ interface ManagedClusterOptions extends Omit<PlanRuntimeOptions, "target" | "sig
   readonly interruption: Interruption;
   /** Whether the cluster may get faults that its plan does not list, and so needs proxies. Default: true. */
   readonly injectsFaults?: boolean;
+  /** Gets what the search of the members' logs finds, up to their exit. These events have no time. */
+  readonly onLogEvent?: ((event: RunEvent) => void) | undefined;
 }
 
 /** Builds the plan for a cluster that has no plan file. `settings` and `faults` use the plan file syntax. */
@@ -48,7 +50,7 @@ export function clusterPlanText(settings: object, faults: readonly object[] = []
 
 /**
  * `withCluster` in a folder of its own, with faults on demand. Afterwards all faults are healed and the folder is
- * removed, except the logs after a crash or a failed launch, or if `body` has set `logsDestination`.
+ * removed, except the logs after a crash, a logged failure or a failed launch, or if `body` has set `logsDestination`.
  */
 export async function withManagedCluster<Result>(
   given: ManagedClusterOptions,
@@ -68,13 +70,21 @@ export async function withManagedCluster<Result>(
   const folder = join(reportsDir, makeRunFolder(reportsDir, `up-${seed}`, new Date()));
   options.log(`launching ${plural(members, "member")} of ${runtime.label}`);
   let managed: ManagedCluster | null = null;
-  const cleanUp = (): void => {
-    const keepsLogs = managed === null ? interruption.by === null : managed.crashed.length > 0;
-    // The message about a crash has named the log's present path.
-    if (!keepsLogs && managed?.logsDestination !== undefined) moveLogs(folder, managed.logsDestination, options);
-    clear(folder, keepsLogs, options);
+  let hasLoggedFailure = false;
+  const record = (event: RunEvent): void => {
+    hasLoggedFailure ||= event.kind === "failure-logged";
+    options.log(eventText(event));
+    options.onLogEvent?.(event);
   };
-  return await withCluster({ plan, via: runtime, folder, cleanUp }, interruption, async (subject) => {
+  const cleanUp = (): void => {
+    const hasFailed = managed === null ? interruption.by === null : managed.crashed.length > 0;
+    // The message about a crash has named the log's present path.
+    const destination = hasFailed ? undefined : managed?.logsDestination;
+    if (destination !== undefined) moveLogs(folder, destination, options);
+    clear(folder, destination === undefined && (hasFailed || hasLoggedFailure), options);
+  };
+  const logRecorder = { nowNs: () => 0, record };
+  return await withCluster({ plan, via: runtime, folder, logRecorder, cleanUp }, interruption, async (subject) => {
     managed = new ManagedCluster(options, subject, folder, runtime.label);
     try {
       return await body(managed);

@@ -1,5 +1,5 @@
 /** Runs the commands on a store that prints sanitizers' reports. */
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { failureName } from "../../../src/harness/model/failure.ts";
 import { failuresIn } from "../../../src/harness/model/outcome.ts";
 import { readEvents, readVerdict } from "../../../src/harness/stored/run-files.ts";
+import { launchCluster } from "../../../src/library/cluster.ts";
 import { faultline } from "../../support/faultline.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "logged-"));
@@ -57,3 +58,26 @@ for (const [layout, settings] of Object.entries({ whole: {}, epochs: { epochs: {
       "logged (LeakSanitizer: memory leak in open_segment)",
     ]);
   });
+
+for (const command of [
+  ["conformance", "--only", "put"],
+  ["bench", "http", "--duration", "100ms"],
+])
+  test(`reports and patterns fail ${command[0]}, also at the shutdown, and the logs are kept`, async () => {
+    const options = ["--target", store(), "--out", join(FOLDER, command[0]), "--json"];
+    const { code, stdout, stderr } = await faultline(...command, ...options);
+    equal(code, 1, stdout + stderr);
+    deepEqual(failuresIn(JSON.parse(stdout).outcome.reasons).map(failureName).sort(), [
+      "logged (BUG: entry N lost)",
+      "logged (LeakSanitizer: memory leak in open_segment)",
+      "logged (data race between main.(*store).get and main.(*store).put)",
+    ]);
+    const [, logs] = /the logs are kept in (.*)/.exec(stderr);
+    match(readFileSync(join(logs, "n1.log"), "utf8"), /DATA RACE/);
+  });
+
+test("a logged failure rejects the stop of a cluster without a report", async () => {
+  const cluster = await launchCluster({ target: store(), out: join(FOLDER, "library") });
+  await rejects(cluster.stop(), /n1 logged a failure \(data race between main/);
+  match(readFileSync(join(cluster.folder, "logs", "n1.log"), "utf8"), /DATA RACE/);
+});

@@ -1,11 +1,13 @@
 /** Measures the JSON gateway of each target in both read modes, in alternating rounds. */
 import { randomBytes } from "node:crypto";
+import { evidenceOfLogs } from "../../checks/logs.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { requireSockets } from "../../host/open-files.ts";
 import { BUSY_SHARE } from "../../load/saturation.ts";
 import { membersCpuMicros } from "../../metrics/cpu.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { formatCount, formatRate } from "../../model/format.ts";
 import { STANDARD_PERCENTILES } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
@@ -57,7 +59,10 @@ export async function benchmarkHttp(options: HttpOptions, context: SeriesContext
   const evidence: Evidence[] = [];
   for (const index of series.steps(targets.length)) {
     const target = targets[index] as BenchTarget;
-    const { result, error } = await series.run(null, () => measureTarget(target, options, context));
+    const logEvents: RunEvent[] = [];
+    const watched = { ...options, onLogEvent: (event: RunEvent) => logEvents.push(event) };
+    const { result, error } = await series.run(null, () => measureTarget(target, watched, context));
+    evidence.push(...evidenceOfLogs(target.name, logEvents));
     if (error !== null) evidence.push(evidenceOfFailure(target.name, error));
     else {
       measurements.push(...result.measurements);

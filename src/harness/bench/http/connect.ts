@@ -4,6 +4,7 @@ import { Prng } from "../../../base/prng.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { ExternalCluster } from "../../cluster/external-cluster.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { isExternal } from "../../model/plan.ts";
 import { RunError } from "../../run/error.ts";
 import { guardQuota } from "../../run/external/quota-guard.ts";
@@ -26,12 +27,14 @@ export interface OpenOptions {
   readonly valueBytes: number;
   /** The key goes below this prefix. Default: "faultline/". */
   readonly prefix?: string;
+  /** Gets what is found in the logs of a launched cluster. */
+  readonly onLogEvent?: (event: RunEvent) => void;
 }
 
 /** `withCluster` for a benchmark's target. An external one must allow the key, and have room for it. */
 export function withOpenCluster<Result>(
   { plan, registry, access }: BenchTarget,
-  { reportsDir, valueBytes, prefix = "faultline/" }: OpenOptions,
+  { reportsDir, valueBytes, prefix = "faultline/", onLogEvent }: OpenOptions,
   { progress, interruption, environment }: SeriesContext,
   body: (open: OpenCluster) => Promise<Result>,
 ): Promise<Result> {
@@ -39,7 +42,8 @@ export function withOpenCluster<Result>(
   const key = Buffer.from(`${keyPrefix}key`);
   const log = (text: string): void => progress.log(text);
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, injectsFaults: false };
-  if (!isExternal(plan.target)) return withManagedCluster(launch, ({ cluster }) => body({ cluster, key }));
+  if (!isExternal(plan.target))
+    return withManagedCluster({ ...launch, onLogEvent }, ({ cluster }) => body({ cluster, key }));
   const { endpoints } = plan.target;
   const via = { access: { ...access, disposable: false }, keyPrefix, log };
   return withCluster({ plan, via, folder: reportsDir }, interruption, async ({ cluster }) => {

@@ -47,7 +47,7 @@ export interface SystemUnderTest {
   readonly cluster: Cluster;
   /** Absent if the plan has none. */
   readonly apps?: AppDeployment | undefined;
-  /** Absent for an external cluster, and without a journal. */
+  /** Absent for an external cluster, and if nothing records what it finds. */
   readonly logs?: LogWatch | undefined;
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
@@ -62,6 +62,9 @@ export interface SystemUnderTest {
   readonly buildName?: string;
   readonly machine: MachineEnvironment;
 }
+
+/** Takes what the search of the members' logs finds. */
+export type LogRecorder = Pick<Journal, "nowNs" | "record">;
 
 /** The number of log lines shown after an unplanned exit. */
 const LAST_LINES = 5;
@@ -78,6 +81,7 @@ export async function launchMembers(
   folder: string,
   prng: Prng,
   journal?: Journal,
+  logRecorder: LogRecorder | undefined = journal,
 ): Promise<SystemUnderTest> {
   const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
@@ -86,7 +90,7 @@ export async function launchMembers(
   return {
     cluster,
     apps,
-    logs: journal && watchLogs(cluster, plan, folder, journal),
+    logs: logRecorder && watchLogs(cluster, plan, folder, logRecorder),
     network: nodeStreams,
     plan,
     description,
@@ -96,7 +100,7 @@ export async function launchMembers(
   };
 }
 
-function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: Journal): LogWatch {
+function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: LogRecorder): LogWatch {
   const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
   const logs = new LogWatch({ files, patterns: logPatternsOf(plan), nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])

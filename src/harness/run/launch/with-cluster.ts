@@ -6,7 +6,7 @@ import type { Plan } from "../../model/plan.ts";
 import { topologyText } from "../../model/topology.ts";
 import { type Interruption, unlessForced, unlessInterrupted } from "../hooks.ts";
 import type { Journal } from "../journal.ts";
-import { type Connection, connectMembers, launchMembers, type SystemUnderTest } from "./launch.ts";
+import { type Connection, connectMembers, type LogRecorder, launchMembers, type SystemUnderTest } from "./launch.ts";
 import type { Runtime } from "./model.ts";
 
 export interface ClusterTarget {
@@ -19,6 +19,8 @@ export interface ClusterTarget {
   readonly prng?: Prng;
   /** Records the starts and unplanned exits of launched members. */
   readonly journal?: Journal;
+  /** Default: the journal. */
+  readonly logRecorder?: LogRecorder;
   /** Tidies `folder` once the cluster has stopped or failed to start. A forced stop does not wait for that. */
   readonly cleanUp?: () => void;
 }
@@ -43,9 +45,9 @@ export function withClusters<Result>(
   body: (subjects: readonly SystemUnderTest[]) => Promise<Result>,
 ): Promise<Result> {
   const running: SystemUnderTest[] = [];
-  const open = async ({ plan, via, folder, prng = new Prng(plan.seed), journal }: ClusterTarget) => {
+  const open = async ({ plan, via, folder, prng = new Prng(plan.seed), journal, logRecorder }: ClusterTarget) => {
     const subject = await ("launch" in via
-      ? launchMembers(via, plan, folder, prng, journal)
+      ? launchMembers(via, plan, folder, prng, journal, logRecorder)
       : connectMembers(via, plan, folder, prng));
     running.push(subject);
     const { launched } = subject.cluster;
