@@ -2,7 +2,7 @@
 
 import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harness/bench/http/benchmark.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
-import { headlineOf } from "../../harness/model/outcome.ts";
+import { headlineOf, isOfLogs } from "../../harness/model/outcome.ts";
 import { hasProxies } from "../../harness/model/proxies.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
@@ -122,7 +122,7 @@ export function httpResult(
 
 /** The general advice names a report and options that this benchmark does not have. */
 function stepsAfter({ outcome }: HttpResult): readonly NextStep[] {
-  if (outcome.status === "FAIL")
+  if (outcome.status === "FAIL" && !outcome.reasons.some(isOfLogs))
     return [
       {
         text: "No read may fail without a fault. Check that the store serves the JSON gateway, or try fewer `--connections`.",

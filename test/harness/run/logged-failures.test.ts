@@ -10,6 +10,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { crashWith, loggedWith } from "../../../src/harness/policy/identify.ts";
 import { includesFailure } from "../../../src/harness/policy/match.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { nextStepsOf } from "../../../src/harness/report/document/head.ts";
 import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
 import { momentOf } from "../../../src/harness/reproduce/shrink/sighting.ts";
 import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
@@ -157,4 +158,8 @@ test("waiver race-detector stops at what is not a matter of time, and a plan may
   assert.equal(statusOf(missed, true), "PASS");
   assert.equal(statusOf(missed, false), "FAIL");
   assert.equal(statusOf({ ...missed, beyondTiming: true }, true), "FAIL");
+});
+
+test("the advice after a logged failure speaks of no crash", () => {
+  assert.match(nextStepsOf(verdictWith(logged(RACE)).outcome)[0].text, /^Search the member's log/);
 });

@@ -11,6 +11,7 @@ import {
   type EvidenceKind,
   evidenceOf,
   isFailure,
+  isOfLogs,
   type Outcome,
   type Status,
   statusOf,
@@ -78,6 +79,7 @@ const DETAILS_MAX = 8;
 const WARNINGS_MAX = 3;
 
 const INTERRUPTED = "Run it again, and let it finish.";
+const LOGGED = "Search the member's log for the whole report, and for what led up to it.";
 const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
   violation: "Read the counterexample in the report of the run, and repeat the failure to debug it.",
   crash: "Read the end of the crashed member's log, which is in the report of its run.",
@@ -135,7 +137,8 @@ export function caveatSection(head: Head): ResultSection {
 
 /** The general advice for an outcome: that for the causes of its doubts, or for its worst reason. None for a pass. */
 export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
-  const advice = ADVICE[outcome.reasons[0]?.kind ?? "pass"];
+  const [first] = outcome.reasons;
+  const advice = first?.kind === "crash" && isOfLogs(first) ? LOGGED : ADVICE[first?.kind ?? "pass"];
   return advice === undefined ? causesOf(outcome).map((cause) => ({ text: DOUBTS[cause].advice })) : [{ text: advice }];
 }
 
