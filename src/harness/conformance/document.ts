@@ -1,14 +1,16 @@
 /** The result of a conformance run, as a document. */
 
 import { groupBy } from "../../base/group-by.ts";
+import { clip } from "../model/format.ts";
 import { issueUrl } from "../model/known-bug.ts";
 import { type Html, html } from "../report/document/html.ts";
 import type { ResultDocument } from "../report/document/result.ts";
-import { dataTable } from "../report/document/table.ts";
+import { dataTable, folded } from "../report/document/table.ts";
 import { TargetNames } from "../report/text/target-names.ts";
 import { saveResult } from "../run/series/save-result.ts";
+import { redact } from "../secrets/known.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
-import { conformanceHead } from "./head.ts";
+import { conformanceHead, failedRows } from "./head.ts";
 import { cellText, countsText, declarationSection, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
@@ -18,6 +20,8 @@ const ORDER: readonly RowStatus[] = ["wrong", "unsupported", "not-tested", "supp
 const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as const;
 /** JSON up to this length stays on one line. */
 const INLINE_MAX_CHARACTERS = 40;
+const FAILURES_EXPANDED = 4;
+const DETAIL_MAX_CHARACTERS = 200;
 
 const STYLE = `
 .store b, .row summary { overflow-wrap: anywhere; }
@@ -61,16 +65,30 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     command,
     json: { command, report: null, targets: result.targets },
     targets: written,
-    page: { about: "conformance test", style: STYLE },
+    page: { about: "conformance test", proof: [failureTable(targets), ...targets.map(card)], style: STYLE },
     sections: [
       ...matrixSections(targets),
-      { only, blocks: targets.map(card) },
       ...targets.flatMap((one) => declarationSection(one, only)),
       { only, title: "All rows", blocks: [targets.length > 1 ? matrix(targets) : null] },
       ...targets.map((one, i) => ({ only, title: one.target, blocks: [details(one, i)] })),
       { only, title: "About this report", blocks: [about()] },
     ],
   };
+}
+
+/** The rows that fail their targets, each linked to its request and responses; null if there are none. */
+function failureTable(targets: readonly TargetConformance[]): Html | null {
+  const rows = targets.flatMap((one, i) =>
+    failedRows(one).map(({ id, title, status, detail }) => [
+      html`<a href="#${i}-${id}"><code>${id}</code></a><br>${title}`,
+      html`<span class="is-${status}">${statusText(status)}</span> on ${one.target}<br>${clip(redact(detail), DETAIL_MAX_CHARACTERS)}`,
+    ]),
+  );
+  const columns = [
+    { title: "row", kind: "text" },
+    { title: "result", kind: "text" },
+  ] as const;
+  return rows.length === 0 ? null : folded(rows, FAILURES_EXPANDED, "rows", (some) => dataTable(columns, some));
 }
 
 function card(one: TargetConformance): Html {

@@ -66,6 +66,6 @@ function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: read
 }
 
 /** The rows that fail the target's own profile, and have no exemption, the most harmful first. */
-function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
+export function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
   return byHarm(rows).filter((row) => isFailure(evidenceOfRow(row.id, row, profile).kind));
 }

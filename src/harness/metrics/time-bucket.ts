@@ -2,7 +2,13 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
-import { type BucketSummary, LATENCY_ROWS_PER_DECADE, type RequestCounts, type TimeBucket } from "../model/samples.ts";
+import {
+  type BucketSummary,
+  LATENCY_ROWS_PER_DECADE,
+  type RequestCounts,
+  type Successes,
+  type TimeBucket,
+} from "../model/samples.ts";
 import { ClassTallies, type MeasuredRequest, quantile, Tally } from "./tally.ts";
 
 /** Shorter latencies count as this, which bounds the number of rows. */
@@ -56,9 +62,34 @@ class Breakdown {
   }
 }
 
+/** The successes of each class on each member. A histogram for every such pair would take too much memory. */
+class SuccessTallies {
+  readonly #byClass = new Map<OperationClass, Map<string, { ok: number; totalNs: number }>>();
+
+  add(name: OperationClass, member: string, ok: number, totalNs: number): void {
+    const byMember = getOrAdd(this.#byClass, name, () => new Map());
+    const tally = getOrAdd(byMember, member, () => ({ ok: 0, totalNs: 0 }));
+    tally.ok += ok;
+    tally.totalNs += totalNs;
+  }
+
+  merge(other: SuccessTallies): void {
+    for (const [name, byMember] of other.#byClass)
+      for (const [member, { ok, totalNs }] of byMember) this.add(name, member, ok, totalNs);
+  }
+
+  summary({ members }: Legend): Partial<Record<OperationClass, readonly Successes[]>> {
+    const served = OPERATION_CLASSES.filter((name) => this.#byClass.has(name));
+    const successesOf = (name: OperationClass): readonly Successes[] =>
+      members.map((member) => ({ ok: 0, totalNs: 0, ...this.#byClass.get(name)?.get(member) }));
+    return Object.fromEntries(served.map((name) => [name, successesOf(name)]));
+  }
+}
+
 export class BucketTallies {
   readonly #scheduled = new Breakdown();
   readonly #completed = new Breakdown();
+  readonly #successes = new SuccessTallies();
   /** The successes in each row of the heat map. */
   readonly #rows = new Map<number, number>();
   readonly #watch = new Map<string, Tally>();
@@ -75,6 +106,8 @@ export class BucketTallies {
   /** Counts a request that ended in the bucket. */
   completed(request: MeasuredRequest, reason: string): void {
     this.#completed.add(request, reason, null);
+    if (request.outcome === "ok")
+      this.#successes.add(request.name, request.member, 1, Math.round(request.endNs - request.fromNs));
   }
 
   /** Counts a watch event that arrived in the bucket. */
@@ -95,6 +128,7 @@ export class BucketTallies {
   merge(other: BucketTallies): void {
     this.#scheduled.merge(other.#scheduled);
     this.#completed.merge(other.#completed);
+    this.#successes.merge(other.#successes);
     for (const [row, count] of other.#rows) increase(this.#rows, row, count);
     for (const [member, tally] of other.#watch) tallyOf(this.#watch, member).merge(tally);
     for (const [member, tally] of other.#watchLags) tallyOf(this.#watchLags, member).merge(tally);
@@ -115,7 +149,7 @@ export class BucketTallies {
       ...this.#scheduled.summary(phase, legend, summaryOf),
       latencyRow,
       latencies: Array.from({ length }, (_, i) => this.#rows.get(latencyRow + i) ?? 0),
-      completed: this.#completed.summary(phase, legend, countsOf),
+      completed: { ...this.#completed.summary(phase, legend, countsOf), successes: this.#successes.summary(legend) },
       ...(watch.length === 0 ? {} : { watch: Object.fromEntries(watch) }),
     };
   }

@@ -250,6 +250,14 @@ interface Completions {
   readonly classes: Readonly<Partial<Record<OperationClass, RequestCounts>>>;
   readonly members: readonly RequestCounts[];
   readonly errors: readonly number[];
+  /** For each class that had a success, those of each of `Timeline.members`. Absent up to release 0.4.0. */
+  readonly successes?: Readonly<Partial<Record<OperationClass, readonly Successes[]>>>;
+}
+
+/** Successful requests and the sum of their latencies, which unlike a percentile adds up over members and time. */
+export interface Successes {
+  readonly ok: number;
+  readonly totalNs: number;
 }
 
 /** All measured phases over time, open-loop and closed-loop. No bucket spans two phases. */

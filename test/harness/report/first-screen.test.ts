@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { mean } from "../../../src/base/sum.ts";
 import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
@@ -12,15 +13,66 @@ import { ABOUT_RUN, about, type Evidence, failuresIn } from "../../../src/harnes
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeServer } from "../../../src/harness/stored/run-files.ts";
 import { folderOf, headerOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
-import { failedCheck, partitionedRun, S, STALE_READ } from "./partitioned-run.ts";
+import { failedCheck, partitionedRun, S, STALE_READ, withSides } from "./partitioned-run.ts";
 
-const PASSED = { ...partitionedRun([failedCheck("watch", [], { verdict: "valid" })]), records: [] };
+const RECORDED = partitionedRun([failedCheck("watch", [], { verdict: "valid" })]);
+const PASSED = { ...RECORDED, records: [] };
 const VIOLATED = { ...partitionedRun([failedCheck("linearizable", [STALE_READ])]), records: [] };
 const CRASH: Evidence = { ...ABOUT_RUN, kind: "crash", summary: "n2 crashed" };
 
 function runWith(...evidence: readonly Evidence[]): typeof PASSED {
   return { ...PASSED, verdict: amendVerdict(PASSED.verdict, evidence) };
 }
+
+/** The mean of each line's points between two seconds of the run; null for a gap. */
+function levelsOf(header: string, id: string, from: number, to: number): Record<string, number | null> {
+  const plot = plotsOf(header).find((one) => one.id === id);
+  assert.equal(plot?.kind, "lines");
+  const levels = plot.series.map(({ label, points }) => {
+    const values = points.flatMap(([ns, value]) => (ns > from * S && ns < to * S ? (value ?? []) : []));
+    return [label, values.length === 0 ? null : Number(mean(values).toPrecision(2))];
+  });
+  return Object.fromEntries(levels);
+}
+
+test("a pass begins with what the fault did to each read mode and to writes, on each side", async () => {
+  const header = headerOf(await pageOf(withSides(RECORDED)));
+  assert.deepEqual(header.match(/(?<=<h2>)[^<]+/g), ["linearizable get", "serializable get", "put"]);
+  // Each member gets a third of 160 puts and 80 serializable reads per second. A put takes 6 ms on average.
+  assert.deepEqual(levelsOf(header, "put-rate", 2, 5), { "hit: n1": 53, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-mean", 6.5, 8), { "hit: n1": null, "the others": 6e6 });
+  assert.deepEqual(levelsOf(header, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
+  assert.match(
+    textOf(header),
+    /hit: n1 the others partition \(n1\) new leader .* errors 0 % 100 % [\d.]+ % Error rate/,
+  );
+});
+
+test("if the faults hit different members, each is on the hit side only meanwhile", async () => {
+  const second: readonly RunEvent[] = [
+    { atNs: 9 * S, kind: "fault-injected", fault: "again", members: ["n2"], description: "" },
+    { atNs: 11 * S, kind: "fault-healed", fault: "again" },
+  ];
+  const header = headerOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))));
+  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-rate", 8, 9), { "hit members": null, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-rate", 9, 10.5), { "hit members": 53, "the others": 53 });
+});
+
+test("a pass without faults begins with throughput and latency, below any warning", async () => {
+  const run = withSides(
+    RECORDED,
+    RECORDED.events.filter((event) => !("fault" in event)),
+  );
+  const { verdict } = runWith({ ...ABOUT_RUN, kind: "warning", summary: "n2 logged a data race" });
+  const header = headerOf(await pageOf({ ...run, verdict }));
+  assert.deepEqual(
+    plotsOf(header).map(({ title }) => title),
+    ["Throughput", "p50 latency", "p99 latency"],
+  );
+  assert.match(header, /data race.*data-plots/s);
+});
 
 test("a violation begins with its counterexample and the next step, and not with metrics", async () => {
   const page = await pageOf(VIOLATED);
@@ -93,7 +145,7 @@ test("a liveness failure is said once, above a timeline that reaches to the end 
   assert.match(sectionOf(page, "details"), /index is gone/);
 });
 
-test("a leak begins with the chart of what grew", async () => {
+test("a soak test begins with the chart of what grew, or of what must not", async () => {
   const figure = "member.run.memory-growth";
   const text = `${figure} < 1MB/h`;
   const run = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
@@ -107,11 +159,17 @@ test("a leak begins with the chart of what grew", async () => {
     unit: "bytes-per-hour",
     samples: 2,
   } as const;
-  const folder = await folderOf({ ...run, verdict: { ...run.verdict, thresholds: [missed] } });
   const process = [2, 3].map((at) => ({ startNs: at * S, endNs: (at + 1) * S, cpuSeconds: 1, residentBytes: at }));
-  writeServer(folder, { members: [{ member: "n1", process, metrics: [] }] });
-  const [chart] = plotsOf(headerOf(readFileSync(await writeReport(folder), "utf8")));
-  assert.equal(chart?.title, "Memory");
+  const met = { ...missed, verdict: "met", value: 0 } as const;
+  for (const verdict of [
+    { ...run.verdict, thresholds: [missed] },
+    { ...PASSED.verdict, thresholds: [met] },
+  ]) {
+    const folder = await folderOf({ ...run, verdict });
+    writeServer(folder, { members: [{ member: "n1", process, metrics: [] }] });
+    const [chart] = plotsOf(headerOf(readFileSync(await writeReport(folder), "utf8")));
+    assert.equal(chart?.title, "Memory");
+  }
 });
 
 test("an inconclusive run begins with its reason and its remedy, and a note stands beside the metrics", async () => {

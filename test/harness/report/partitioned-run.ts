@@ -189,6 +189,13 @@ export function partitionedRun(
   return { plan: { ...example.plan, phases: PHASES }, events: EVENTS, samples, verdict, records };
 }
 
+/** The run with its samples taken again, from these events and with the sides of their faults. */
+export function withSides(run: PartitionedRun, events = run.events): PartitionedRun {
+  const operations = Operations.of(run.records as readonly OperationRecord[]);
+  const input = { ...run.samples, phases: PHASES, members: MEMBERS, events, cpu: [] };
+  return { ...run, events, samples: samplesOf(input, operations, WatchEvents.of([], operations.texts)), records: [] };
+}
+
 /** Writes the run's files. `logs` has each member's messages with their times in seconds; "debug..." has that level. */
 export async function writeRun(
   folder: string,

@@ -76,6 +76,6 @@ if (process.argv[1] === import.meta.filename) {
   else {
     if (values.run) runAgain(EXAMPLE);
     await renew(EXAMPLE);
-    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), "header", "#throughput");
+    await takeScreenshot(join(EXAMPLE, "report.html"), join(EXAMPLE, "report.webp"), "header", "header .tiles");
   }
 }

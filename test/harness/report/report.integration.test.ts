@@ -43,16 +43,18 @@ test("a warning of the outcome is in the page's header", async () => {
   assert.ok(header.includes('<p class="warning">error rate of put: unchecked</p>'));
 });
 
-test("the first screen of a pass compares the read modes, healthy and during the faults", () => {
+test("a pass compares the read modes, healthy and during the faults", () => {
   assert.match(
     headerOf(PAGE),
+    /^PASS .* All checks passed: watch all members .* Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1 a test machine/,
+  );
+  assert.match(
+    textOf(sectionOf(PAGE, "performance")),
     new RegExp(
       [
-        "^PASS .* All checks passed: watch a test machine",
         "(healthy|before faults) ok/s p50 p99 max errors linearizable get 160 .* serializable get 80 .* put 160 .*",
         "during faults ok/s p50 p99 max errors linearizable get .* serializable get 80 .* put .*",
         "Stale data: serializable reads on n1 were up to 1.77 s behind .*",
-        "Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1",
         "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),
     ),
@@ -81,10 +83,10 @@ test("the throughput and the errors of an isolated member change when its reques
   assert.match(textOf(sectionOf(released, "time")), /at their scheduled start, as an earlier release/);
 });
 
-test("a passing report leads with the timeline, and folds all but the requests and the faults", () => {
+test("a passing report goes on with the timeline, and folds all but the metrics, the requests and the faults", () => {
   const open = [...PAGE.matchAll(/<section><h2 id="(\w+)"/g)].map((match) => match[1]);
   // The checks are open because one left a key unchecked.
-  assert.deepEqual(open, ["timeline", "checks", "time", "faults"]);
+  assert.deepEqual(open, ["timeline", "checks", "performance", "time", "faults"]);
 });
 
 test("the longest outage has one value on the page, although the fault also measured it", () => {
@@ -217,9 +219,9 @@ test("latencies from a late load generator are marked, and stale serializable re
     const samples = { ...run.samples, startLag: { ...run.samples.startLag, p99Ns } };
     return await pageOf({ ...run, samples, verdict: { ...run.verdict, verdict: "valid", checks: [] } });
   };
-  const busy = await pageWith(13e6);
-  assert.match(headerOf(busy), /Measured over .* the load generator was late \(scheduling delay p99 13\.0 ms\)/);
-  assert.doesNotMatch(headerOf(busy), /the load generator was late.* Measured over/);
+  const busy = textOf(sectionOf(await pageWith(13e6), "performance"));
+  assert.match(busy, /Measured over .* the load generator was late \(scheduling delay p99 13\.0 ms\)/);
+  assert.doesNotMatch(busy, /the load generator was late.* Measured over/);
   const quiet = await pageWith(1e6);
   assert.equal(quiet.includes("the load generator was late"), false);
   assert.equal(run.verdict.serializableAsLinearizable, "invalid");

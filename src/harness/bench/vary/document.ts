@@ -7,6 +7,7 @@ import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import {
+  type Block,
   type NextStep,
   type ResultDocument,
   statusText,
@@ -32,6 +33,8 @@ const NOISE_SHARE_MAX = 0.1;
 const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
 const HEAD_METRICS_MAX = 3;
 const HEAD_COMBINATIONS_MAX = 6;
+/** These fill one row of a page. */
+const HEAD_CHARTS_MAX = 2;
 const STYLE = `figure { display: inline-block; vertical-align: top; width: min(100%, 506px); margin: 0 10px 12px 0; }
 figure h3 { overflow-wrap: anywhere; } .chart svg { min-width: 0; } .facts td:first-child { width: 50%; }`;
 
@@ -86,21 +89,49 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
       { title: "Charts", blocks: varyCharts(result) },
       { title: "Runs", only: ["page"], blocks: [runsTable(combinations)] },
     ],
-    page: { about: `${plan}: ${plural(runs.length, "run")} over ${paths.join(", ")}, ${measured}`, style: STYLE },
+    page: {
+      about: `${plan}: ${plural(runs.length, "run")} over ${paths.join(", ")}, ${measured}`,
+      proof: pageProof(result),
+      style: STYLE,
+    },
   };
 }
 
 /** The first combinations against the thresholds, and the extremes of the metrics that differ, or may, or of any. */
 function proofOf({ combinations, metrics }: VaryResult): readonly (TextBlock | null)[] {
   const facts = combinations.flatMap(thresholdFacts);
-  const notable = [metrics.filter(hasDifference), metrics.filter(needsMoreRuns)].find(({ length }) => length > 0);
-  const shown = (notable ?? metrics).slice(0, HEAD_METRICS_MAX);
+  const shown = notableMetrics(metrics).slice(0, HEAD_METRICS_MAX);
   const hidden = facts.length - HEAD_COMBINATIONS_MAX;
   return [
     { facts: facts.slice(0, HEAD_COMBINATIONS_MAX) },
     hidden > 0 ? `The report has ${plural(hidden, "more combination")}.` : null,
     ...shown.map((metric) => extremesText(metric, combinations)),
   ];
+}
+
+function notableMetrics(metrics: readonly MetricSummary[]): readonly MetricSummary[] {
+  return [metrics.filter(hasDifference), metrics.filter(needsMoreRuns)].find(({ length }) => length > 0) ?? metrics;
+}
+
+/** The charts of the metrics that have a threshold or are notable, each with its extremes as the caption. */
+function pageProof(result: VaryResult): readonly Block[] {
+  const { combinations, metrics } = result;
+  const thresholds = combinations.flatMap(({ runs }) => runs.flatMap((run) => run.thresholds ?? []));
+  const missedFirst = [...thresholds.filter(({ verdict }) => verdict === "missed"), ...thresholds];
+  const limited = missedFirst.flatMap(({ figure }) => metrics.filter(({ name }) => name === standardName(figure)));
+  const shown = [...new Set([...limited, ...notableMetrics(metrics), ...metrics])].slice(0, HEAD_CHARTS_MAX);
+  if (shown.length === 0) return [];
+  const captions = shown.map((metric) => extremesText(metric, combinations) ?? "");
+  const facts = combinations.flatMap(thresholdFacts);
+  return [
+    ...varyCharts({ ...result, metrics: shown }).map((chart, i) => ({ ...chart, caption: captions[i] as string })),
+    { text: chartLegend(result), style: "soft" },
+    { facts: facts.length > HEAD_COMBINATIONS_MAX ? [] : facts },
+  ];
+}
+
+function chartLegend(result: VaryResult): string {
+  return `A dot is a run, the tick their mean${hasIntervals(result) ? ", the bar its 95 % interval" : ""}.`;
 }
 
 function hasDifference({ estimates }: MetricSummary): boolean {
@@ -150,7 +181,6 @@ function hasIntervals({ metrics }: VaryResult): boolean {
 
 export function varyCharts(result: VaryResult): readonly MetricChart[] {
   const { combinations, metrics } = result;
-  const bar = hasIntervals(result) ? ", the bar its 95 % interval" : "";
   const names = combinations.map(({ settings }, i) => `#${i + 1}: ${Object.values(settings).join(", ")}`);
   const paths = Object.keys(combinations[0]?.settings ?? {}).join(", ");
   const thresholds = combinations.flatMap(({ runs }) => runs[0]?.thresholds ?? []);
@@ -158,7 +188,7 @@ export function varyCharts(result: VaryResult): readonly MetricChart[] {
     const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
     return {
       title: caveatsOf(metric).length === 0 ? metric.name : `${metric.name} (see the caveat)`,
-      caption: `By ${paths}; ${metric.better} is better. A dot is a run, the tick their mean${bar}. ${measureOf(metric.name)?.definition ?? ""}`,
+      caption: `By ${paths}; ${metric.better} is better. ${chartLegend(result)} ${measureOf(metric.name)?.definition ?? ""}`,
       spec: metricSpec(metric, names, [...new Set(limits)]),
     };
   });

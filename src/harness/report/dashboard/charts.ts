@@ -9,7 +9,7 @@ import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
 import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { DAY_MS } from "../plot/scale.ts";
-import { withCaveat } from "../text/indicative.ts";
+import { MARK, withCaveat } from "../text/indicative.ts";
 import { methodChangeText } from "../text/method.ts";
 import { planChangeText } from "../text/regression.ts";
 import { stateNote } from "./change-points.ts";
@@ -18,6 +18,8 @@ import { noiseOf, shortLabel } from "./text.ts";
 
 /** A line with at most this many points has a dot at each. As many of the latest points can have a halo. */
 const DOTS_MAX = 30;
+/** The number of suite runs that a chart in the head covers. */
+const RECENT_RUNS = 60;
 /** The room on each side of the points, as a share of their range. */
 const MARGIN = 0.02;
 
@@ -28,6 +30,22 @@ export function chartsOf(trends: readonly Trend[], plotted: readonly Trend[]): H
   const charts = plotted.flatMap((trend) => trendChart(trend, chartId(plotted, trend) as string, targets) ?? []);
   return html`<div class="charts">${charts}</div>
 ${hidden === 0 ? null : html`<p class="soft">${hidden} more charts are omitted: the same metrics for other plans, and metrics no longer tracked. Select two runs to compare all their metrics.</p>`}`;
+}
+
+/** The recent part of a few charts, for the head of a suite. Their ids begin with `id`. Null if there are none. */
+export function leadCharts(chosen: readonly Trend[], id: string, targets: readonly string[]): Html | null {
+  const charts = chosen
+    .map(recentPart)
+    .flatMap((trend, i) => trendChart(trend, `${id}-${i + 1}`, targets, { isBrief: true }) ?? []);
+  if (charts.length === 0) return null;
+  return html`<div class="charts">${charts}</div><p class="legend"><a href="#metrics">All trends</a> <a href="#runs">All runs</a></p>`;
+}
+
+function recentPart(trend: Trend): Trend {
+  const days = new Set(trend.lines.flatMap(({ points }) => points.map(dayOf)));
+  const first = [...days].sort((a, b) => a - b).at(-RECENT_RUNS) ?? -Infinity;
+  const lines = trend.lines.map((line) => ({ ...line, points: line.points.filter((point) => dayOf(point) >= first) }));
+  return { ...trend, lines: lines.filter(({ points }) => points.length > 0) };
 }
 
 /** The id of a trend's chart; null if it is not plotted. */
@@ -50,11 +68,24 @@ export function regressionChart(
   const { last, first, before, after } = regression;
   const lines = trend.lines.filter(({ target }) => target === run.target).map((line) => ({ ...line, steps: [] }));
   const label = `${formatChange(after / before)}${labelNote(first.suiteRun.label)}`;
-  return trendChart({ ...trend, lines }, id, targets, [{ at: between(last, first), kind: "alert", label }]);
+  return trendChart({ ...trend, lines }, id, targets, {
+    ownMarks: [{ at: between(last, first), kind: "alert", label }],
+  });
+}
+
+interface ChartOptions {
+  readonly ownMarks?: readonly Mark[];
+  /** Only marks a latest value that has a caveat, which the same chart further down spells out. */
+  readonly isBrief?: boolean;
 }
 
 /** A target's place in `targets` gives it the same colour in every chart. */
-function trendChart(trend: Trend, id: string, targets: readonly string[], ownMarks: readonly Mark[] = []): Html | null {
+function trendChart(
+  trend: Trend,
+  id: string,
+  targets: readonly string[],
+  { ownMarks = [], isBrief = false }: ChartOptions = {},
+): Html | null {
   const { metric, plan, lines } = trend;
   const points = lines.flatMap((line) => line.points);
   const days = points.map(dayOf).sort((a, b) => a - b);
@@ -67,12 +98,11 @@ function trendChart(trend: Trend, id: string, targets: readonly string[], ownMar
   for (const point of points)
     if (point.suiteRun.label !== undefined) labels.set(dayOf(point), shortLabel(point.suiteRun.label));
   const axis: Axis = { id, unit: "date", from: first - margin, to: last + margin, marks, names: [...labels] };
-  const latest = lines.map(({ target, points }) =>
-    withCaveat(
-      `${target} ${formatMetric({ ...metric, value: points.at(-1)?.value ?? 0 })}${labelNote(points.at(-1)?.suiteRun.label)}`,
-      points.at(-1)?.caveat,
-    ),
-  );
+  const latest = lines.map(({ target, points }) => {
+    const { value = 0, suiteRun, caveat } = points.at(-1) ?? {};
+    const text = `${formatMetric({ ...metric, value })}${labelNote(suiteRun?.label)}`;
+    return `${target} ${isBrief && caveat !== undefined ? MARK + text : withCaveat(text, caveat)}`;
+  });
   const plot: LinePlot = {
     id,
     title: metric.name,

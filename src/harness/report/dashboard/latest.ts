@@ -17,17 +17,19 @@ import {
 } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakText } from "./table.ts";
 
-interface RegressionCharts {
+interface SuiteCharts {
   readonly idOf: ChartOf;
   /** Draws a regression's chart once more, for the head. */
   readonly draw: (open: OpenRegression) => Html | null;
+  /** The trends that follow a head which is not about a regression. */
+  readonly overview: Html | null;
 }
 
-/** The head, then the other failures with the commands that reproduce them, the open regressions and the warnings. */
+/** The head and its trends, then the other failures with their commands, the open regressions and the warnings. */
 export function latestSuiteRun(
   table: SuiteTable,
   standing: SuiteStanding,
-  charts: RegressionCharts,
+  charts: SuiteCharts,
   links: ReportLinks,
 ): Html {
   const { suiteRuns, rows } = table;
@@ -40,8 +42,9 @@ export function latestSuiteRun(
   const findings = findingsOf(standing);
   const reasons = findings.filter(({ kind }) => kind !== "warning");
   const notes = findings.filter((one) => one.kind === "warning" && !isActionable(one));
+  const chart = lead.regression === undefined ? null : charts.draw(lead.regression);
   return html`<header>
-${suiteHead(lead, standing, lead.regression === undefined ? null : charts.draw(lead.regression))}
+${suiteHead(lead, standing, chart)}${chart === null ? charts.overview : null}
 ${reasons.map(findingCard)}${cardsOf("failed")}${regressionsCard(standing, charts.idOf)}${cardsOf("inconclusive")}
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}

@@ -9,7 +9,7 @@ import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
 import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
-import { chartId, chartsOf, regressionChart, targetsOf } from "./charts.ts";
+import { chartId, chartsOf, leadCharts, regressionChart, targetsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
 import { runsGrid } from "./grid.ts";
 import { latestSuiteRun } from "./latest.ts";
@@ -23,6 +23,8 @@ import { suiteTables } from "./table.ts";
 import { suiteRunBadge } from "./text.ts";
 
 const CHARTS_MAX = 30;
+/** These fill one row. */
+const LEAD_CHARTS_MAX = 3;
 
 interface DashboardInput {
   /** The reports folder, for use in displayed commands. */
@@ -62,7 +64,10 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
       const trend = trendOf(table.suite, open);
       return trend === undefined ? null : regressionChart(trend, open, `lead-chart-${i + 1}`, targetsOf(trends));
     };
-    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, { idOf, draw }, links)}</div>`;
+    const isOwn = ({ suite }: Trend): boolean => suite === table.suite;
+    const leading = plottedTrends(trends.filter(isOwn), regressed.filter(isOwn), LEAD_CHARTS_MAX);
+    const overview = leadCharts(leading, `lead-chart-${i + 1}`, targetsOf(trends));
+    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, { idOf, draw, overview }, links)}</div>`;
   });
   const metricsNote =
     trends.length === 0
@@ -72,7 +77,7 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
 <main>
 ${warnings}
 ${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
-<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">day</b>noisy host</span></p>
+<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>noisy host</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}

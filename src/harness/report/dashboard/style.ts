@@ -27,13 +27,15 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 .p { background: var(--pass); color: var(--valid); } .f { background: var(--invalid); color: var(--fail-ink); font-weight: 700; }
 .k, .i { color: var(--unknown); box-shadow: inset 0 0 0 1px var(--unknown); } .s { color: var(--soft); }
 .grid td:focus-visible, .grid td.chosen { outline: 3px solid var(--get-linearizable); outline-offset: -2px; }
-.legend { display: flex; flex-wrap: wrap; gap: 2px 14px; max-width: none; } .legend b { display: inline-block; min-width: 20px; text-align: center; margin-right: 4px; }
+.legend { display: flex; flex-wrap: wrap; gap: 4px 22px; max-width: none; } .legend b { display: inline-block; min-width: 20px; text-align: center; margin-right: 8px; }
+.legend :is(.s, .off) { background: var(--card); box-shadow: inset 0 0 0 1px var(--line); }
 .regressions { border-left: 4px solid var(--invalid); background: var(--card); padding: 10px 14px 4px; margin: 12px 0; }
 .regressions h2 { margin: 0 0 6px; } .regressions .data, .regressions p, .no-regression { max-width: none; }
 .data { max-width: 900px; } .data .name code { margin-right: 6px; } .data .heading th { overflow-wrap: anywhere; }
 header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--get-linearizable); }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 380px), 1fr)); gap: 12px; }
-.charts .plots { margin: 0; align-content: end; } .charts figcaption { overflow-wrap: anywhere; }
+header .charts { grid-template-columns: repeat(auto-fit, minmax(min(100%, 380px), 1fr)); margin: 10px 0 6px; }
+.charts .plots { margin: 0; } .charts figcaption { overflow-wrap: anywhere; }
 .other-runs { margin-top: 12px; } .other-runs .data { max-width: none; } .other-runs .name, .other-runs li { overflow-wrap: anywhere; } .other-runs div.soft { font-size: 13px; font-weight: 400; }
 .host { color: var(--soft); }
 .suite-runs { list-style: none; padding: 0; } .suite-runs li { border-top: 1px solid var(--line); padding: 8px 0; } .suite-runs p { margin: 6px 0 2px; } .suite-runs pre { margin: 2px 0 8px; }

@@ -26,15 +26,19 @@ h2 { overflow-wrap: anywhere; } .facts td:first-child { width: 30%; }
 
 export async function resultPage(result: ResultDocument): Promise<string> {
   const document = withShortTargets(result);
-  const { name, command, page: { style = "" } = {} } = document;
+  const { name, command, page: { style = "", proof = [] } = {} } = document;
   const head = headOf(document);
   const sections = await Promise.all(
     sectionsFor("page", [...document.sections, caveatSection(head)]).map(async ({ title, blocks }) => ({
       title,
-      body: html`${await Promise.all(blocks.map((block) => (isChart(block) ? chartFigure(block) : blockHtml(block))))}`,
+      body: await blocksHtml(blocks),
     })),
   );
-  const header = html`${headHtml(document)}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
+  const [own] = sectionsFor("page", [{ blocks: proof }]);
+  // Without a proof of the document, the head lists the reasons, and no picture stands for those.
+  const source = own === undefined || document.proof === undefined ? document : { ...document, proof: [] };
+  const figure = own === undefined ? null : await blocksHtml(own.blocks);
+  const header = html`${headHtml(source, figure)}${sections.flatMap((section) => (section.title === undefined ? section.body : []))}`;
   const details = { title: "Details", body: detailsHtml(document) };
   const repeat = { title: "Repeat", body: command === undefined ? null : html`<pre class="command">${command}</pre>` };
   return reportPage({
@@ -51,11 +55,14 @@ export async function resultPage(result: ResultDocument): Promise<string> {
 export function headHtml(document: HeadSource, figure: Html | null = null): Html {
   const { status, sentence, reasons, proof, waivers, caveat, warnings, next } = headOf(document);
   const { title, about } = document.page ?? {};
+  const cautions = html`${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}`;
+  // The reader of a pass may not look beyond its picture, so what qualifies it comes first.
+  const isPass = status === "PASS";
   return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
 <h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
-${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
-${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}${next.map(stepHtml)}`;
+${proof.map(blockHtml)}${isPass ? cautions : null}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${isPass ? null : cautions}${next.map(stepHtml)}`;
 }
 
 /** The step with the index 0 begins with "Next". */
@@ -71,6 +78,10 @@ function detailsHtml(document: ResultDocument): Html | null {
   return all.length === 0 ? null : factTable(all.map((one) => [evidenceLabel(one), evidenceText(one)]));
 }
 
+async function blocksHtml(blocks: readonly Block[]): Promise<Html> {
+  return html`${await Promise.all(blocks.map((block) => (isChart(block) ? chartFigure(block) : blockHtml(block))))}`;
+}
+
 function isChart(block: Block): block is Chart {
   return typeof block !== "string" && "spec" in block;
 }
@@ -79,7 +90,8 @@ export function blockHtml(block: Exclude<Block, Chart>): Html {
   if (typeof block === "string" || "text" in block) {
     const { text, style } = styled(block);
     if (isListing(block)) return html`<pre class="command">${text}</pre>`;
-    return style === "warning" ? html`<p class="warning">${text}</p>` : html`<p>${textHtml(block)}</p>`;
+    if (style === "warning") return html`<p class="warning">${text}</p>`;
+    return style === "soft" ? html`<p class="soft">${textHtml(block)}</p>` : html`<p>${textHtml(block)}</p>`;
   }
   if ("facts" in block) return factTable(block.facts.map(([name, value]) => [name, textHtml(value)]));
   if ("rows" in block)

@@ -60,6 +60,8 @@ export interface ResultDocument {
     readonly title?: string;
     /** A few words beside the status. */
     readonly about?: string;
+    /** The picture or table that the page opens on, in place of the document's `proof`. */
+    readonly proof?: readonly (Block | null)[];
     /** The CSS of the `Html` blocks. */
     readonly style?: string;
   };
@@ -83,7 +85,7 @@ export interface NextStep {
 type Medium = "terminal" | "markdown" | "page";
 
 export interface ResultSection {
-  /** On a page, a section without a title is part of the header. */
+  /** On a page, a section without a title ends the header. */
   readonly title?: string;
   /** Null and empty blocks are left out, and so is a section without any other. */
   readonly blocks: readonly (Block | null)[];

@@ -34,6 +34,8 @@ p { margin: 4px 0 12px; max-width: 75ch; }
 .warning { border-left: 4px solid var(--unknown); background: var(--card); padding: 8px 12px; margin: 8px 0; }
 header h1, header p { overflow-wrap: anywhere; } header p { max-width: none; } .doubtful { color: var(--unknown); }
 :is(.facts, .scroll) + p { margin-top: 12px; } pre.command { white-space: pre-wrap; overflow-wrap: anywhere; }
+header p { margin-bottom: 6px; } header p.soft { font-size: 13px; margin-bottom: 4px; } header .next { margin-top: 10px; }
+header .warning { padding: 5px 12px; margin: 6px 0; font-size: 14px; } header > :is(.scroll, .facts, .tiles, figure) { margin-block: 10px; }
 .scroll { overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; background: var(--card); border: 1px solid var(--line);
   font-variant-numeric: tabular-nums; font-size: 14px; }

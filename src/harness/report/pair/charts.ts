@@ -2,12 +2,15 @@
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
 import { type Html, html } from "../document/html.ts";
+import { keysOf } from "../plot/draw.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, LegendKey, Plot, PlotSeries } from "../plot/model.ts";
 import { slowerThan } from "../run/chart-parts.ts";
 import { byCompletion, seriesOf } from "../run/request-plots.ts";
 import { faultBands } from "../run/time-axis.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
+
+const LEAD_PLOTS_MAX = 3;
 
 /** A line for each run. `arrange` changes the buckets first. */
 type Lines = (
@@ -21,9 +24,9 @@ function keyOf({ letter }: PairedRun): LegendKey {
 
 /**
  * Each operation class's latency and throughput in the open loop, or in the closed loop if neither run has an open one.
- * Null if neither run measured anything.
+ * `lead` has the first latencies once more, for the head. Both are null if neither run measured anything.
  */
-export function timeCharts(pair: RunPair): Html | null {
+export function timeCharts(pair: RunPair): Record<"lead" | "all", Html | null> {
   const loop = pair.some(({ timeline }) => timeline.buckets.some((one) => one.loop === "open")) ? "open" : "closed";
   // Times are relative to the start of each run's load, so that the phases of both line up.
   const runs = pair.map((run) => {
@@ -39,19 +42,25 @@ export function timeCharts(pair: RunPair): Html | null {
   });
   const to = Math.max(...runs.map(({ buckets }) => buckets.at(-1)?.endNs ?? 0));
   const axis: Axis = { id: "time", unit: "time", from: 0, to, bands: runs.flatMap(({ bands }) => bands) };
-  const groups = OPERATION_CLASSES.flatMap((name) => {
+  const byClass = OPERATION_CLASSES.map((name) => {
     const lines: Lines = (measure, arrange = (all) => all) =>
       runs.flatMap(({ key, buckets }) =>
         seriesOf(arrange(buckets), [{ ...key, summaryIn: ({ classes }: TimeBucket) => classes[name] }], measure),
       );
-    return plotGroup(axis, classPlots(name, lines), { compact: true }) ?? [];
+    return classPlots(name, lines);
   });
-  if (groups.length === 0) return null;
-  return html`<p class="soft">From the start of each run's measured ${loop} loop. Latency is plotted at a request's scheduled start, and throughput at its end (at its start for earlier releases). <span class="hint">Drag in a chart to zoom all of them.</span></p>
+  const groups = byClass.flatMap((plots) => plotGroup(axis, plots, { compact: true }) ?? []);
+  if (groups.length === 0) return { lead: null, all: null };
+  const leading = byClass
+    .map(([latency]) => ({ ...latency, id: `lead-${latency.id}` }))
+    .filter((plot) => keysOf(plot).length > 0)
+    .slice(0, LEAD_PLOTS_MAX);
+  const all = html`<p class="soft">From the start of each run's measured ${loop} loop. Latency is plotted at a request's scheduled start, and throughput at its end (at its start for earlier releases). <span class="hint">Drag in a chart to zoom all of them.</span></p>
 ${groups}`;
+  return { lead: plotGroup(axis, leading, { compact: true }), all };
 }
 
-function classPlots(name: OperationClass, lines: Lines): readonly Plot[] {
+function classPlots(name: OperationClass, lines: Lines): readonly [latency: Plot, throughput: Plot] {
   const percentile = (measure: "p50" | "p99"): readonly PlotSeries[] =>
     lines((summary) => summary[`${measure}Ns`]).map((line) => ({
       ...line,

@@ -48,17 +48,19 @@ export function pairPage(pair: RunPair): string {
   const rows = comparedRows(pair);
   const isComparable = hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair) && methodWarnings(pair).length === 0;
   const changes = isComparable ? largestChanges(rows) : [];
+  const charts = timeCharts(pair);
   return reportPage({
     title: `${a.samples.run} and ${b.samples.run}`,
     header: html`<span class="soft">Two runs side by side</span>
 <h1>${headline(pair, relationOf(rows, isComparable))}</h1>
-${changes.map((text) => html`<p>${text}</p>`)}${stepHtml(nextStep(pair, isComparable), 0)}
+${changes.map((text) => html`<p>${text}</p>`)}
 <div class="runs">${pair.map(runCard)}</div>
-${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}`,
+${differences(pair).map((text) => html`<p class="warning">${text}</p>`)}
+${charts.lead}${stepHtml(nextStep(pair, isComparable), 0)}`,
     sections: [
       { id: "thresholds", title: "Thresholds", body: thresholdsTable(pair) },
       { id: "changes", title: "Beyond the noise", body: changesTable(rows, isTooBusyToCompare(pair)) },
-      { id: "charts", title: "Over time", body: timeCharts(pair) },
+      { id: "charts", title: "Over time", body: charts.all },
       { id: "server", title: "In the server", body: serverChanges(pair) },
       { id: "checks", title: "Checks", body: checksTable(pair) },
       { id: "metrics", title: "Metrics", body: metricsTable(rows), folded: true },

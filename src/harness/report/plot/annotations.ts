@@ -54,8 +54,12 @@ export function annotations(
 
 /** Each label is on a tab that spans its band or continues its line, so that it cannot be taken for a neighbour's. */
 function labelRows(kind: string, labels: readonly Label[], view: View): readonly Html[] {
+  const placed = labels.map((one) => placeLabel(one, view));
+  // Lines with the same label share it where its copies would pile up.
+  const isCopy = (one: Placed<Label>, previous?: Placed<Label>): boolean =>
+    one.item.from === one.item.to && one.item.label === previous?.item.label && overlaps(one, previous);
   const { rows } = packRows(
-    labels.map((one) => placeLabel(one, view)),
+    placed.filter((one, i) => !isCopy(one, placed[i - 1])),
     ROWS_MAX,
   );
   const cell = ({ item, style }: Placed<Label>): Html =>

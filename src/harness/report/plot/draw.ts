@@ -22,6 +22,8 @@ import {
 
 const DAY_NS = DAY_MS * 1e6;
 const TICKS_MAX = 10;
+/** From this many days on, ticks are dates only: a narrow plot hides every other tick, which could be all the dates. */
+const DATED_DAYS_MIN = 2;
 /** Fewer, because ticks at 1, 2 and 5 are not evenly spaced. */
 const LOG_TICKS_MAX = 5;
 /** Fewer, because a time of day is longer. */
@@ -73,8 +75,10 @@ ${labels}</div><div class="x">${ticks}</div>${axis.title === undefined ? null : 
 }
 
 function ticksIn({ unit, epochMs }: Axis, view: View): readonly (readonly [value: number, text: string])[] {
-  // Round fractions of a day are not round times of day.
-  if (unit === "date" && view.to - view.from < TICKS_MAX) {
+  if (unit === "date") {
+    const days = ticksOf(view, TICKS_MAX).filter(Number.isInteger);
+    if (view.to - view.from >= DATED_DAYS_MIN) return days.map((day) => [day, tickText(unit, day)]);
+    // Round fractions of a day are not round times of day.
     const ticks = wallClockTicks({ from: view.from * DAY_NS, to: view.to * DAY_NS }, 0, TICKS_MAX);
     return ticks.map((ns) => [ns / DAY_NS, tickText(unit, ns / DAY_NS)]);
   }

@@ -2,8 +2,11 @@
 import { type Html, html } from "../document/html.ts";
 import { drawPlot, keysOf, viewOf } from "./draw.ts";
 import type { Axis, Plot, PlotData } from "./model.ts";
-import { rangeText } from "./scale.ts";
+import { rangeText, widthOf } from "./scale.ts";
 import { packed } from "./script.ts";
+
+/** How much narrower a compact plot is. Until the script has measured it, its labels are arranged for that width. */
+const COMPACT_RATIO = 3.5;
 
 interface GroupOptions {
   /** Places the plots side by side if there is room, and omits the zoom buttons. */
@@ -18,7 +21,7 @@ export function plotGroup(axis: Axis, plots: readonly Plot[], { compact = false 
   const data: PlotData = { axis: sorted(axis), plots: plots.filter((plot) => keysOf(plot).length > 0) };
   if (data.plots.length === 0 || !(axis.to > axis.from)) return null;
   return html`<div class="plots${compact ? " compact" : ""}" data-plots="${packed(data)}">
-${compact ? null : zoomBar(axis)}${data.plots.map((plot) => figure(plot, data.axis))}</div>`;
+${compact ? null : zoomBar(axis)}${data.plots.map((plot) => figure(plot, data.axis, compact))}</div>`;
 }
 
 function sorted(axis: Axis): Axis {
@@ -40,8 +43,9 @@ function zoomBar(axis: Axis): Html {
 `;
 }
 
-function figure(plot: Plot, axis: Axis): Html {
-  const view = viewOf(axis);
+function figure(plot: Plot, axis: Axis, isCompact: boolean): Html {
+  const scale = viewOf(axis);
+  const view = isCompact ? { ...scale, measure: (text: string) => COMPACT_RATIO * widthOf(scale, text) } : scale;
   const keys = keysOf(plot).map((key) => {
     const kind = plot.kind === "lines" && key === plot.halos ? "halo" : key.dashed ? "dashed" : null;
     return html`<li><span><i${kind === null ? null : html` class="${kind}"`} style="color:${key.colour}"></i>${key.label}</span></li>`;

@@ -6,6 +6,8 @@ import type { LinePlot, PlotSeries } from "./model.ts";
 import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 150;
+/** In a line with more points, fractions of a pixel cannot be seen, and would take a fifth of its markup. */
+const SMOOTH_POINTS_MAX = 300;
 
 type Points = PlotSeries["points"];
 
@@ -19,21 +21,22 @@ function isDrawn({ log }: LinePlot, y: number | null): y is number {
 }
 
 export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<string>): Layer {
-  const { height = HEIGHT, unit } = plot;
+  const { height = HEIGHT, unit, ceiling = Infinity } = plot;
   const series = drawnSeries(plot)
     .filter(({ label }) => !hidden.has(label))
     .map((one) => ({ ...one, points: visible(one.points, view) }));
   const limits = (plot.limits ?? []).filter((limit) => overlaps(limit, view) && isDrawn(plot, limit.value));
   const values = series.flatMap(({ points }) => points.flatMap(([, y]) => (isDrawn(plot, y) ? [y] : [])));
   const scale = fittedScale(
-    [...values, ...(plot.covers ?? []), ...limits.map(({ value }) => value)],
+    [...values.map((value) => Math.min(value, ceiling)), ...(plot.covers ?? []), ...limits.map(({ value }) => value)],
     plot.log === true,
     plot.tight,
   );
   const axis = verticalAxis(scale, unit, height);
   const paths = series.flatMap(({ points, colour, dashed }) => {
+    const snap = (top: number): number => (points.length > SMOOTH_POINTS_MAX ? Math.round(top) : top);
     const places = points.map(([x, y]) =>
-      isDrawn(plot, y) ? `${Math.round(WIDTH * positionOf(view, x))} ${yOf(scale, height, y)}` : null,
+      isDrawn(plot, y) ? `${Math.round(WIDTH * positionOf(view, x))} ${snap(yOf(scale, height, y))}` : null,
     );
     const line = places.map((place, i) => (place === null ? "" : `${places[i - 1] ? " " : "M"}${place}`)).join("");
     // A point without a neighbour would otherwise be invisible.

@@ -23,7 +23,8 @@ export const PLOT_STYLE: string = `
 .plots { background: var(--card); border: 1px solid var(--line); border-radius: 8px; margin: 12px 0; }
 .plots.compact { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 300px), 1fr)); }
 .plot { margin: 0; padding: 12px 24px 8px 16px; border: 0; border-radius: 0; background: none; --gutter: max(60px, var(--lane-names, 0px)); scroll-margin-top: calc(var(--nav, 0px) + 44px); overflow-x: clip; }
-.plot + .plot { border-top: 1px solid var(--line); } .compact .plot { border: 0; --lane-names: 0px; }
+.plot + .plot { border-top: 1px solid var(--line); }
+.compact .plot { display: flex; flex-direction: column; border: 0; --lane-names: 0px; } .compact .canvas { margin-top: auto; }
 .plot figcaption { margin: 0; } .plot h3 { display: inline; color: var(--ink); margin-right: 6px; }
 .keys { display: flex; flex-wrap: wrap; gap: 0 16px; list-style: none; margin: 2px 0 10px; padding: 0; font-size: 13px; overflow-wrap: anywhere; }
 .keys i, .tip i { display: inline-block; width: 10px; height: 10px; margin-right: 6px; border-radius: 2px; background: currentColor; }

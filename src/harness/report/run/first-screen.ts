@@ -26,6 +26,8 @@ interface HeadedRun extends Pick<StoredRun, "plan" | "samples" | "events"> {
 
 export interface Answer {
   readonly figure: Html | null;
+  /** The values under the figure. Default: none. */
+  readonly tiles?: Html | null;
   /** Whether the figure shows what the proof's sentences would say. Default: false. */
   readonly replacesProof?: boolean;
   /** The command that shrinks the failure. Absent if there is none. */
@@ -38,15 +40,19 @@ interface FirstScreen {
   readonly rest: Html | null;
 }
 
-export function firstScreen(run: HeadedRun, { figure, replacesProof = false, shrink }: Answer): FirstScreen {
+export function firstScreen(
+  run: HeadedRun,
+  { figure, tiles = null, replacesProof = false, shrink }: Answer,
+): FirstScreen {
   const { plan, samples, verdict } = run;
   const { outcome, knownBugs = [] } = verdict;
   const shared = verdictHead(verdict, "they are listed below");
-  const description = outcome.status === "PASS" && plan.description ? [plan.description] : [];
+  const description =
+    outcome.status === "PASS" && plan.description ? html`<p class="soft">${plan.description}</p>` : null;
   const head = {
     ...shared,
     headline: headlineOf(verdict),
-    proof: replacesProof ? [] : [...description, ...shared.proof, ...unverifiedTexts(run)],
+    proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples).warnings],
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
@@ -67,9 +73,8 @@ export function firstScreen(run: HeadedRun, { figure, replacesProof = false, shr
     ...unsaid,
     ...omitted.filter(({ kind }) => kind === "warning").map((one) => html`<p class="warning">${evidenceText(one)}</p>`),
   ];
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}`;
-  // A warning must not hide behind the metrics of a pass.
-  const header = outcome.status === "PASS" ? html`${headHtml(head)}${proof}` : headHtml(head, proof);
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${description}`;
+  const header = headHtml(head, proof);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
     rest: rest.length === 0 ? null : html`${rest}`,

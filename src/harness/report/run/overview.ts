@@ -43,15 +43,26 @@ export function overview(samples: Samples, verdict: Verdict, scope: Scope | null
     (one) => evidenceLabel(one) === "NOTE" && one.source?.type !== "check",
   );
   const notes = new Set([...environmentRemarks(samples).notes, ...remarks.map(({ summary }) => summary)]);
-  return html`${scope === null ? html`<p>No phase was measured.</p>` : metrics(samples, verdict, scope)}
+  return html`${scope === null ? null : metrics(samples, verdict, scope)}
 ${[...notes].map((text) => html`<p class="soft after">Note: ${text}</p>`)}`;
 }
 
-function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
-  const { ok, failed, unknown } = scope.requests;
-  // A plan that only runs applications has no requests to summarize.
-  if (ok + failed + unknown === 0 && samples.unsent === 0)
-    return html`<div class="overview"><div class="tiles">${restoreTiles(samples)}${failoverTiles(samples)}</div></div>`;
+/** The few values that sum up a run. */
+export function tileRow(samples: Samples, scope: Scope | null): Html {
+  if (scope === null) return html`<p>No phase was measured.</p>`;
+  const shown = hasRequests(samples, scope)
+    ? tiles(samples, scope)
+    : [...restoreTiles(samples), ...failoverTiles(samples)];
+  return html`<div class="overview"><div class="tiles">${shown}</div></div>`;
+}
+
+/** A plan that only runs applications has none. */
+function hasRequests({ unsent }: Samples, { requests: { ok, failed, unknown } }: Scope): boolean {
+  return ok + failed + unknown + unsent > 0;
+}
+
+function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html | null {
+  if (!hasRequests(samples, scope)) return null;
   const tables = periodTables(samples, verdict) ?? readModes(samples, verdict, scope);
   const limit = limitText(limitsOf(samples));
   const sentences = [
@@ -63,10 +74,11 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html {
     ...comparisonTexts(samples),
   ];
   const figures = html`${tables && html`<div class="overview">${tables}</div>`}
-${sentences.map((text) => html`<p class="after">${text}.</p>`)}
-<div class="overview"><div class="tiles">${tiles(samples, scope)}</div></div>`;
+${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
   const dash = tables?.markup.includes(NO_VALUE) ? ` A dash (${NO_VALUE}) means too few samples.` : "";
-  const mark = figures.markup.includes(MARK) ? ` ${MARK_LEGEND}.` : "";
+  const mark = [figures, ...tiles(samples, scope)].some(({ markup }) => markup.includes(MARK))
+    ? ` ${MARK_LEGEND}.`
+    : "";
   // The marks already say which latencies are in doubt.
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;

@@ -8,7 +8,7 @@ import { reportPage, type Section } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { keysOf } from "../plot/draw.ts";
 import { plotGroup } from "../plot/figure.ts";
-import type { Lane } from "../plot/model.ts";
+import type { Axis, Lane, Plot } from "../plot/model.ts";
 import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
@@ -19,10 +19,11 @@ import type { Incidents } from "./incidents/details.ts";
 import { incidentParts, livenessLogs, shrinkCommand } from "./incidents/section.ts";
 import { INCIDENT_STYLE } from "./incidents/style.ts";
 import { intervalsTable } from "./intervals.ts";
+import { limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
-import { missedPlot } from "./missed-plot.ts";
-import { conditionsTable, overview, readModes } from "./overview.ts";
+import { conditionsTable, overview, readModes, tileRow } from "./overview.ts";
+import { faultPanels, PANEL_STYLE } from "./panels/panels.ts";
 import { periodsOf } from "./periods.ts";
 import { memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
@@ -58,20 +59,17 @@ export function page(run: RunFiles): string {
   const requests = requestPlots(run);
   const watches = watchPlots(run.charted);
   const serverCharts = run.server === null ? [] : serverPlots(run.server);
-  const missed = missedPlot(verdict, [
-    ...requests.main,
-    ...requests.latency,
-    watches.latency,
-    watches.lag,
-    watches.rate,
-    ...serverCharts,
-  ]);
+  const plots = [...requests.main, ...requests.latency, watches.latency, watches.lag, watches.rate, ...serverCharts];
+  const missed = missedPlot(verdict, plots);
+  const { status } = verdict.outcome;
+  const isGoingWell = status === "PASS" || (run.isRunning === true && status !== "FAIL");
+  const tiles = tileRow(samples, scope);
   const metrics = overview(samples, verdict, scope);
   const timelineChart = plotGroup(axis, [timeline]);
   const { lead, section: violations } = incidentParts(run, incidents);
   // A folded section may have the chart too, so this copy needs an id of its own.
   const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
-  const answer = lead ?? answerOf(run, metrics, chart);
+  const answer = lead ?? (isGoingWell ? { figure: summaryOf(run, axis, plots) ?? chart, tiles } : answerOf(run, chart));
   const { header, rest } = firstScreen(run, answer);
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
@@ -89,7 +87,7 @@ export function page(run: RunFiles): string {
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
-    { id: "performance", title: "Performance", body: unlessFirst(metrics) },
+    { id: "performance", title: "Performance", body: joined(tiles === answer.tiles ? null : tiles, metrics) },
     { id: "time", title: "Requests", body: plotGroup(axis, requestCharts) },
     { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
@@ -114,23 +112,33 @@ export function page(run: RunFiles): string {
     fold("events", "Events", "in order, with wall-clock times", events(run.events, axis)),
     fold("environment", "Environment", "build, host, plan, and how to repeat the run", environment(plan, samples)),
   ];
-  // All time charts leave room for the longest name of a lane, so that their axes line up.
-  const gutter = Math.min(GUTTER_MAX, 7 * Math.max(0, ...timeline.lanes.map(({ label }) => label.length)));
   return reportPage({
     title: `${run.isRunning ? "Running" : verdict.outcome.status}: ${samples.run}`,
     header,
     sections: [...shown, ...folded],
-    style: `${RUN_STYLE}${incidents.all.length === 0 && incidents.liveness === undefined ? "" : INCIDENT_STYLE}:root { --lane-names: ${gutter}px; }`,
+    style: styleOf(incidents, timeline.lanes),
   });
 }
 
-/** What a run without a violation or a crash shows first. A doubt has a figure only if it is about some period. */
-function answerOf(run: RunFiles, metrics: Html, chart: Html | null): Answer {
-  const [reason] = run.verdict.outcome.reasons;
-  if (reason === undefined) return { figure: metrics };
-  if (reason.kind === "liveness")
-    return { figure: chart, replacesProof: true, shrink: shrinkCommand(run, run.incidents.folder) };
-  return { figure: reason.kind === "threshold" || reason.window !== undefined ? chart : null };
+function styleOf({ all, liveness }: Incidents, lanes: readonly Lane[]): string {
+  // All time charts leave room for the longest name of a lane, so that their axes line up.
+  const gutter = Math.min(GUTTER_MAX, 7 * Math.max(0, ...lanes.map(({ label }) => label.length)));
+  const incidents = all.length === 0 && liveness === undefined ? "" : INCIDENT_STYLE;
+  return `${RUN_STYLE}${PANEL_STYLE}${incidents}:root { --lane-names: ${gutter}px; }`;
+}
+
+/** The picture of a pass; null if no request was measured. */
+function summaryOf(run: RunFiles, axis: Axis, plots: readonly Plot[]): Html | null {
+  if (run.scope === null) return null;
+  const panels = limitsGrowth(run.verdict) ? null : faultPanels(run, axis);
+  const from = run.charted.buckets[0]?.startNs ?? axis.from;
+  return panels ?? plotGroup({ ...axis, id: "summary", from }, summaryPlots(run.verdict, plots), { compact: true });
+}
+
+/** What a run shows first if it did not pass, but has no violation or crash. */
+function answerOf(run: RunFiles, chart: Html | null): Answer {
+  if (run.verdict.outcome.reasons[0]?.kind !== "liveness") return { figure: chart };
+  return { figure: chart, replacesProof: true, shrink: shrinkCommand(run, run.incidents.folder) };
 }
 
 function fold(id: string, title: string, about: string, body: Html | null): Section {
@@ -138,6 +146,6 @@ function fold(id: string, title: string, about: string, body: Html | null): Sect
 }
 
 function joined(...parts: readonly (Html | null)[]): Html | null {
-  const present = parts.filter((part) => part !== null);
+  const present = parts.filter((part) => part !== null).filter(({ markup }) => markup.trim() !== "");
   return present.length === 0 ? null : html`${present}`;
 }

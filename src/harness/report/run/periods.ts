@@ -31,6 +31,7 @@ export interface Period {
 
 const DURING_FAULTS = "during faults";
 export const KEEPALIVE_LABEL = "keepalive";
+export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */
 interface PooledPeriod extends IntervalSummary {
@@ -100,7 +101,7 @@ function requestRows(
   return [
     ...classes.filter((one) => shown.includes(one.class)).map((one) => [OPERATIONS[one.class].label, ...cells(one)]),
     ...(keepalives === undefined ? [] : [[KEEPALIVE_LABEL, ...cells(keepalives)]]),
-    ...(whole.watchDelivery.count === 0 ? [] : [["watch delivery", "", ...times(watchDelivery), ""]]),
+    ...(whole.watchDelivery.count === 0 ? [] : [[WATCH_LABEL, "", ...times(watchDelivery), ""]]),
   ];
 }
 

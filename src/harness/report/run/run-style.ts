@@ -7,21 +7,23 @@ export const RUN_STYLE = `
   :root { --error-0: #f0676e; --error-1: #f2b04d; --error-2: #c77dd1; --error-3: #ffc2cc; --error-4: #b9895a; --error-5: #9aa4af; }
 }
 header, main p, main h3 { overflow-wrap: anywhere; } pre { white-space: pre-wrap; overflow-wrap: anywhere; }
-header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; } header .warning { max-width: none; padding: 5px 12px; margin: 6px 0; font-size: 14px; }
+header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width: none; margin: 6px 0; }
 .after { margin: 8px 0; max-width: none; } .soft.after { font-size: 13px; }
 .overview { display: flex; flex-wrap: wrap; gap: 12px; margin-top: 16px; }
 .sides { overflow: hidden; } .sides th { background: color-mix(in srgb, var(--line) 40%, transparent); } .modes.sides td { padding-block: 2px; }
 @media screen and (max-width: 820px) { .sides th, .sides td { white-space: normal; } }
 .overview .tiles { flex: 1; margin: 0; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
-.wordy h1 { font-size: 19px; } header p { margin-bottom: 6px; } header .next { margin-top: 10px; } header pre.command { margin: 0; padding: 6px 12px; }
+.wordy h1 { font-size: 19px; } header pre.command { margin: 0; padding: 6px 12px; }
 header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }
 .modes th:first-child { color: var(--ink); overflow-wrap: anywhere; } .scripted header .zoom { position: static; }
 #lanes .span { text-shadow: 0 0 2px var(--card), 0 0 2px var(--card); }
 .overview .tile { padding: 9px 14px; } .overview .tile span { display: block; } .overview .tile b { font-size: 24px; }
+header .overview { margin: 8px 0; } header .overview .tile { padding: 6px 10px; border: 0; }
+header .overview .tiles:not(:empty) { display: flex; flex-wrap: wrap; gap: 0 20px; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
+header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12px; }
 .modes { flex: 1 1 440px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
 .modes td, .modes th { padding: 4px 8px; } .contents { gap: 12px; font-size: 13px; } header p > a { white-space: nowrap; }
 .modes { overflow-wrap: normal; } .effects b { white-space: nowrap; } .modes abbr { text-decoration: none; } details > .modes { width: min(100%, 520px); } .utc { color: var(--soft); margin-right: 8px; }
-header p.soft { font-size: 13px; margin-bottom: 4px; }
 .caveat { color: var(--unknown); font-weight: 600; } .links a { display: inline-block; margin-right: 12px; } .data .text div { margin-top: 2px; }
 .data td, .data th { padding: 5px 8px; } .took { white-space: nowrap; } .data .badge { margin-right: 4px; }
 .events .facts td:first-child { width: 7em; min-width: 0; text-align: right; white-space: nowrap; }

@@ -13,7 +13,7 @@ import type { TargetHuntResult } from "./hunt-target.ts";
 import { huntJson } from "./outcome.ts";
 
 /** The most findings that the head names. */
-export const HEAD_FINDINGS_MAX = 3;
+const HEAD_FINDINGS_MAX = 3;
 const TEXT_MAX_LENGTH = 200;
 
 interface HuntSetup {
@@ -37,6 +37,10 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   );
   const doubts = failing ? [] : others.filter(({ kind }) => kind === "inconclusive").slice(0, HEAD_FINDINGS_MAX);
   const followed = outcome.status === "PASS" ? groups[0] : failing;
+  const remarks: readonly Text[] = [
+    ...doubts.map((doubt) => besideStatus("INCONCLUSIVE", shownSummary(doubt))),
+    { text: tallyText(result, seed), style: "soft" },
+  ];
   return {
     name: "hunt",
     outcome,
@@ -45,9 +49,10 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
       // A secret that was cut could no longer be redacted.
       ...redact(groups.slice(0, HEAD_FINDINGS_MAX)).flatMap((group) => findingTexts(group, plans)),
       hidden > 0 ? `The report has ${plural(hidden, "more finding")}.` : null,
-      ...doubts.map((doubt) => besideStatus("INCONCLUSIVE", shownSummary(doubt))),
-      { text: tallyText(result, seed), style: "soft" },
+      ...remarks,
     ],
+    // The page has a table of the findings above these.
+    page: { proof: remarks },
     ...(followed && { next: stepsFor(followed, setup) }),
     evidence: [
       ...others.filter((reason) => !doubts.includes(reason)),
@@ -93,6 +98,6 @@ function stepsFor(group: CauseGroup, { commandOf }: HuntSetup): readonly NextSte
   const plan = group.shrunk === null ? "" : " with its smallest plan";
   return [
     ...(fixedIn ? [{ text: `Upgrade to etcd ${fixedIn}, which fixes the first finding.` }] : []),
-    { text: `Read the evidence in the report, and reproduce the first finding${plan}:`, command: commandOf(group) },
+    { text: `Reproduce the first finding${plan}:`, command: commandOf(group) },
   ];
 }

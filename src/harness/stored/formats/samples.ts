@@ -102,6 +102,7 @@ const completions = z.object({
   classes: z.partialRecord(operationClass, counts),
   members: z.array(counts),
   errors: numbers,
+  successes: z.partialRecord(operationClass, z.array(z.object({ ok: number, totalNs: number }))).optional(),
 });
 
 const bucket = span.extend({

@@ -44,7 +44,11 @@ test("a year of 30 runs per day with 30 metrics each is shown in full, in under 
   assert.ok(page.length < 2_000_000, `${page.length} bytes`);
   assert.equal(page.slice(page.indexOf('id="suite-runs"'), page.indexOf('id="chosen"')).split("<li>").length - 1, 365);
   assert.equal(page.split("<td class=f>").length - 1, failedRuns(year).length);
-  assert.equal(page.split('<path class="curve" ').length - 1, 30 * 3, "30 charts of 3 targets");
+  assert.equal(
+    page.split('<path class="curve" ').length - 1,
+    (3 + 30) * 3,
+    "3 charts in the head and 30 below, of 3 targets",
+  );
   onlyOwnScripts(page);
 });
 
@@ -123,9 +127,12 @@ test("a chart has a red line only for an open regression, and says what became o
     const page = indexOf(history);
     const charts = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="changes"'));
     const groups = [...charts.matchAll(/class="labels of-(alert|note)s">(.*?)<\/div>/gs)];
-    const marks = groups.flatMap(([, kind, labels = ""]) =>
-      [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
-    );
+    // Rows of labels fill from the bottom.
+    const marks = groups
+      .toReversed()
+      .flatMap(([, kind, labels = ""]) =>
+        [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
+      );
     assert.equal(page.includes("No open regression"), !marks.some((mark) => mark.startsWith("alert")));
     return marks;
   };

@@ -75,7 +75,7 @@ test("a metric appears in the row of its interval and request type, with both va
   assert.equal(changes.length, puts.length);
   assert.match(
     page,
-    /<\/h1>\n<p>Worse in B: the median put latency in \S+ rose from .+ to .+ \(\+50 %\)\.<\/p>.*Next:/,
+    /<\/h1>\n<p>Worse in B: the median put latency in \S+ rose from .+ to .+ \(\+50 %\)\.<\/p>.*id="lead-latency-put".*Next:.*<\/header>/s,
   );
   assert.ok(puts.length > 0);
   for (const [, request, values, change] of changes) {
@@ -163,7 +163,10 @@ test("Chromium opens two hostile runs without errors, with charts for each class
   onlyOwnScripts(readFileSync(path, "utf8"));
   await inBrowser(path, { width: 400, dark: true }, async (page) => {
     await page.until("document.documentElement.classList.contains('scripted')");
-    assert.equal(await page.evaluate("document.querySelectorAll('.plot svg').length"), 3 * OPERATION_CLASSES.length);
+    assert.equal(
+      await page.evaluate("document.querySelectorAll('main .plot svg').length"),
+      3 * OPERATION_CLASSES.length,
+    );
     await fitsItsWindow(page);
     const scrolls = "[...document.querySelectorAll('.scroll')].some((one) => one.scrollWidth > one.clientWidth)";
     assert.equal(await page.evaluate(scrolls), false, "every value is visible without scrolling sideways");

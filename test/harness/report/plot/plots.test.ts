@@ -204,3 +204,30 @@ test("the time axis covers a fault that outlasts the last phase", () => {
   ] as const;
   assert.equal(timeAxis({ events, samples: { durationNs: 70e9, startedAt: "" }, verdict: { checks: [] } }).to, 65e9);
 });
+
+/** A compact plot over the first days of 1970, with a note at each of these days. */
+function trend(days: number, notes: Readonly<Record<number, string>> = {}): string {
+  const marks = Object.entries(notes).map(([day, label]) => ({ at: Number(day), kind: "note", label }) as const);
+  const series = [{ label: "ts", colour: "red", points: [[1, 1] as const] }];
+  const plot = { id: "trend", title: "trend", kind: "lines", unit: "count", series } as const;
+  return plotGroup({ id: "days", unit: "date", from: 0, to: days, marks }, [plot], { compact: true })?.markup ?? "";
+}
+
+test("without a script, labels that would overlap in a compact plot get a row each", () => {
+  assert.equal(trend(100, { 10: "the plan changed", 30: "+20 % ts" }).match(/labels of-notes/g)?.length, 2);
+});
+
+test("adjacent lines with the same label share it", () => {
+  assert.equal(trend(100, { 10: "new host", 11: "new host", 70: "new host" }).match(/>new host</g)?.length, 2);
+});
+
+test("the ticks of a few days are dates", () => {
+  assert.deepEqual(trend(2).match(/(?<=>)(\d Jan|\d\d:\d\d)(?=<)/g), ["1 Jan", "2 Jan", "3 Jan"]);
+});
+
+test("a burst above the ceiling does not extend the axis", () => {
+  const series = [{ label: "put", colour: "red", points: [[1, 30] as const, [2, 900] as const] }];
+  const plot = { id: "rate", title: "rate", kind: "lines", unit: "per-second", series, ceiling: 40 } as const;
+  const markup = plotGroup({ id: "time", unit: "time", from: 0, to: 3 }, [plot])?.markup ?? "";
+  assert.equal(markup.match(/(?<=>)\w+\/s(?=<)/g)?.at(-1), "40/s");
+});

@@ -1,76 +1,17 @@
 /** The page and the summary of a hunt, from constructed runs. */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { after, test } from "node:test";
+import { test } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
-import type { Failure } from "../../../../src/harness/model/failure.ts";
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { WAIVERS } from "../../../../src/harness/policy/waivers.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
-import { huntDocument } from "../../../../src/harness/reproduce/hunt/document.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
-import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
-import type { DiagnosedRun } from "../../../../src/harness/reproduce/hunt/groups.ts";
-import { HuntTally } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import type { TargetHuntResult } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
-import { outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/outcome.ts";
 import { CARDS_MAX } from "../../../../src/harness/reproduce/hunt/page/findings.ts";
-import { HuntPage } from "../../../../src/harness/reproduce/hunt/page/page.ts";
 import { addSecretsOfPlan } from "../../../../src/harness/secrets/known.ts";
 import { newestHuntPage, readHuntSummary } from "../../../../src/harness/stored/hunt-files.ts";
-
-const root = mkdtempSync(join(tmpdir(), "faultline-hunt-page-"));
-after(() => rmSync(root, { recursive: true, force: true }));
-
-const PLAN = parsePlan(EMPTY_PLAN, "hunt", () => 1, BUILT_IN);
-const PASSED: DiagnosedRun = {
-  plan: PLAN,
-  folder: "",
-  status: "PASS",
-  failures: [],
-  doubts: [],
-  evidence: [],
-  unproven: [],
-  idle: [],
-  coverage: [{ area: "fault", name: "kill", planned: 1, verified: 1, missing: [] }],
-};
-const CRASH: Failure = { kind: "crash", site: "no room" };
-const LISTED: Failure = { kind: "violation", check: "watch", rule: "Bookmarkable" };
-const MATCH = { bug: "15220", summary: "", isAffected: true, fixedIn: "3.4.31", evidence: "it asked", plans: [] };
-
-function failed(cause: string, symptoms: readonly Failure[], diagnosis: object = {}): DiagnosedRun {
-  const diagnoses = [{ cause, symptoms, text: "", counterexample: null, match: null, ...diagnosis }];
-  return { ...PASSED, status: "FAIL", folder: "out/run #1", failures: symptoms, diagnoses };
-}
-
-function resultOf(...runs: readonly DiagnosedRun[]): TargetHuntResult {
-  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => {});
-  for (const run of runs) tally.add(run, 1000);
-  return { ...tally.result, states: [] };
-}
-
-function documentOf(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
-  return huntDocument(result, outcomeOfHunt(result, { interruptedBy, durationMs: 0, detailsOf: () => [] }), {
-    target: "etcd",
-    seed: 7,
-    commandOf: () => "faultline run it",
-  });
-}
-
-function pageIn(out: string): HuntPage {
-  const commandsOf = () => [["repeat", "faultline run it"] as const];
-  return new HuntPage({
-    registry: BUILT_IN,
-    reportsDir: join(root, out),
-    target: "etcd",
-    seed: 7,
-    command: "",
-    commandsOf,
-  });
-}
+import { headerOf, textOf } from "../../report/pages.ts";
+import { CRASH, documentOf, failed, LISTED, MATCH, PASSED, PLAN, pageIn, resultOf, root } from "./pages.ts";
 
 async function saved(result: TargetHuntResult, interruptedBy: StopSignal | null = null) {
   const { report = assert.fail("no report") } = await pageIn("saved").save(result, documentOf(result, interruptedBy));
@@ -120,6 +61,16 @@ test("unknown findings come first with their proof, then what was waived, exerci
     position = page.indexOf(text, position);
     assert.notEqual(position, -1, text);
   }
+});
+
+test("the page opens on the table of findings, or without any on the faults that took effect", async () => {
+  const found = await saved(resultOf(failed("a new cause", [CRASH]), PASSED));
+  assert.match(
+    textOf(headerOf(found.page)),
+    /on etcd finding status runs a new cause unknown 1 of 2 .*Next: Reproduce/,
+  );
+  const clean = await saved(resultOf(PASSED, PASSED));
+  assert.match(textOf(headerOf(clean.page)), /on etcd Faults that took effect .* kill 2 of 2 /);
 });
 
 test("a resemblance is unknown, and so is a known bug with a symptom that it does not list", async () => {

@@ -28,7 +28,8 @@ import {
 const STYLE = `${HEAT_STYLE}
 .tiles { grid-template-columns: repeat(auto-fit, minmax(min(100%, 260px), 1fr)); } .tile span { display: block; overflow-wrap: anywhere; }
 .plots.compact { grid-template-columns: repeat(auto-fit, minmax(min(100%, 420px), 1fr)); }
-header code { display: inline-block; }
+header .plots.compact { grid-template-columns: repeat(auto-fit, minmax(250px, 1fr)); } header .plot { padding-left: 10px; --gutter: 48px; }
+header .canvas .limit { justify-content: start; } header code { display: inline-block; }
 details > summary + * { margin-top: 8px; }
 `;
 
@@ -63,7 +64,7 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
     terminal: { footer: failed },
-    page: { about: `capacity of plan ${plan} · ${startedAt}`, style: STYLE },
+    page: { about: `capacity of plan ${plan} · ${startedAt}`, proof: pageProof(shortened), style: STYLE },
     sections: [
       { only: ["terminal", "markdown"], blocks: [{ columns: SUMMARY_COLUMNS, rows: searches.map(summaryRow) }] },
       ...bottlenecks.map(
@@ -109,6 +110,9 @@ function definitionText(thresholds: readonly string[]): string {
   return `The capacity is the highest request rate at which these thresholds hold: ${thresholds.join(", ")}.`;
 }
 
+const CURVES_NOTE =
+  "Each point is a step at a constant rate with the plan's mix. A p99 needs 1,000 requests of its type.";
+
 const SUMMARY_COLUMNS = ["target", "capacity", "missed at", "likely bottleneck", "consistency", "steps"];
 
 function summaryRow(search: Capacity): readonly string[] {
@@ -134,29 +138,23 @@ function failedSteps(searches: readonly Capacity[]): readonly { readonly run: st
 
 function pageSections(result: CapacityResult): readonly ResultSection[] {
   const { searches } = result;
-  const targets = [...new Set(searches.map(({ target }) => target))];
-  const anchorOf = (search: Capacity): string => `search-${searches.indexOf(search) + 1}`;
+  const targets = targetsOf(searches);
   const hasGrid = searches.some(isGridded);
   const cells = groups(searches, ({ cell }) => cellText(cell)).map(
     ([name, own], i) =>
       html`<details><summary>${name}</summary>${latencyCurves(`cell-${i + 1}`, own, targets)}</details>`,
   );
-  const curves = hasGrid ? html`${cells}` : latencyCurves("latency", searches, targets);
   const steps = searches.map(
     (
       search,
     ) => html`<details${hasGrid ? null : html` open`}><summary>${searchName(search)}: ${rateText(search)}</summary>
-<div id="${anchorOf(search)}">${hasGrid ? bottleneckPart(search) : null}${stepTable(search)}</div></details>`,
+<div id="${anchorOf(search, searches)}">${hasGrid ? bottleneckPart(search) : null}${stepTable(search)}</div></details>`,
   );
   const isIndicative = searches.some((search) => search.steps.some(({ latency }) => latency.indicative?.length));
-  const explanation =
-    "Each point is a step at a constant rate with the plan's mix. A p99 needs 1,000 requests of its type.";
   return [
-    { blocks: overview(result) },
-    { title: "Heat maps", blocks: [heatMaps(result, anchorOf)] },
     {
       title: "Latency against throughput",
-      blocks: curves === null ? [] : [{ text: explanation, style: "soft" }, curves],
+      blocks: hasGrid ? [{ text: CURVES_NOTE, style: "soft" }, ...cells] : [],
     },
     { title: "Bottleneck", blocks: hasGrid ? [] : searches.map(bottleneckPart) },
     { title: "Steps", blocks: [...steps, isIndicative ? { text: `${MARK_LEGEND}.`, style: "soft" } : null] },
@@ -164,16 +162,32 @@ function pageSections(result: CapacityResult): readonly ResultSection[] {
   ];
 }
 
-function overview({ outcome, thresholds, searches }: CapacityResult): readonly (Block | null)[] {
+function targetsOf(searches: readonly Capacity[]): readonly string[] {
+  return [...new Set(searches.map(({ target }) => target))];
+}
+
+function anchorOf(search: Capacity, searches: readonly Capacity[]): string {
+  return `search-${searches.indexOf(search) + 1}`;
+}
+
+/** The heat maps of a grid, or else each target's capacity and its curves. */
+function pageProof(result: CapacityResult): readonly (Block | null)[] {
+  const { thresholds, searches } = result;
+  const hasGrid = searches.some(isGridded);
+  const curves = hasGrid ? null : latencyCurves("latency", searches, targetsOf(searches));
   const warnings = new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []));
   return [
-    outcome.status === "PASS" ? null : { text: definitionText(thresholds), style: "soft" },
+    { text: definitionText(thresholds), style: "soft" },
     ...failedSteps(searches).map(({ run, name }) => ({
       text: `The report of the failed step: ${name}`,
       link: `${run}/report.html`,
     })),
     ...[...warnings].map((text) => ({ text, style: "warning" }) as const),
-    searches.some(isGridded) ? null : html`<div class="tiles">${searches.map(tile)}</div>`,
+    hasGrid
+      ? heatMaps(result, (search) => anchorOf(search, searches))
+      : html`<div class="tiles">${searches.map(tile)}</div>`,
+    curves,
+    curves && { text: CURVES_NOTE, style: "soft" },
   ];
 }
 

@@ -5,6 +5,7 @@ import { formatCount, plural } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, ResultSection } from "../../../report/document/result.ts";
 import { dataTable } from "../../../report/document/table.ts";
+import { percent } from "../../../report/plot/scale.ts";
 import type { Coverage, CoverageArea, Unreached } from "../../trials/coverage.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
 import type { SweepProgress } from "../site-sweep.ts";
@@ -29,6 +30,9 @@ const REASONS: Readonly<Record<Unreached["reason"], string>> = {
 
 export const COVERAGE_STYLE = `
 .coverage { columns: 380px; } .coverage .scroll { break-inside: avoid; margin-bottom: 12px; }
+.bars { columns: 280px; column-gap: 32px; margin: 8px 0; padding: 0; font-size: 13px; overflow-wrap: anywhere; }
+.bars li { display: grid; grid-template-columns: 9em 6em 1fr; gap: 8px; align-items: center; padding: 1px 0; break-inside: avoid; }
+.bars i { display: block; height: 10px; border-radius: 2px; background: var(--heat); } .bars span { text-align: right; }
 .states { columns: 300px; } .states, .chains { font-size: 14px; overflow-wrap: anywhere; }
 @media screen and (max-width: 820px) { .coverage .data tr { grid-template-columns: 3fr 2fr 3fr; } .coverage .data .name { grid-column: auto; } }
 `;
@@ -52,12 +56,32 @@ export function coverageSections(
   ];
 }
 
+/** What a hunt without findings has put the store through; null if it planned no fault. */
+export function faultBars(coverage: readonly Coverage[]): Html | null {
+  const faults = rankedIn("fault", coverage);
+  if (faults.length === 0) return null;
+  const most = Math.max(1, ...faults.map(({ planned }) => planned));
+  const bars = faults.map(
+    ({ name, planned, verified }) =>
+      html`<li>${name}<span class="${verified === 0 ? "doubtful" : "soft"}">${formatCount(verified)} of ${formatCount(planned)}</span><i style="width:${percent(verified / most)}"></i></li>`,
+  );
+  return html`<figure><h3>Faults that took effect</h3><figcaption>In how many of the runs that planned them.</figcaption><ul class="bars">${bars}</ul></figure>`;
+}
+
+/** The kinds of one area, the most often verified first. */
+function rankedIn(area: string, coverage: readonly Coverage[]): readonly Coverage[] {
+  return coverage
+    .filter((row) => row.area === area)
+    .sort((a, b) => b.verified - a.verified || a.name.localeCompare(b.name));
+}
+
 function coverageTables(coverage: readonly Coverage[]): Html {
   const tables = Object.entries(VERIFIED).flatMap(([area, heading]) => {
-    const rows = coverage
-      .filter((row) => row.area === area)
-      .sort((a, b) => b.verified - a.verified || a.name.localeCompare(b.name))
-      .map(({ name, planned, verified }) => [name, formatCount(planned), formatCount(verified)]);
+    const rows = rankedIn(area, coverage).map(({ name, planned, verified }) => [
+      name,
+      formatCount(planned),
+      formatCount(verified),
+    ]);
     return rows.length === 0 ? [] : [dataTable([{ title: area, kind: "name" }, "planned", heading], rows)];
   });
   return html`<div class="coverage">${tables}</div>`;

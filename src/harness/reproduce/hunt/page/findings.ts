@@ -18,14 +18,15 @@ import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
-import { HEAD_FINDINGS_MAX } from "../document.ts";
 import { type CauseGroup, isUnknown } from "../groups.ts";
 import type { HuntResult } from "../hunt.ts";
 
 /** The most findings that a section shows in full. */
 export const CARDS_MAX = 30;
 const ROWS_MAX = 200;
+const FINDINGS_EXPANDED = 6;
 const SYMPTOMS_EXPANDED = 4;
+const CAUSE_MAX_LENGTH = 200;
 const TEXT_MAX_LENGTH = 1000;
 const PLAN_MAX_LENGTH = 10_000;
 
@@ -53,23 +54,22 @@ export function findingSections(
       ? "Nothing was waived."
       : "These did not fail the hunt, but a bug can hide among them.";
   return [
-    {
-      title: "All findings",
-      blocks: groups.length <= HEAD_FINDINGS_MAX ? [] : [overview(redact(groups.slice(0, ROWS_MAX)), plans)],
-    },
-    { title: "Unknown findings", blocks: unknown.length === 0 ? ["None."] : cards(unknown) },
+    { title: "Unknown findings", blocks: cards(unknown) },
     { title: "Known bugs", blocks: cards(known) },
     { title: "Waived", blocks: [caution, waiverTable(outcome), ...cards(waived)] },
   ];
 }
 
-function overview(groups: readonly CauseGroup[], plans: number): Html {
-  const rows = groups.map((group) => [
-    html`<a href="#${anchorOf(group)}">${clip(group.match?.isAffected ? group.match.summary : group.cause, TEXT_MAX_LENGTH)}</a>`,
-    statusOf(group),
+/** A row for each finding, which links to its evidence; null if there is none. */
+export function findingsTable({ groups, plans }: HuntResult): Html | null {
+  if (groups.length === 0) return null;
+  const rows = redact(groups.slice(0, ROWS_MAX)).map((group) => [
+    html`<a href="#${anchorOf(group)}">${clip(group.match?.isAffected ? group.match.summary : group.cause, CAUSE_MAX_LENGTH)}</a>`,
+    isUnknown(group) ? html`<b class="worse">${statusOf(group)}</b>` : statusOf(group),
     `${formatCount(group.count)} of ${formatCount(plans)}`,
   ]);
-  return dataTable([{ title: "cause", kind: "text" }, { title: "status", kind: "text" }, "runs"], rows);
+  const columns = [{ title: "finding", kind: "text" }, { title: "status", kind: "text" }, "runs"] as const;
+  return folded(rows, FINDINGS_EXPANDED, "findings", (some) => dataTable(columns, some));
 }
 
 function anchorOf({ cause }: CauseGroup): string {

@@ -10,8 +10,8 @@ import { HUNT_FILES, type HuntSummary } from "../../../stored/hunt-files.ts";
 import { unreachedIn } from "../../trials/coverage.ts";
 import { huntTitle } from "../document.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
-import { COVERAGE_STYLE, coverageSections } from "./coverage.ts";
-import { type FindingContext, findingSections } from "./findings.ts";
+import { COVERAGE_STYLE, coverageSections, faultBars } from "./coverage.ts";
+import { type FindingContext, findingSections, findingsTable } from "./findings.ts";
 
 /** Rendering stalls the runs that share this process, so only a new finding refreshes the page sooner. */
 const REFRESH_MS = 60_000;
@@ -67,7 +67,11 @@ export class HuntPage {
     const page: ResultDocument = {
       ...document,
       command,
-      page: { about: `hunt on ${target}, ${startedAt}, ${took}`, style: INCIDENT_STYLE + COVERAGE_STYLE },
+      page: {
+        about: `hunt on ${target}, ${startedAt}, ${took}`,
+        proof: [findingsTable(result) ?? faultBars(result.coverage), ...(document.page?.proof ?? [])],
+        style: INCIDENT_STYLE + COVERAGE_STYLE,
+      },
       sections: [
         ...document.sections,
         ...findingSections(result, outcome, this.#options),

@@ -1,10 +1,15 @@
-/** Chooses the chart that shows why a run missed a threshold. */
+/** Chooses the charts that a run's page opens on: that of a missed threshold, or those that sum up a pass. */
 import { measureOf } from "../../metrics/measures.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { sourceName } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { keysOf } from "../plot/draw.ts";
 import type { Plot } from "../plot/model.ts";
+
+const GROWTH = /-(growth|rise)$/;
+const SUMMARY_IDS = ["throughput", "throughput-closed", "latency-p50", "latency"];
+const SUMMARY_PLOTS_MAX = 3;
+const SUMMARY_HEIGHT = 190;
 
 /** By the quantity that a measure is about, whether it takes its level or its growth. */
 const PLOT_IDS: ReadonlyMap<string, string> = new Map([
@@ -34,10 +39,24 @@ export function missedPlot({ outcome, thresholds = [] }: Verdict, plots: readonl
   return find(id) ?? (id === "watch-lag" ? find("watch-latency") : undefined);
 }
 
+/** Whether the run is a soak test, whose question is what grew. */
+export function limitsGrowth({ thresholds = [] }: Verdict): boolean {
+  return thresholds.some(({ figure }) => GROWTH.test(figure));
+}
+
+/** Copies of `plots` for one row: the quantities whose growth has a threshold, then throughput and latency. */
+export function summaryPlots({ thresholds = [] }: Verdict, plots: readonly Plot[]): readonly Plot[] {
+  const growing = thresholds.flatMap(({ figure }) => (GROWTH.test(figure) ? plotIdOf(standardName(figure)) : []));
+  return [...new Set([...growing, ...SUMMARY_IDS])]
+    .flatMap((id) => plots.filter((plot) => plot.id === id && keysOf(plot).length > 0))
+    .slice(0, SUMMARY_PLOTS_MAX)
+    .map(({ caption: _, ...plot }) => ({ ...plot, id: `summary-${plot.id}`, height: SUMMARY_HEIGHT }));
+}
+
 function plotIdOf(metric: string): string | undefined {
   const { what, place, measure = "" } = splitMetricName(metric) ?? {};
   if (what === "harness") return "harness-memory";
   if (what === "watch-lag" || (what === "watch" && place === "hit")) return "watch-lag";
   if (what === "watch") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";
-  return PLOT_IDS.get(measure.replace(/-(growth|rise)$/, "")) ?? (measureOf(metric)?.isLatency ? "latency" : undefined);
+  return PLOT_IDS.get(measure.replace(GROWTH, "")) ?? (measureOf(metric)?.isLatency ? "latency" : undefined);
 }

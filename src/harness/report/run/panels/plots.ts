@@ -1,0 +1,118 @@
+/** The small charts of each read mode, the writes and the watches, with a line for each side of the faults. */
+
+import { sum } from "../../../../base/sum.ts";
+import type { OperationClass } from "../../../model/operations.ts";
+import type { Successes, TimeBucket, Timeline } from "../../../model/samples.ts";
+import type { LinePlot, PlotSeries } from "../../plot/model.ts";
+import { rounded } from "../request-plots.ts";
+import type { MemberGroup } from "./groups.ts";
+
+/** More points than this in a narrow chart would show only the randomness of arrivals. */
+const POINTS_MAX = 48;
+const USUAL_QUANTILE = 0.85;
+const HEADROOM = 1.3;
+const SMALL = { kind: "lines", height: 88 } as const;
+
+/** The throughput and the latency of one class. A rate is per member, so that healthy sides of any size coincide. */
+export function classPlots(
+  name: OperationClass,
+  timeline: Timeline,
+  groups: readonly MemberGroup[],
+): readonly LinePlot[] {
+  const sent = timeline.buckets.filter(({ classes }) => classes[name] !== undefined);
+  const totalOf = (field: keyof Successes, slice: Slice, members: readonly string[]): number => {
+    const indexes = members.map((member) => timeline.members.indexOf(member));
+    return sum(
+      slice.buckets.flatMap(({ completed }) => indexes.map((i) => completed?.successes?.[name]?.[i]?.[field] ?? 0)),
+    );
+  };
+  const loaded = among(timeline.members, groups);
+  const rates = linesOf(sent, loaded, (slice, members) => rateOf(totalOf("ok", slice, members), slice, members));
+  const latencies = linesOf(sent, loaded, (slice, members) => {
+    const ok = totalOf("ok", slice, members);
+    return ok === 0 ? null : totalOf("totalNs", slice, members) / ok;
+  });
+  return [
+    ratePlot(`${name}-rate`, "successes per member", rates),
+    { ...SMALL, id: `${name}-mean`, title: "mean latency", unit: "ns", log: true, series: latencies },
+  ];
+}
+
+/** The rate of events and the watchers' lag. */
+export function deliveryPlots({ buckets }: Timeline, groups: readonly MemberGroup[]): readonly LinePlot[] {
+  const watched = among(Object.keys(buckets[0]?.watch ?? {}), groups);
+  const valuesOf = (field: "ok" | "lagP99Ns", slice: Slice, members: readonly string[]): readonly number[] =>
+    slice.buckets.flatMap(({ watch }) => members.flatMap((member) => watch?.[member]?.[field] ?? []));
+  const rates = linesOf(buckets, watched, (slice, members) =>
+    rateOf(sum(valuesOf("ok", slice, members)), slice, members),
+  );
+  const lags = linesOf(buckets, watched, (slice, members) => {
+    const lagsNs = valuesOf("lagP99Ns", slice, members);
+    return lagsNs.length === 0 ? null : Math.max(...lagsNs);
+  });
+  return [
+    ratePlot("delivery-rate", "events per member", rates),
+    { ...SMALL, id: "delivery-lag", title: "highest p99 lag", unit: "ns", series: lags },
+  ];
+}
+
+/** A backlog ends in a burst of many times the usual rate. On an axis that held it, an outage would be a slight dip. */
+function ratePlot(id: string, title: string, series: readonly PlotSeries[]): LinePlot {
+  const rates = series.flatMap(({ points }) => points.flatMap(([, rate]) => rate || [])).sort((a, b) => a - b);
+  const usual = rates[Math.floor(USUAL_QUANTILE * rates.length)] ?? 0;
+  return { ...SMALL, id, title, unit: "per-second", series, ceiling: HEADROOM * usual };
+}
+
+/** A member without clients would lower its side's rate, or look unavailable. */
+function among(used: readonly string[], groups: readonly MemberGroup[]): readonly MemberGroup[] {
+  return groups.map((group) => ({
+    ...group,
+    membersAt: (ns) => group.membersAt(ns).filter((member) => used.includes(member)),
+  }));
+}
+
+/** Adjacent buckets of one phase, which make one point. */
+interface Slice {
+  readonly startNs: number;
+  endNs: number;
+  readonly buckets: TimeBucket[];
+}
+
+function rateOf(count: number, { startNs, endNs }: Slice, members: readonly string[]): number {
+  return (count * 1e9) / (endNs - startNs) / members.length;
+}
+
+function linesOf(
+  buckets: readonly TimeBucket[],
+  groups: readonly MemberGroup[],
+  measure: (slice: Slice, members: readonly string[]) => number | null,
+): readonly PlotSeries[] {
+  const slices = slicesOf(buckets);
+  return groups.map(({ label, colour, membersAt }) => ({
+    label,
+    colour,
+    points: slices.flatMap((slice, i) => {
+      const { startNs, endNs } = slice;
+      const middleNs = Math.round((startNs + endNs) / 2);
+      const members = membersAt(middleNs);
+      const value = members.length === 0 ? null : measure(slice, members);
+      const point = [middleNs, value === null ? null : rounded(value)] as const;
+      const follows = i === 0 || slices[i - 1]?.endNs === startNs;
+      return follows ? [point] : [[startNs, null] as const, point];
+    }),
+  }));
+}
+
+function slicesOf(buckets: readonly TimeBucket[]): readonly Slice[] {
+  const size = Math.ceil(buckets.length / POINTS_MAX);
+  const slices: Slice[] = [];
+  for (const bucket of buckets) {
+    const { startNs, endNs, phase } = bucket;
+    const last = slices.at(-1);
+    if (last?.endNs === startNs && last.buckets[0]?.phase === phase && last.buckets.length < size) {
+      last.buckets.push(bucket);
+      last.endNs = endNs;
+    } else slices.push({ startNs, endNs, buckets: [bucket] });
+  }
+  return slices;
+}

@@ -1,0 +1,104 @@
+/** In Chromium, every kind of page shows its verdict and the picture or table that proves it without scrolling. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
+import { resultPage } from "../../../src/harness/report/document/page.ts";
+import { writePair } from "../../../src/harness/report/pair/write.ts";
+import { writeReport } from "../../../src/harness/report/run/write.ts";
+import { SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
+import { RESULTS } from "../../commands/golden/results.ts";
+import { VERDICTS } from "../../commands/golden/screens.ts";
+import { chromiumPath, Page } from "../../support/chromium.ts";
+import { CRASH, documentOf, failed, PASSED, pageIn, resultOf } from "../reproduce/hunt/pages.ts";
+import { generatedHistory } from "./dashboard/generated.ts";
+import { fitsItsWindow, NO_BROWSER } from "./in-browser.ts";
+import { folderOf } from "./pages.ts";
+import { partitionedRun, withSides } from "./partitioned-run.ts";
+
+const LAPTOP = { width: 1366, height: 768, dark: false };
+const PHONE = { width: 400, height: 800, dark: true };
+const RUN = withSides(partitionedRun([]));
+
+const folder = mkdtempSync(join(tmpdir(), "faultline-first-screen-"));
+after(() => rmSync(folder, { recursive: true, force: true }));
+
+function runFolder(title: string): Promise<string> {
+  return folderOf({ ...RUN, verdict: VERDICTS[title] ?? assert.fail(title) });
+}
+
+async function run(title: string): Promise<string> {
+  return writeReport(await runFolder(title));
+}
+
+/** The page of a command's first golden result, or of the one with this title. */
+async function result(command: string, title?: string): Promise<string> {
+  const cases = RESULTS[command] ?? {};
+  const create = (title === undefined ? Object.values(cases)[0] : cases[title]) ?? assert.fail(command);
+  const file = join(folder, `${command}.html`);
+  writeFileSync(file, await resultPage(await create()));
+  return file;
+}
+
+async function hunt(findings: number): Promise<string> {
+  const found = resultOf(PASSED, ...Array.from({ length: findings }, (_, i) => failed(`cause ${i}`, [CRASH])));
+  const { report } = await pageIn("first-screen").save(found, documentOf(found));
+  return report ?? assert.fail("no report");
+}
+
+/** The first days of a history that fails in its last three. */
+async function dashboard(days: number): Promise<string> {
+  const history = generatedHistory({ length: 60, plans: 3, metrics: 6, seed: 7, failures: 0 }).slice(0, days);
+  writeFileSync(join(folder, SUITE_HISTORY_FILE), history.map((one) => `${JSON.stringify(one)}\n`).join(""));
+  return writeDashboard(folder);
+}
+
+const PAGES: readonly (readonly [title: string, proof: string, write: () => Promise<string>])[] = [
+  ["a pass", ".panels", () => run("a pass")],
+  ["the example", ".plots", async () => "reports/example/report.html"],
+  ["a violation", ".proof", () => run("a violation")],
+  ["a missed threshold", "#missed", () => run("a missed threshold")],
+  ["an inconclusive run", "#lanes", () => run("an unverified fault")],
+  ["two runs", ".plots", async () => writePair(await runFolder("a pass"), await runFolder("a pass"))],
+  ["a hunt with findings", "table", () => hunt(20)],
+  ["a hunt without any", ".bars", () => hunt(0)],
+  ["the dashboard of a pass", ".charts", () => dashboard(45)],
+  ["the dashboard of a failure", ".charts", () => dashboard(60)],
+  ["--vary", ".chart", () => result("run-vary")],
+  ["compare", "table", () => result("compare")],
+  ["bisect", "table", () => result("bisect")],
+  ["conformance", "table", () => result("conformance", "a store and its mutant")],
+  ["bench capacity", ".plots", () => result("bench-capacity")],
+  ["bench read-modes", "table", () => result("bench-read-modes")],
+];
+
+/** Evaluates to the texts of the legends, marks and ticks that cover one another. */
+const OVERLAPPING = `[...document.querySelectorAll(".legend > span, header :is(.keys li, .labels > span, .x > span)")]
+  .map((one) => ({ text: one.innerText, box: one.getBoundingClientRect() }))
+  .filter(({ box: a }, _, all) => all.some(({ box: b }) =>
+    a !== b && a.left < b.right - 1 && b.left < a.right - 1 && Math.abs(a.top - b.top) < 8))
+  .map(({ text }) => text)`;
+
+test("a page opens on its verdict and its proof", { skip: NO_BROWSER }, async (t) => {
+  const page = new Page(chromiumPath() as string);
+  t.after(() => page.close());
+  for (const [title, proof, write] of PAGES)
+    await t.test(title, async () => {
+      const url = pathToFileURL(await write()).href;
+      await page.open(url, LAPTOP);
+      await page.until("!document.querySelector('script') || document.querySelector('.scripted')");
+      for (const selector of [".badge", "h1", proof]) {
+        const bottom = Number(
+          await page.evaluate(`document.querySelector("header ${selector}")?.getBoundingClientRect().bottom`),
+        );
+        assert.ok(bottom > 0 && bottom <= LAPTOP.height, `${selector} ends at ${bottom}`);
+      }
+      assert.deepEqual(await page.evaluate(OVERLAPPING), []);
+      await page.open(url, PHONE);
+      await fitsItsWindow(page);
+    });
+  assert.deepEqual(page.errors, []);
+});
