@@ -1,5 +1,6 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
 import { addCoverage, coverageText } from "../model/coverage.ts";
+import { plural } from "../model/format.ts";
 import { type Evidence, failuresIn, statusOf } from "../model/outcome.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
@@ -81,4 +82,14 @@ function mergePair(first: Evidence, later: Evidence): Evidence {
     ...(failures.length > 0 && { failures }),
     ...(first.waived && { waived: { ...first.waived, count } }),
   };
+}
+
+/** Puts before one run's summary how many runs had such a result. The others may concern another fault or member. */
+export function withRunCount(summary: string, count: number, total: number): string {
+  return `In ${count} of ${plural(total, "run")}${count > 1 ? ", for example" : ""}: ${summary}`;
+}
+
+/** Undoes `withRunCount`, for a line that has a count of its own. */
+export function withoutRunCount(summary: string): string {
+  return summary.replace(/^In \d+ of [\d,]+ runs?(?:, for example)?: /, "");
 }

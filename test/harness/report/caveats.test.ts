@@ -1,5 +1,7 @@
 /** Tests that a result says its caveats once, on one line, and keeps their details and its stored texts. */
 import assert from "node:assert/strict";
+import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
+import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
@@ -102,5 +104,18 @@ test("a waiver names the first results that it waived, and counts the others", (
   );
   assert.deepEqual(waivedLines(decideOutcome([], evidence)), [
     "Waived: a worse or undecided metric that is not a gate: a; b; c; and 2 more (too few samples)",
+  ]);
+});
+
+test("several waivers of a series keep to the first clauses of what they name", () => {
+  const errors = "198 of 201 put requests failed in steady, where the plan provokes or allows that";
+  const evidence = [
+    waive("planned-errors", { subject: "liveness", kind: "liveness", summary: errors }),
+    waive("partial-run", { subject: "run", kind: "inconclusive", cause: "fault-unverified", summary: "kill had no effect" }),
+  ];
+  const series = summarizeSeries(evaluateSeries("generated-plans", [{ evidence }, { evidence }]));
+  assert.deepEqual(waivedLines(decideOutcome([], series)), [
+    "Waived: a fault or a check that a run did not exercise: kill had no effect (2 times)",
+    "Waived: errors that the plan provokes or allows: 198 of 201 put requests failed in steady (2 times)",
   ]);
 });

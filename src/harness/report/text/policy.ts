@@ -1,6 +1,7 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 
 import { addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
+import { withoutRunCount } from "../../policy/series.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
@@ -14,22 +15,24 @@ const NAMES_MAX = 3;
 /** A run that ends for one of these causes skips its remaining load and its final reads. */
 const EARLY_ENDS: readonly DoubtCause[] = ["near-quota", "ended-early", "preload-failed"];
 const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to-check", "too-few-samples"];
-const NAMES_MAX_CHARACTERS = 160;
+/** The characters for what a waiver names. A hunt has many waivers, which must leave the screen to its findings. */
+const NAMES_ROOM = { alone: 160, amongOthers: 75 } as const;
 
 /** A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 times)". */
 export function waivedLines(outcome: Outcome): readonly string[] {
   // What faults explain is shown as a share.
   const counted = (outcome.waived ?? []).filter(({ by }) => by !== "explained-by-fault");
+  const room = counted.length === 1 ? NAMES_ROOM.alone : NAMES_ROOM.amongOthers;
   return counted.map(({ by, count }) => {
     const waiver = WAIVERS[by];
     const evidence = evidenceOf(outcome).filter(({ waived }) => waived?.by === by);
-    const names = [...new Set(evidence.map((one) => waivedName(one, waiver)))];
+    const names = [...new Set(evidence.map((one) => firstClauses(waivedName(one, waiver), room)))];
     const remarks = [
       ...(evidence.every(({ cause }) => cause === "too-few-samples") ? ["too few samples"] : []),
       ...(count > names.length ? [`${formatCount(count)} times`] : []),
     ];
     const end = remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
-    return `Waived: ${waiver.shown}: ${namesText(names)}${end}`;
+    return `Waived: ${waiver.shown}: ${namesText(names, room)}${end}`;
   });
 }
 
@@ -37,13 +40,19 @@ export function waivedLines(outcome: Outcome): readonly string[] {
 function waivedName(evidence: Evidence, { isQuoted }: Waiver): string {
   const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? shownSummary(evidence) : evidence.subject;
   // A secret that was cut could no longer be redacted.
-  const line = besideStatus("INCONCLUSIVE", redact(name)).replaceAll("\n", " ").replace(/\.$/, "");
-  return clip(line, NAMES_MAX_CHARACTERS);
+  return besideStatus("INCONCLUSIVE", withoutRunCount(redact(name))).replaceAll("\n", " ").replace(/\.$/, "");
+}
+
+/** Cuts a text that is too long after a clause, unless that would leave too little. */
+function firstClauses(text: string, room: number): string {
+  if (text.length <= room) return text;
+  const end = Math.max(text.lastIndexOf(", ", room), text.lastIndexOf(": ", room));
+  return end > room / 2 ? text.slice(0, end) : clip(text, room);
 }
 
 /** The first names that fit, and the number of the others. */
-function namesText(names: readonly string[]): string {
-  const fits = (count: number): boolean => names.slice(0, count).join("").length <= NAMES_MAX_CHARACTERS;
+function namesText(names: readonly string[], room: number): string {
+  const fits = (count: number): boolean => names.slice(0, count).join("").length <= room;
   const shown = names.slice(0, NAMES_MAX).filter((_, i) => i === 0 || fits(i + 1));
   const others = names.length - shown.length;
   return [...shown, ...(others === 0 ? [] : [`and ${formatCount(others)} more`])].join("; ");

@@ -1,7 +1,6 @@
 /** Keeps the evidence of a series that may last for days, in space that does not grow with each run. */
-import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun } from "../../policy/series.ts";
+import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun, withRunCount } from "../../policy/series.ts";
 
 /** Counts the runs that ended alike, and keeps the texts of the first. */
 export class RunTally {
@@ -28,8 +27,6 @@ export function summarizeSeries({ runs, total }: EvaluatedSeries): readonly Evid
     const count = runs
       .filter(({ evidence }) => evidence.map(evidenceKey).includes(evidenceKey(merged)))
       .reduce((sum, { times = 1 }) => sum + times, 0);
-    // The text is that of one run. The others may concern another fault or member.
-    const qualifier = count > 1 ? ", for example" : "";
-    return { ...merged, summary: `In ${count} of ${plural(total, "run")}${qualifier}: ${merged.summary}` };
+    return { ...merged, summary: withRunCount(merged.summary, count, total) };
   });
 }
