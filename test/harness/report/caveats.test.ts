@@ -1,20 +1,21 @@
 /** Tests that a result says its caveats once, on one line, and keeps their details and its stored texts. */
 import assert from "node:assert/strict";
-import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
-import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
 import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
 import { decideOutcome, evidenceOfPart, headlineOf } from "../../../src/harness/model/outcome.ts";
+import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { headOf } from "../../../src/harness/report/document/head.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
+import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
 import { caveatLine, valueCaveats } from "../../../src/harness/report/text/caveats.ts";
 import { waivedLines } from "../../../src/harness/report/text/policy.ts";
 import { suiteCaveats } from "../../../src/harness/report/text/suite-caveats.ts";
+import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { verdictOf } from "../reproduce/failures.ts";
@@ -52,6 +53,16 @@ test("a missed threshold has a short headline, and every output keeps the detail
     assert.equal(output.match(/Caveat:/g)?.length, 1);
     assert.ok(output.includes(`${stalled}.`) && output.includes("for more, use put.run.p50."));
   }
+});
+
+test("a run's page has the line in its header, and the details apart from it", () => {
+  const run = partitionedRun([]);
+  const environment = { ...run.samples.environment, ...storageEnvironment("tmpfs", null) };
+  const samples = { ...run.samples, environment };
+  const { header, caveats } = firstScreen({ ...run, samples, verdict: QUALIFIED }, { figure: null });
+  assert.match(header.markup, /Caveat: A disk would be slower.*the host stalled/);
+  assert.doesNotMatch(header.markup, /tmpfs|need not be the cause/);
+  assert.match(caveats.markup, /tmpfs.*need not be the cause/s);
 });
 
 test("a series moves the caveats of its runs' thresholds to its own line", () => {
@@ -111,7 +122,12 @@ test("several waivers of a series keep to the first clauses of what they name", 
   const errors = "198 of 201 put requests failed in steady, where the plan provokes or allows that";
   const evidence = [
     waive("planned-errors", { subject: "liveness", kind: "liveness", summary: errors }),
-    waive("partial-run", { subject: "run", kind: "inconclusive", cause: "fault-unverified", summary: "kill had no effect" }),
+    waive("partial-run", {
+      subject: "run",
+      kind: "inconclusive",
+      cause: "fault-unverified",
+      summary: "kill had no effect",
+    }),
   ];
   const series = summarizeSeries(evaluateSeries("generated-plans", [{ evidence }, { evidence }]));
   assert.deepEqual(waivedLines(decideOutcome([], series)), [

@@ -450,7 +450,7 @@ describe("a suite", () => {
       ["trial on ts", "noisy node"],
     );
     assert.equal(baselineBlocks(baselineRows(shownStandings(suiteRun, [])), 10)[0].rows[0][1], "~900 ms");
-    assert.match(readFileSync(join(reportsDir, "index.html"), "utf8"), /noisy host: its metrics are left out/);
+    assert.match(readFileSync(join(reportsDir, "index.html"), "utf8"), /shared node: its metrics are left out/);
     assert.match((await runSuite(TIMED, () => p99(5e6), { reportsDir })).suiteRun.headline, /no baseline yet/);
     assert.equal((await runSuite(TIMED, () => p99(9e8), { reportsDir, sharesNodes: true })).suiteRun.exitCode, 0);
     assert.equal((await runSuite(TIMED, () => p99(6e6), { reportsDir })).suiteRun.exitCode, 1);

@@ -63,7 +63,7 @@ function titleOf({ target, step }: Located): string {
 }
 
 function causeOf({ versions, host }: TrendChange): string {
-  if (host?.isCause === true) return `noisy host: its ${host.probe} probe changed too`;
+  if (host?.isCause === true) return `host speed changed: its ${host.probe} probe changed too`;
   return versions === null ? "no version change" : `between ${versions.before} and ${versions.after}`;
 }
 

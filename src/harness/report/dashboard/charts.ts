@@ -91,7 +91,7 @@ function trendChart(
   const days = points.map(dayOf).sort((a, b) => a - b);
   const [first, last] = [days[0] ?? 0, days.at(-1) ?? 0];
   const margin = MARGIN * (last - first) || 1;
-  // A noisy host moves every line at once.
+  // A change of the host's speed moves every line at once.
   const steps = new Map(lines.flatMap(stepMarks).map((mark) => [`${mark.at} ${mark.label}`, mark]));
   const marks = [...editMarks(trend.metric.name, lines), ...steps.values(), ...ownMarks];
   const labels = new Map<number, string>();
@@ -119,7 +119,7 @@ function trendChart(
       points: pointsOf(line),
     })),
     halos: {
-      label: "noisy host",
+      label: "host speed",
       colour: "var(--unknown)",
       points: lines
         .flatMap((line) => line.points.slice(-DOTS_MAX))
@@ -162,7 +162,7 @@ function editMarks(metric: string, lines: readonly TrendLine[]): readonly Mark[]
 function stepMarks({ target, steps }: TrendLine): readonly Mark[] {
   return steps.map((step) => {
     const at = between(step.last, step.first);
-    if (step.host?.isCause === true) return { at, kind: "note", label: "noisy host" };
+    if (step.host?.isCause === true) return { at, kind: "note", label: "host speed" };
     const label = `${formatChange(step.after / step.before)} ${target}${labelNote(step.first.suiteRun.label)}`;
     return { at, kind: step.state === "open" ? "alert" : "note", label: `${label}${stateNote(step)}` };
   });

@@ -74,5 +74,5 @@ function dayHeading(suiteRun: SuiteRun): Html {
   const noise = noiseOf(suiteRun);
   return noise === ""
     ? html`<th scope="col">${day}</th>`
-    : html`<th scope="col" class="off" title="noisy host: ${noise}">${day}</th>`;
+    : html`<th scope="col" class="off" title="${noise}">${day}</th>`;
 }

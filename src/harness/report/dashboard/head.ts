@@ -20,10 +20,11 @@ import {
 } from "../text/regression.ts";
 import { reworded } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
+import { suiteCaveats } from "../text/suite-caveats.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
 import { type OpenRegression, regressionSubject, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakText } from "./table.ts";
-import { countsOf, dayOf, durationOf, hostNoiseText, labelledTimeOf } from "./text.ts";
+import { countsOf, dayOf, durationOf, labelledTimeOf } from "./text.ts";
 
 /** A longer sentence would push the next step off a phone's screen. */
 const SENTENCE_MAX = 180;
@@ -97,14 +98,13 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
 
 /** `chart` is that of the lead's regression. It is beside the text, and on a narrow screen below it. */
 export function suiteHead({ sentence, proof, next }: Lead, { latest, open }: SuiteStanding, chart: Html | null): Html {
-  const noise = hostNoiseText(latest);
   const regressions = open.length === 0 ? "" : `; ${plural(open.length, "open regression")}`;
   const source = {
     outcome: outcomeOf(latest),
     headline: clip(sentence, SENTENCE_MAX),
     // The cards below the head show the evidence.
     evidence: [],
-    warnings: noise === "" ? [] : [`Noisy host: ${noise}. The metrics of this run are less reliable.`],
+    caveats: suiteCaveats(latest),
     next,
     page: { about: `${latest.suite} · ${labelledTimeOf(latest)}` },
   };

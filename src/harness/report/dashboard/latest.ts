@@ -3,8 +3,10 @@
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
+import { caveatDetails } from "../text/caveats.ts";
 import { UNCHECKED_SUBJECT } from "../text/regression.ts";
-import { reworded } from "../text/rewording.ts";
+import { inPlainTerms, reworded } from "../text/rewording.ts";
+import { isSuiteCaveat, suiteCaveats } from "../text/suite-caveats.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -39,7 +41,8 @@ export function latestSuiteRun(
       .filter((row) => row !== lead.row && row.runs[0]?.outcome === outcome)
       .map((row) => runCard(row, suiteRuns, links));
   const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
-  const findings = findingsOf(standing);
+  const findings = findingsOf(standing).filter((one) => !isSuiteCaveat(one));
+  const caveats = caveatDetails(suiteCaveats(standing.latest));
   const reasons = findings.filter(({ kind }) => kind !== "warning");
   const notes = findings.filter((one) => one.kind === "warning" && !isActionable(one));
   const chart = lead.regression === undefined ? null : charts.draw(lead.regression);
@@ -48,7 +51,8 @@ ${suiteHead(lead, standing, chart)}${chart === null ? charts.overview : null}
 ${reasons.map(findingCard)}${cardsOf("failed")}${regressionsCard(standing, charts.idOf)}${cardsOf("inconclusive")}
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
-${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</summary>${notes.map(({ subject, summary }) => html`<p>${subject}: ${summary}</p>`)}</details>`}
+${caveats.length === 0 ? null : html`<details><summary>Caveats</summary>${caveats.map((text) => html`<p>${text}</p>`)}</details>`}
+${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</summary>${notes.map(({ subject, summary }) => html`<p>${subject}: ${inPlainTerms(summary)}</p>`)}</details>`}
 </header>
 `;
 }

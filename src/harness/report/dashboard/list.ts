@@ -2,6 +2,7 @@
 import { headlineOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
+import { inPlainTerms } from "../text/rewording.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { countsOf, durationOf, labelledTimeOf, noiseOf, suiteRunBadge } from "./text.ts";
 
@@ -30,10 +31,13 @@ ${older.length === 0 ? null : html`<details><summary>${older.length} earlier sui
 
 /** The optional end tag is left out, because a page has hundreds of items. */
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
+  const headline = suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "");
   const noise = noiseOf(suiteRun);
-  return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; noisy host: ${noise}`}</span>
-${suiteRun.exitCode === 0 ? null : html`<p>${suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "")}</p>`}${failed.map(
-  (run) => html`<p>${runSubject(run)}: ${run.headline} ${reportLink(run, links)}</p><pre>${run.command}</pre>
+  return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; ${noise}`}</span>
+${suiteRun.exitCode === 0 ? null : html`<p>${inPlainTerms(headline)}</p>`}${failed.map(
+  (
+    run,
+  ) => html`<p>${runSubject(run)}: ${inPlainTerms(run.headline)} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,
 )}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}${retriedRuns(suiteRun, links)}`;
 }

@@ -72,12 +72,12 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const metricsNote =
     trends.length === 0
       ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
-      : "A red line marks an open regression. A dashed one marks a past regression, an improvement, a noisy host or an edit of the plan. A recent point has a halo if it was measured on a noisy host.";
+      : "A red line marks an open regression. A dashed one marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
   const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
 ${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
-<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>noisy host</span></p>
+<p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>host speed changed, or shared node</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}

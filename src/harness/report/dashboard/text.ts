@@ -84,8 +84,10 @@ export function hostNoiseText(suiteRun: SuiteRun): string {
   ].join("; ");
 }
 
-/** Why a suite run's metrics are less reliable: a noisy node of a fan-out, or a noisy host. Empty if they are not. */
+/** Why a suite run's metrics are less reliable: a shared node, or the host's speed. Empty if they are not. */
 export function noiseOf(suiteRun: SuiteRun): string {
-  const isNoisy = suiteRun.runs.some(({ noisyFigures }) => noisyFigures !== undefined);
-  return isNoisy ? "its metrics are left out" : hostNoiseText(suiteRun);
+  if (suiteRun.runs.some(({ noisyFigures }) => noisyFigures !== undefined))
+    return "shared node: its metrics are left out";
+  const change = hostNoiseText(suiteRun);
+  return change === "" ? "" : `host speed changed: ${change}`;
 }

@@ -13,6 +13,7 @@ import { stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { pathText } from "../text/method.ts";
+import { reworded } from "../text/rewording.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } from "./metrics.ts";
@@ -103,7 +104,7 @@ function buildOf({ samples: { environment } }: PairedRun): string {
 function runCard({ letter, verdict, samples }: PairedRun): Html {
   const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
   return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${formatTarget(samples.environment.target)}</h2>
-<p>${statusBadge(verdict.outcome.status)} ${verdict.headline}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
+<p>${statusBadge(verdict.outcome.status)} ${reworded(verdict.headline, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
 `;
 }
 

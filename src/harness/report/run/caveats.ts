@@ -7,10 +7,13 @@ import { indicativeText } from "../text/indicative.ts";
 import { limitCaveats, limitsOf } from "../text/limit.ts";
 
 export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[] {
-  // Beside a violation or a crash, a doubt about speed would read as a doubt about the failure.
-  const isBroken = verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash");
-  const ofSpeed = isBroken ? [] : [...limitCaveats(limitsOf(samples)), ...lateCaveats(samples)];
+  const ofSpeed = isBroken(verdict) ? [] : [...limitCaveats(limitsOf(samples)), ...lateCaveats(samples)];
   return [...ofSpeed, ...environmentCaveats(samples.environment.warnings), ...checkCaveats(verdict)];
+}
+
+/** Beside a violation or a crash, a caveat on speed would read as a doubt about the failure. */
+export function isBroken({ outcome }: Verdict): boolean {
+  return outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash");
 }
 
 /** What the checks had to leave out. */

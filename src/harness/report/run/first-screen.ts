@@ -10,9 +10,11 @@ import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { pathText } from "../text/method.ts";
+import { briefText, inPlainTerms } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
 import { environmentRemarks } from "../text/warnings.ts";
+import { runCaveats } from "./caveats.ts";
 import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
 /** A longer headline is set smaller, so that it leaves room for the figure. */
@@ -38,6 +40,8 @@ interface FirstScreen {
   readonly header: Html;
   /** The reasons and warnings that neither the header nor the tables of checks and thresholds have. */
   readonly rest: Html | null;
+  /** The details of the header's line of caveats. */
+  readonly caveats: Html | null;
 }
 
 export function firstScreen(
@@ -54,17 +58,19 @@ export function firstScreen(
     headline: headlineOf(verdict),
     proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
     warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples).warnings],
+    caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
       about: `${samples.run} · ${formatTarget(samples.environment.target)}, ${pathText(samples.environment)} · ${samples.startedAt}`,
     },
   };
-  const { reasons, rest: omitted } = headOf(head);
+  const { reasons, rest: omitted, caveatDetails } = headOf(head);
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
   const unsaid = outcome.reasons
     .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
     .flatMap(({ kind, summary, details = [] }) =>
       [besideStatus(statusOf(kind), summary), ...details]
+        .map(inPlainTerms)
         .filter((text) => !said.includes(text))
         .map((text) => html`<p class="cause">${statusBadge(statusOf(kind))} ${text}</p>`),
     );
@@ -78,6 +84,7 @@ export function firstScreen(
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
     rest: rest.length === 0 ? null : html`${rest}`,
+    caveats: caveatDetails.length === 0 ? null : html`${caveatDetails.map((text) => html`<p>${text}</p>`)}`,
   };
 }
 
@@ -85,7 +92,7 @@ export function firstScreen(
 function headlineOf({ outcome, headline }: Verdict): string {
   const [first, ...others] = outcome.reasons.filter(({ kind }) => isFailure(kind));
   const threshold = first === undefined ? null : sourceName(first, "threshold");
-  if (threshold === null) return headline;
+  if (threshold === null) return briefText(headline, outcome.reasons);
   return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
 }
 

@@ -25,6 +25,7 @@ import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { environmentRemarks } from "../text/warnings.ts";
+import { isBroken } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
 import { COLUMNS, type Period, periodTitle, stalenessFacts, widePeriods } from "./periods.ts";
 
@@ -64,7 +65,8 @@ function hasRequests({ unsent }: Samples, { requests: { ok, failed, unknown } }:
 function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html | null {
   if (!hasRequests(samples, scope)) return null;
   const tables = periodTables(samples, verdict) ?? readModes(samples, verdict, scope);
-  const limit = limitText(limitsOf(samples));
+  // Any other run has this among its caveats.
+  const limit = isBroken(verdict) ? limitText(limitsOf(samples)) : null;
   const sentences = [
     ...(limit === null ? [] : [limit]),
     ...relistFacts(samples).map(([name, text]) => `${capitalize(name)}: ${styled(text).text}`),

@@ -70,7 +70,7 @@ export function page(run: RunFiles): string {
   // A folded section may have the chart too, so this copy needs an id of its own.
   const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
   const answer = lead ?? (isGoingWell ? { figure: summaryOf(run, axis, plots) ?? chart, tiles } : answerOf(run, chart));
-  const { header, rest } = firstScreen(run, answer);
+  const { header, rest, caveats } = firstScreen(run, answer);
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
   const modes = scope === null || periodsOf(samples).length === 0 ? null : readModes(samples, verdict, scope);
@@ -88,6 +88,7 @@ export function page(run: RunFiles): string {
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
     { id: "performance", title: "Performance", body: joined(tiles === answer.tiles ? null : tiles, metrics) },
+    { id: "caveats", title: "Caveats", body: caveats },
     { id: "time", title: "Requests", body: plotGroup(axis, requestCharts) },
     { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },

@@ -1,10 +1,10 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 
 import { addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
-import { withoutRunCount } from "../../policy/series.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
+import { withoutRunCount } from "../../policy/series.ts";
 import { WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
 import { shownSummary } from "./rewording.ts";
@@ -40,7 +40,9 @@ export function waivedLines(outcome: Outcome): readonly string[] {
 function waivedName(evidence: Evidence, { isQuoted }: Waiver): string {
   const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? shownSummary(evidence) : evidence.subject;
   // A secret that was cut could no longer be redacted.
-  return besideStatus("INCONCLUSIVE", withoutRunCount(redact(name))).replaceAll("\n", " ").replace(/\.$/, "");
+  return besideStatus("INCONCLUSIVE", withoutRunCount(redact(name)))
+    .replaceAll("\n", " ")
+    .replace(/\.$/, "");
 }
 
 /** Cuts a text that is too long after a clause, unless that would leave too little. */

@@ -209,7 +209,7 @@ test("a change point names the versions around it, or the host if its probes cha
   const page = MONTH_PAGE;
   const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="suite-runs"'));
   assert.match(changes, /: ts, between etcd-ts 3\.7\.\d+ \(node v20\.19\.0\) and etcd-ts 3\.7\.\d+ /);
-  assert.match(changes, /noisy host: its cpu probe changed too/);
+  assert.match(changes, /host speed changed: its cpu probe changed too/);
 });
 
 test("a suite run is marked noisy if a host probe was over 10% slower or faster", () => {
@@ -217,7 +217,9 @@ test("a suite run is marked noisy if a host probe was over 10% slower or faster"
   assert.ok(suiteRun !== undefined);
   const marked = (ratio: number | null): boolean => {
     const probes = [{ name: "sync", beforeNs: 1e6, afterNs: 1e6, ratio }];
-    return /Noisy host[^.]*sync [+-]1\d %/.test(indexOf([{ ...suiteRun, machine: { ...suiteRun.machine, probes } }]));
+    return /speed changed: [^.]*sync [+-]1\d %/.test(
+      indexOf([{ ...suiteRun, machine: { ...suiteRun.machine, probes } }]),
+    );
   };
   assert.deepEqual([1.12, 0.88, 1.08, 0.93, null].map(marked), [true, true, false, false, false]);
 });
@@ -278,7 +280,7 @@ test("a first suite run says that its failure is new, and is marked if the host 
   const probes = [{ name: "cpu", beforeNs: 10, afterNs: 15, ratio: null }];
   const page = indexOf([{ ...first, machine: { ...first.machine, probes } }]);
   assert.match(page, /<h1>writes on ts: .*New failure; it has never passed/s);
-  assert.match(page, /class="off" title="noisy host: cpu \+50 %/);
+  assert.match(page, /class="off" title="host speed changed: cpu \+50 %/);
   const [plot] = plotsOf(page);
   assert.deepEqual(plot?.kind === "lines" && [plot.dots, plot.halos?.points.length], [true, 3]);
 });
