@@ -1,8 +1,10 @@
 /** `shrink` and `fixed` on a failed run, with real members. Their search algorithms are tested in harness/reproduce. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { FakeBrowser } from "../support/fake-browser.ts";
 import { faultline, Workspace } from "../support/faultline.ts";
 
 const BROKEN = "mutant:ignore-compares";
@@ -28,7 +30,9 @@ test("shrink writes a plan for a failed run, and fixed tells the healthy server 
   const flags = ["--out", workspace.reports, "--json"];
 
   writeFileSync(join(run, "shrunk.yaml"), "earlier");
-  const shrunk = await faultline("shrink", run, "--runs", "3", "--json");
+  const browser = new FakeBrowser(dirname(workspace.plan));
+  process.env["BROWSER"] = browser.program;
+  const shrunk = await faultline("shrink", run, "--runs", "3", "--json", "--open");
   assert.equal(shrunk.code, 0, shrunk.stderr);
   const { failure, runs, text } = JSON.parse(shrunk.stdout);
   const file = join(run, "shrunk.yaml");
@@ -37,7 +41,9 @@ test("shrink writes a plan for a failed run, and fixed tells the healthy server 
   assert.equal(readFileSync(join(run, "previous-shrunk.yaml"), "utf8"), "earlier");
   const kept = readdirSync(`${run}-shrink`);
   assert.equal(kept.length, 1);
-  assert.ok(existsSync(join(`${run}-shrink`, `${kept[0]}`, "report.html")));
+  const report = join(`${run}-shrink`, `${kept[0]}`, "report.html");
+  assert.ok(existsSync(report));
+  assert.deepEqual(browser.lines(), [pathToFileURL(report).href]);
 
   const fixed = await faultline("fixed", workspace.plan, "--old", BROKEN, "--new", "ts", "--was", "200/200", ...flags);
   assert.equal(fixed.code, 0, fixed.stdout + fixed.stderr);

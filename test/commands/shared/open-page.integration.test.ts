@@ -10,6 +10,7 @@ import { programFor } from "../../../src/commands/program.ts";
 import { OPEN, openerOf } from "../../../src/commands/shared/open-page.ts";
 import { publishResult } from "../../../src/commands/shared/outputs.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
+import { eventually } from "../../support/etcd-server.ts";
 import { FakeBrowser } from "../../support/fake-browser.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { faultlineInProcess, printedBy } from "../../support/in-process.ts";
@@ -59,11 +60,12 @@ test("a missing page, a failing browser and a missing one each get a warning, an
   await warnsOf({ report }, /^warning: cannot open .* was not found; set BROWSER .*\n$/);
 });
 
-test("report --open ends while the browser goes on", (t) => {
+test("report --open ends while the browser goes on", async (t) => {
   const { folder, browser } = setUp(t, `printf '%s\\n' $$ "$1"; exec sleep 600`);
   const run = join(folder, "run");
   cpSync("reports/example", run, { recursive: true });
   const ended = spawnSync(process.execPath, [FAULTLINE, "report", run, "--open"], { encoding: "utf8" });
+  await eventually(() => browser.lines().length === 2, "the browser's start");
   const [pid, url] = browser.lines();
   assert.ok(process.kill(Number(pid)));
   assert.deepEqual([ended.status, ended.stderr, url], [0, "", pathToFileURL(join(run, "report.html")).href]);
