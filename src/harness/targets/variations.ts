@@ -8,11 +8,13 @@ import type { OwnActivity, ServerVariations } from "./target.ts";
 const each = (name: string, values: readonly (string | number | boolean)[]): readonly PlanFlags[] =>
   values.map((value) => ({ [name]: value }));
 
+/** An election timeout, with a heartbeat interval that suits it. */
+export function electionFlags(timeoutMs: number): PlanFlags {
+  return { "heartbeat-interval": Math.min(timeoutMs / 10, 100), "election-timeout": timeoutMs };
+}
+
 /** Short timeouts fit several elections into a plan. The long one lets a leader outlast delays of a second. */
-const TIMEOUTS = [200, 300, 500, 300, 2000, 300].map((ms) => ({
-  "heartbeat-interval": Math.min(ms / 10, 100),
-  "election-timeout": ms,
-}));
+const TIMEOUTS = [200, 300, 500, 300, 2000, 300].map(electionFlags);
 
 /** One group, because the backend commits at whichever of the two comes first. */
 const BATCHES: readonly PlanFlags[] = [

@@ -7,6 +7,7 @@ import { FAST_CLOCK } from "../../model/activities.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
+import { electionFlags } from "../../targets/variations.ts";
 import { repertoireOf, type Source, takesOut } from "./activities.ts";
 import type { Drawing } from "./drawing.ts";
 import { FAULT_PHASE, type Ground, PHASE_MS } from "./ground.ts";
@@ -28,8 +29,7 @@ export function availabilityScenario(drawing: Drawing): Plan {
   const states = checkedStates(ground);
   // While a member is out, every request to the others is checked. Most other states demand only the floor.
   const state = prng.pick(states.flatMap((one) => (takesOut(one) ? [one, one, one] : [one])));
-  const timeoutMs = prng.pick([300, 500]);
-  const flags = { "election-timeout": timeoutMs, "heartbeat-interval": timeoutMs / 10 };
+  const flags = electionFlags(prng.pick([300, 500]));
   const scenario = new Scenario(drawing, { members: [3, 3, 3, 5], sources: [state], flags, isModest: true });
   const { elections, whileAway } = WAIVER_LIMITS.recovery;
   const recoveryMs = elections * scenario.electionTimeoutMs;

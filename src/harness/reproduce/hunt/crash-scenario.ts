@@ -9,6 +9,8 @@ import { KILL } from "../../faults/kinds/kill.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { isFileTarget, memberNames, type Plan, roleOf, TRIGGER_MEMBER } from "../../model/plan.ts";
 import { PlanError } from "../../plan/error.ts";
+import type { KnownIssue } from "../../policy/known-issues.ts";
+import { electionFlags } from "../../targets/variations.ts";
 import { drawSource, repeats, repertoireOf, type Source, sourcesOf } from "./activities.ts";
 import type { Drawing } from "./drawing.ts";
 import { FAULT_PHASE } from "./ground.ts";
@@ -20,6 +22,8 @@ const FLAGS = {
   // The compaction after a crash must be complete before the activity runs again.
   "compaction-batch-limit": 1000,
 };
+/** The known bugs that need only one class of operation and a compaction. */
+const COMPACTION_BUGS: readonly KnownIssue[] = ["compacted-read-in-txn", "compaction-loses-rewrite"];
 /** The load runs for this long before the activity, so that there is data to work on. */
 const LEAD_MS = 800;
 /** How long an activity goes on, and so how long a fault at a site waits for it. */
@@ -29,6 +33,8 @@ const FALLING_BEHIND_MS = 7000;
 const CHANGES_MS = 1500;
 /** A plan that sweeps begins no further round after this time. */
 const SWEEP_MS = 35_000;
+/** Its election timeout is short, because each round waits for a leader. */
+const SWEEP_ELECTION_MS = 300;
 /** The time for a crashed member to start again. */
 const START_MS = 1000;
 /** How long `replace-member` may take to keep the old member down itself. */
@@ -64,11 +70,14 @@ export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   const source = prng.pick(candidates);
   const changes = sources.filter(({ name, activity }) => activity.changesData && name !== source.name);
   const changing = changes.filter(({ workload }) => workload !== undefined);
-  const members = aim.crashesAtSites === undefined ? [1, 3, 3, 3] : [3];
-  const scenario = new Scenario(drawing, { members, sources: [...changing, source], flags: FLAGS });
+  const isSweep = aim.crashesAtSites !== undefined;
+  const scenario = new Scenario(withoutCompactionBugs(drawing), {
+    members: isSweep ? [3] : [1, 3, 3, 3],
+    sources: [...changing, source],
+    flags: { ...FLAGS, ...(isSweep && electionFlags(SWEEP_ELECTION_MS)) },
+  });
   const names = memberNames(scenario.draw.members);
   const member = prng.pick(names);
-  const isSweep = aim.crashesAtSites !== undefined;
   const subjectOf = (round: number): Subject => {
     // A further replacement of the same member would wipe what its crash left.
     const index = names.indexOf(member) + (source.activity.replacesMember ? round : 0);
@@ -89,6 +98,12 @@ export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   const last = subjectOf(0);
   addRepetition({ ...last, victims: [last.member] });
   return scenario.finish(true);
+}
+
+/** Compactions follow every crash, so these bugs would end nearly all such runs before their checks. */
+function withoutCompactionBugs(drawing: Drawing): Drawing {
+  const present = drawing.ground.builds.initial.knownIssues.filter((issue) => COMPACTION_BUGS.includes(issue));
+  return { ...drawing, avoided: [...drawing.avoided, ...present] };
 }
 
 /** Whether every member can do the activity at once, and again within seconds. */

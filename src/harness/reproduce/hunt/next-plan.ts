@@ -31,7 +31,9 @@ export interface NextPlan {
 export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): NextPlan {
   const prng = namedPrng(seed, "redraw");
   const own = aimOf(seed, ground);
-  let aim = sweepAim(findings.stored, ground, prng) ?? preferredAim(own, ground, findings, prng);
+  // No other plan checks availability, so these few do not give way.
+  const swept = own.kind === "availability" ? null : sweepAim(findings.stored, ground, prng);
+  let aim = swept ?? preferredAim(own, ground, findings, prng);
   const pair = aim.kind === "pair" ? aim : undefined;
   let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++) {

@@ -17,6 +17,7 @@ import type { Fault, Plan, PlannedFault } from "../../model/plan.ts";
 import type { Registry } from "../../registry.ts";
 import { activitiesOf, repertoireOf } from "./activities.ts";
 import type { Aim } from "./aim.ts";
+import { type Crash, orderedCrashes, shareCrashes } from "./crash-order.ts";
 import type { CrashAim } from "./crash-scenario.ts";
 import type { Ground } from "./ground.ts";
 import { activityOf } from "./scenario.ts";
@@ -30,6 +31,8 @@ const TYPICAL_MAX = 6;
 const FILE_SHARE = 0.3;
 /** With fewer crashes left than this, the share falls in proportion. An activity without a survey counts as many. */
 const FULL_SHARE_CRASHES = 10;
+/** An activity without a survey is as urgent as this many crashes of the highest priority. */
+const SURVEY_PRIORITY = 10;
 /** The name under which a kill at a site is recorded if it was a power loss. */
 const WITH_POWER_LOSS = `${KILL_AT_LOCK.name} with power loss`;
 
@@ -59,12 +62,6 @@ export interface SweepProgress {
   readonly kind: string;
   readonly tried: number;
   readonly untried: readonly string[];
-}
-
-/** The crashes that are left at the file sites of one activity. The surest sites come first. */
-interface Crashes {
-  readonly kills: readonly string[];
-  readonly powerLosses: readonly string[];
 }
 
 export function sitesOfRun(
@@ -177,39 +174,42 @@ function untriedBy(kind: string, names: readonly string[], sites: SiteRecord): r
   return names.filter((site) => !sites[site]?.includes(kind));
 }
 
-/** A site loses power only after a kill has shown that it can be reached. */
-function crashesLeft({ lockSites = {}, surveys = NO_SURVEYS }: Sweep, activity: string, ground: Ground): Crashes {
-  const reach = (site: string): number => reachOf(surveys, site, activity);
+function crashesLeft(sweep: Sweep, activity: string, ground: Ground): readonly Crash[] {
+  const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
   // Among equals the latest come first, since the others may be those of another build.
-  const sites = Object.keys(lockSites)
-    .filter((site) => isFileSite(site) && reach(site) > 0)
-    .reverse()
-    .sort((a, b) => reach(b) - reach(a));
-  const killed = sites.filter((site) => lockSites[site]?.includes(KILL_AT_LOCK.name));
+  const sites = Object.keys(lockSites).filter(isFileSite).reverse();
   const canLosePower = repertoireOf(ground).crashes.some(({ name }) => name === POWER_LOSS.name);
-  return {
-    kills: untriedBy(KILL_AT_LOCK.name, sites, lockSites),
-    powerLosses: canLosePower ? untriedBy(WITH_POWER_LOSS, killed, lockSites) : [],
-  };
+  return orderedCrashes(sites, surveys, activity)
+    .filter(({ powerLoss }) => canLosePower || !powerLoss)
+    .filter(({ site, powerLoss }) => !lockSites[site]?.includes(powerLoss ? WITH_POWER_LOSS : KILL_AT_LOCK.name));
 }
 
-/** The aim of a plan that the file sites take, or null. An activity is as likely as its remaining crashes are many. */
+/**
+ * The aim of a plan that the file sites take, or null. The number of the remaining crashes decides whether they take
+ * it, and their priorities decide for which activity.
+ */
 export function sweepAim(sweep: Sweep, ground: Ground, prng: Prng): CrashAim | null {
   if (!hasSites(ground)) return null;
   const { surveys = NO_SURVEYS } = sweep;
   const candidates = activitiesOf(ground).map((activity) => {
     const { surveys: count = 0, misses = 0 } = surveys.activities[activity] ?? {};
-    const { kills, powerLosses } = crashesLeft(sweep, activity, ground);
-    const likely = sum([...kills, ...powerLosses].map((site) => reachOf(surveys, site, activity)));
+    const crashes = crashesLeft(sweep, activity, ground);
+    const likely = sum(crashes.map(({ site }) => reachOf(surveys, site, activity)));
+    const priority = count === 0 ? SURVEY_PRIORITY : sum(crashes.map((crash) => crash.priority));
     // Some sites are seen once, by chance, and no plan reaches them again.
-    const weight = (count === 0 ? FULL_SHARE_CRASHES : likely) / 4 ** misses;
-    return { activity, weight, crashes: Math.max(1, Math.ceil(likely)) };
+    const confidence = 1 / 4 ** misses;
+    return {
+      aim: { kind: "crash", activity, crashesAtSites: Math.max(1, Math.ceil(likely)) } as const,
+      left: (count === 0 ? FULL_SHARE_CRASHES : likely) * confidence,
+      weight: priority * confidence,
+    };
   });
-  const total = sum(candidates.map(({ weight }) => weight));
-  let position = (prng.float() / FILE_SHARE) * Math.max(total, FULL_SHARE_CRASHES);
-  for (const { activity, weight, crashes } of candidates) {
+  const left = sum(candidates.map((candidate) => candidate.left));
+  if (prng.float() >= FILE_SHARE * Math.min(1, left / FULL_SHARE_CRASHES)) return null;
+  let position = prng.float() * sum(candidates.map(({ weight }) => weight));
+  for (const { aim, weight } of candidates) {
     position -= weight;
-    if (position < 0) return { kind: "crash", activity, crashesAtSites: crashes };
+    if (position < 0) return aim;
   }
   return null;
 }
@@ -242,10 +242,9 @@ export function sweptFaults(
       }
       steer(alike, typicalSites(sweep, activity, kind, prng).slice(0, TYPICAL_MAX * alike.length));
       if (kind !== KILL_AT_LOCK.name) continue;
-      const { kills, powerLosses } = crashesLeft(sweep, activity, ground);
-      const killers = Math.ceil((alike.length * kills.length) / (kills.length + powerLosses.length || 1));
-      steer(alike.slice(0, killers), kills);
-      steer(alike.slice(killers), powerLosses, { powerLoss: true });
+      const choices = shareCrashes(crashesLeft(sweep, activity, ground), alike.length);
+      for (const [turn, { sites, powerLoss }] of choices.entries())
+        steer(alike.slice(turn, turn + 1), sites, powerLoss ? { powerLoss } : {});
     }
   }
   if (added.size === 0) return null;

@@ -70,6 +70,14 @@ test("the changes after a crash leave out an operation that a workload rules out
   assert.ok(plans.some(({ phases }) => phases[1]?.mix.rewrite !== undefined));
 });
 
+test("no known bug of compactions ends a crash plan, even if the hunt includes known bugs", () => {
+  const ground = groundFor("etcd@3.5.4");
+  for (let seed = 0; seed < 6; seed++) {
+    const { phases } = planOf(ground, { kind: "crash", activity: "start" }, seed);
+    assert.doesNotMatch(JSON.stringify(phases), /rewrite|look-back/);
+  }
+});
+
 test("a crash waits for its activity's trigger, or acts at a site", () => {
   const crashOf = (ground: Ground, aim: Aim): PlannedFault | undefined => aimedFaults(planOf(ground, aim), ground)[0];
   const sender = crashOf(TS, { kind: "crash", activity: "sending a snapshot" });
@@ -85,6 +93,7 @@ test("a sweep spares one member, restarts only one for its survey, and ends with
     assert.deepEqual(kindsIn(plan, "steady"), ["kill-at-lock", "kill-at-lock"]);
     assert.deepEqual(kindsIn(plan, "again"), ["delay-locks"]);
     assert.ok(loadDurationMs(plan) < 60_000);
+    assert.equal(effectiveSettings(plan).electionTimeoutMs, 300);
   }
 });
 

@@ -7,8 +7,10 @@ import { Prng } from "../../../../src/base/prng.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { aimOf } from "../../../../src/harness/reproduce/hunt/aim.ts";
 import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import type { Ground } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import { nextPlan } from "../../../../src/harness/reproduce/hunt/next-plan.ts";
 import { aimedPlan } from "../../../../src/harness/reproduce/hunt/random-plan.ts";
 import { activityOf } from "../../../../src/harness/reproduce/hunt/scenario.ts";
 import {
@@ -105,14 +107,14 @@ function sweepOn(ground: Ground) {
 const untriedFiles = ({ fileSweeps }: HuntMemory, kind: string): readonly string[] | undefined =>
   fileSweeps.find((progress) => progress.kind === kind)?.untried;
 
-test("the sweep learns each activity's file sites, kills and then cuts the power at each, and then ends", (t) => {
+test("the sweep learns each activity's file sites, kills and cuts the power at each, and then ends", (t) => {
   const { findings, seeds, crashes } = sweepOn(GROUND);
   assert.deepEqual(untriedFiles(findings, "kill-at-lock"), [ELUSIVE]);
   assert.deepEqual(untriedFiles(findings, "kill-at-lock with power loss"), [ELUSIVE]);
   for (const site of OF_ACTIVITY["receiving a snapshot"] ?? [])
     assert.deepEqual(
       [...new Set(crashes.filter((crash) => crash.endsWith(site)))],
-      [`kill-at-lock at ${site}`, `kill-at-lock with power loss at ${site}`],
+      [`kill-at-lock with power loss at ${site}`, `kill-at-lock at ${site}`],
     );
   assert.deepEqual(
     findings.sweeps.map(({ kind }) => kind),
@@ -165,6 +167,33 @@ test("a crash at a file site counts only if the data then changed, and the run w
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
+});
+
+test("an activity's own calls come before a commit with many callers, which could otherwise win every race", () => {
+  const commits = Array.from({ length: 40 }, (_, line) => `after fdatasync bbolt.fdatasync:9 < mvcc.Put:${line}`);
+  const [before, after] = ["before", "after"].map((moment) => `${moment} rename backend.defrag:1`);
+  const sites = [before, after, ...commits];
+  const findings = new HuntMemory(BUILT_IN);
+  const survey = { activity: "defragmentation", sites };
+  const seen = Object.fromEntries(sites.map((site) => [site, []]));
+  findings.addSites({ acted: seen, crashed: {}, isSwept: false, survey }, true);
+  const plan = aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
+  const kills = sweptFaults(plan, findings.stored, GROUND, new Prng(1))?.filter(({ fault }) => "prefer" in fault);
+  assert.deepEqual(
+    kills?.map(({ fault }) => [fault["prefer"], fault["powerLoss"]]),
+    [
+      [[after], undefined],
+      [[before], true],
+    ],
+  );
+});
+
+test("the sweep takes the place of no availability plan", () => {
+  const seeds = Array.from({ length: 150 }, (_, seed) => seed);
+  const aims = seeds
+    .filter((seed) => aimOf(seed, GROUND).kind === "availability")
+    .map((seed) => nextPlan(seed, GROUND, new HuntMemory(BUILT_IN)).aim.kind);
+  assert.deepEqual([...new Set(aims)], ["availability"]);
 });
 
 test("after many surveys, the sites of another build soon take the place of the old ones", () => {
