@@ -3,7 +3,7 @@
 import { AdminSender } from "../admin/sender.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { drawOften, Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
+import { drawOften, isOften, Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
 
 /** The temporary user has no role, so its password protects nothing. */
 const PASSWORD = "faultline";
@@ -22,7 +22,7 @@ export const CHANGE_USERS: BuiltInFault<RepeatSettings> = {
   requiresWith: () => ["auth.users"],
   ranges: {
     ...repeatRanges(1.5, 50, 2000),
-    activities: [{ name: "change of users", settings: drawOften, changesData: true }],
+    activities: [{ name: "change of users", settings: drawOften, isIn: isOften, changesData: true }],
   },
   minMembers: () => 1,
   async inject({ everyMs }, context) {

@@ -23,6 +23,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   slow: { kind: "disk", is: "slow" },
   defragment: { kind: "defragment", everyMs: 50 },
   rarely: { kind: "defragment", everyMs: 900 },
+  users: { kind: "change-users", everyMs: 50 },
+  "few-users": { kind: "change-users", everyMs: 2000 },
 };
 
 function injected(fault: string, members: readonly string[], startS: number, endS: number): RunEvent[] {
@@ -63,6 +65,8 @@ test("a state meets what ran while it lasted, if it was verified", () => {
   assert.deepEqual(metIn([...down, ...defragmented(3, 4)]), ["defragmentation during member down"]);
   assert.deepEqual(metIn([...down, ...defragmented(6, 7)]), []);
   assert.deepEqual(metIn([...down, ...defragmented(3, 4, "rarely")]), []);
+  assert.deepEqual(metIn([...down, ...injected("users", ALL, 0, 10)]), ["change of users during member down"]);
+  assert.deepEqual(metIn([...down, ...injected("few-users", ALL, 0, 10)]), []);
   assert.deepEqual(metIn([...injected("down", ["n1", "n2"], 2, 5), ...defragmented(3, 4)]), [], "no quorum");
   assert.deepEqual(metIn([...injected("down", ["n1"], 3, 3.5), ...defragmented(3, 4)]), []);
   const unproven = { atNs: 4.9e9, kind: "fault-unproven", fault: "down", cause: "no-effect", reason: "" } as const;

@@ -173,6 +173,12 @@ test("an availability plan excuses no overload, and goes on beyond both recovery
   }
 });
 
+test("a build with the race detector, whose timeouts prove nothing, gets no availability plan", () => {
+  const ground = groundFor("etcd@3.7.5+race");
+  const kinds = new Set(Array.from({ length: 100 }, (_, seed) => aimOf(seed, ground).kind));
+  assert.deepEqual([...kinds].sort(), ["crash", "pair", "swarm"]);
+});
+
 test("most seeds keep a swarm plan", () => {
   const kinds = Array.from({ length: 400 }, (_, seed) => aimOf(seed, TS).kind);
   assert.equal(new Set(kinds).size, 4);
