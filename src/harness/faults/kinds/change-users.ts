@@ -3,7 +3,14 @@
 import { AdminSender } from "../admin/sender.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { drawOften, isOften, Operator, type RepeatSettings, repeatRanges, repeatSettings } from "../members/operator.ts";
+import {
+  drawOften,
+  isOften,
+  Operator,
+  type RepeatSettings,
+  repeatRanges,
+  repeatSettings,
+} from "../members/operator.ts";
 
 /** The temporary user has no role, so its password protects nothing. */
 const PASSWORD = "faultline";

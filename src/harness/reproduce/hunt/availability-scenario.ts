@@ -16,6 +16,15 @@ import { Scenario } from "./scenario.ts";
 const LEAD_MS = 1000;
 /** How long requests are checked while the state lasts, and after the recovery from it. */
 const CHECKED_MS = { during: 5000, after: 3000 } as const;
+/** The clients send nothing beside the light load, and their timeouts count. */
+const CLIENTS = {
+  deadline: "2s",
+  mayOverload: undefined,
+  cancel: undefined,
+  users: undefined,
+  rewatchEvery: undefined,
+  progressEvery: undefined,
+} as const;
 
 /** The states in which availability is checked. A fast clock explains every timeout, as the race detector does. */
 export function checkedStates(ground: Ground): readonly Source[] {
@@ -30,7 +39,13 @@ export function availabilityScenario(drawing: Drawing): Plan {
   // While a member is out, every request to the others is checked. Most other states demand only the floor.
   const state = prng.pick(states.flatMap((one) => (takesOut(one) ? [one, one, one] : [one])));
   const flags = electionFlags(prng.pick([300, 500]));
-  const scenario = new Scenario(drawing, { members: [3, 3, 3, 5], sources: [state], flags, isModest: true });
+  const scenario = new Scenario(drawing, {
+    members: [3, 3, 3, 5],
+    sources: [state],
+    flags,
+    clients: CLIENTS,
+    isModest: true,
+  });
   const { elections, whileAway } = WAIVER_LIMITS.recovery;
   const recoveryMs = elections * scenario.electionTimeoutMs;
   const awayMs = Math.max(recoveryMs, whileAway.seconds * 1000 + whileAway.elections * scenario.electionTimeoutMs);

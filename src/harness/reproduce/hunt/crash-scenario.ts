@@ -22,6 +22,17 @@ const FLAGS = {
   // The compaction after a crash must be complete before the activity runs again.
   "compaction-batch-limit": 1000,
 };
+const DRAWN = { members: [1, 3, 3, 3], flags: FLAGS } as const;
+/**
+ * Flags and workloads decide which sites are reached, and a sweep must reach those of its survey again, so it draws
+ * none. Its election timeout is short, because each round waits for a leader.
+ */
+const SWEPT = {
+  members: [3],
+  flags: { ...FLAGS, ...electionFlags(300) },
+  classes: ["put", "delete"],
+  isModest: true,
+} as const;
 /** The known bugs that need only one class of operation and a compaction. */
 const COMPACTION_BUGS: readonly KnownIssue[] = ["compacted-read-in-txn", "compaction-loses-rewrite"];
 /** The load runs for this long before the activity, so that there is data to work on. */
@@ -33,8 +44,6 @@ const FALLING_BEHIND_MS = 7000;
 const CHANGES_MS = 1500;
 /** A plan that sweeps begins no further round after this time. */
 const SWEEP_MS = 35_000;
-/** Its election timeout is short, because each round waits for a leader. */
-const SWEEP_ELECTION_MS = 300;
 /** The time for a crashed member to start again. */
 const START_MS = 1000;
 /** How long `replace-member` may take to keep the old member down itself. */
@@ -71,11 +80,8 @@ export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
   const changes = sources.filter(({ name, activity }) => activity.changesData && name !== source.name);
   const changing = changes.filter(({ workload }) => workload !== undefined);
   const isSweep = aim.crashesAtSites !== undefined;
-  const scenario = new Scenario(withoutCompactionBugs(drawing), {
-    members: isSweep ? [3] : [1, 3, 3, 3],
-    sources: [...changing, source],
-    flags: { ...FLAGS, ...(isSweep && electionFlags(SWEEP_ELECTION_MS)) },
-  });
+  const needs = { ...(isSweep ? SWEPT : DRAWN), sources: [...changing, source] };
+  const scenario = new Scenario(withoutCompactionBugs(drawing), needs);
   const names = memberNames(scenario.draw.members);
   const member = prng.pick(names);
   const subjectOf = (round: number): Subject => {
@@ -228,7 +234,7 @@ function addChanges(
   return CHANGES_MS + electionMs;
 }
 
-/** On a build with sites, the sweep learns here which of them the activity reaches. */
+/** On a build with sites, this records those that the activity reaches. */
 function addRepetition(subject: Subject): void {
   const { scenario, source, member } = subject;
   const window = { ...windowOf(source, "again"), ...(source.fault !== undefined && { atMs: 0 }) };

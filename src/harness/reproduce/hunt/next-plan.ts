@@ -8,7 +8,7 @@ import type { HuntMemory } from "./findings.ts";
 import type { Ground } from "./ground.ts";
 import { type Pair, possiblePairs } from "./pairs.ts";
 import { randomPlan } from "./random-plan.ts";
-import { sweepAim, sweptFaults } from "./site-sweep.ts";
+import { surveyedFirst, sweepAim, sweptFaults } from "./site-sweep.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
@@ -45,6 +45,7 @@ export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): Ne
 }
 
 function preferredAim(own: Aim, ground: Ground, findings: HuntMemory, prng: Prng): Aim {
+  if (own.kind === "crash") return surveyedFirst(own, findings.stored, ground);
   if (own.kind !== "pair" || prng.float() < findings.weightOf(own)) return own;
   const ranked = possiblePairs(ground).map((pair) => ({ pair, rank: prng.exponential(1 / findings.weightOf(pair)) }));
   return { kind: "pair", ...ranked.reduce((best, other) => (other.rank < best.rank ? other : best)).pair };

@@ -45,15 +45,6 @@ import { randomSetup, variedOnly } from "./server-setup.ts";
 const RATE_MIN = 20;
 /** A load that any store serves on a small host. */
 const MODEST = { scale: 0.3, rate: [40, 150], bytesMax: 1000 } as const;
-/** Its clients send nothing beside that load, and their timeouts count. */
-const MODEST_CLIENTS = {
-  deadline: "2s",
-  mayOverload: undefined,
-  cancel: undefined,
-  users: undefined,
-  rewatchEvery: undefined,
-  progressEvery: undefined,
-} as const;
 /** How long a member is down when only its start matters. */
 const RESTART_MS = 100;
 
@@ -66,7 +57,9 @@ interface ScenarioNeeds {
   readonly workloads?: readonly WorkloadKind[];
   /** Flags in place of the drawn ones, if the build's hunts vary them. Default: none. */
   readonly flags?: PlanFlags;
-  /** The store must keep up, so the load is light, and no other flag or workload is drawn. Default: false. */
+  /** Settings in place of the drawn ones. Default: none. */
+  readonly clients?: Written;
+  /** The load is light, and no other flag or workload is drawn. Default: false. */
   readonly isModest?: boolean;
 }
 
@@ -121,7 +114,7 @@ export class Scenario {
     const load = {
       // Values of several sizes would write less than an activity may need.
       keys: { ...randomKeys(draw, size.count, size.bytes), valueBytes: size.bytes },
-      clients: isModest ? { ...clients, ...MODEST_CLIENTS } : clients,
+      clients: { ...clients, ...needs.clients },
     };
     this.#drawing = drawing;
     this.#load = { open: { ratePerSecond: size.ratePerSecond }, mix: drawMix(draw, needs) };

@@ -51,9 +51,7 @@ export interface RunSites {
   readonly acted: SiteRecord;
   /** The crashes at file sites after which the data changed. They count once the run has been found conclusive. */
   readonly crashed: SiteRecord;
-  /** Whether the sweep asked for the plan. */
-  readonly isSwept: boolean;
-  /** Absent unless its aim was a crash on a build with sites. */
+  /** Absent unless the sweep asked for the plan. Another may owe its sites to flags that the sweep does not set. */
   readonly survey?: Survey | undefined;
 }
 
@@ -89,9 +87,8 @@ export function sitesOfRun(
     if (isFileCrash && isAimed && hasChangedAfter(planned, plan, events)) crashed = mergeSites(crashed, tried);
     if (isAimed && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
   }
-  if (aim.kind !== "crash" || !hasSites(ground)) return { acted, crashed, isSwept: false };
-  const survey = { activity: aim.activity, sites: [...surveyed] };
-  return { acted, crashed, isSwept: aim.crashesAtSites !== undefined, survey };
+  if (aim.kind !== "crash" || aim.crashesAtSites === undefined) return { acted, crashed };
+  return { acted, crashed, survey: { activity: aim.activity, sites: [...surveyed] } };
 }
 
 /** Whether the run reached its end, and the faults that change the data in the phase after this crash took effect. */
@@ -117,7 +114,7 @@ function hasSites(ground: Ground): boolean {
 /** The fields of the sweep that the run changes. */
 export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sweep {
   const { lockSites: earlier = {}, surveys = NO_SURVEYS } = sweep;
-  const { acted, survey, isSwept } = run;
+  const { acted, survey } = run;
   const crashed = isConclusive ? run.crashed : {};
   const lockSites = mergeSites(mergeSites(earlier, acted), crashed);
   const changed = Object.keys(acted).length > 0 ? { lockSites } : {};
@@ -128,7 +125,7 @@ export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sw
   const files = survey.sites.filter(isFileSite);
   // The first survey of a build begins the activity's sweep anew. A few sites are new in many surveys.
   const isNewBuild = files.filter((site) => reachOf(surveys, site, survey.activity) === 0).length > files.length / 2;
-  const misses = hasTried || isNewBuild ? 0 : (surveys.activities[survey.activity]?.misses ?? 0) + Number(isSwept);
+  const misses = hasTried || isNewBuild ? 0 : (surveys.activities[survey.activity]?.misses ?? 0) + 1;
   return { ...changed, surveys: withSurvey(surveys, survey, misses, (site) => Object.hasOwn(lockSites, site)) };
 }
 
@@ -212,6 +209,11 @@ export function sweepAim(sweep: Sweep, ground: Ground, prng: Prng): CrashAim | n
     if (position < 0) return aim;
   }
   return null;
+}
+
+/** `aim`, or the sweep's first plan for its activity, without which a crash knows no site to wait for. */
+export function surveyedFirst(aim: CrashAim, { surveys = NO_SURVEYS }: Sweep, ground: Ground): CrashAim {
+  return hasSites(ground) && !Object.hasOwn(surveys.activities, aim.activity) ? { ...aim, crashesAtSites: 1 } : aim;
 }
 
 /** The plan's faults, with sites shared out among the injections of each kind that sweeps. Null if none got any. */

@@ -6,8 +6,10 @@ import { SITES_MAX } from "../../../../src/base/control-file.ts";
 import { Prng } from "../../../../src/base/prng.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
+import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { aimOf } from "../../../../src/harness/reproduce/hunt/aim.ts";
+import type { CrashAim } from "../../../../src/harness/reproduce/hunt/crash-scenario.ts";
 import { HuntMemory, readFindings, writeFindings } from "../../../../src/harness/reproduce/hunt/findings.ts";
 import type { Ground } from "../../../../src/harness/reproduce/hunt/ground.ts";
 import { nextPlan } from "../../../../src/harness/reproduce/hunt/next-plan.ts";
@@ -17,6 +19,7 @@ import {
   mergeSites,
   type RunSites,
   sitesOfRun,
+  surveyedFirst,
   sweepAim,
   sweptFaults,
 } from "../../../../src/harness/reproduce/hunt/site-sweep.ts";
@@ -176,7 +179,7 @@ test("an activity's own calls come before a commit with many callers, which coul
   const findings = new HuntMemory(BUILT_IN);
   const survey = { activity: "defragmentation", sites };
   const seen = Object.fromEntries(sites.map((site) => [site, []]));
-  findings.addSites({ acted: seen, crashed: {}, isSwept: false, survey }, true);
+  findings.addSites({ acted: seen, crashed: {}, survey }, true);
   const plan = aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
   const kills = sweptFaults(plan, findings.stored, GROUND, new Prng(1))?.filter(({ fault }) => "prefer" in fault);
   assert.deepEqual(
@@ -186,6 +189,25 @@ test("an activity's own calls come before a commit with many callers, which coul
       [[before], true],
     ],
   );
+});
+
+test("only the sweep's plans survey an activity, and they all have the same flags and workloads", () => {
+  const setups = [1, 2, 3, 4].map((seed) => {
+    const plan = aimedPlan(seed, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
+    return JSON.stringify([plan.flags, BUILT_IN.workloads.map((kind) => settingsOf(plan, kind) !== null)]);
+  });
+  assert.equal(new Set(setups).size, 1);
+
+  const drawn = { kind: "crash", activity: "defragmentation" } as const;
+  const findings = new HuntMemory(BUILT_IN);
+  const run = (aim: CrashAim): void => {
+    const plan = aimedPlan(1, "aimed", GROUND, aim) ?? assert.fail();
+    findings.addSites(sitesOfRun({ plan, aim }, eventsOf(plan, GROUND), GROUND), true);
+  };
+  run(drawn);
+  assert.deepEqual(surveyedFirst(drawn, findings.stored, GROUND), DEFRAGMENTING);
+  run(DEFRAGMENTING);
+  assert.equal(surveyedFirst(drawn, findings.stored, GROUND), drawn);
 });
 
 test("the sweep takes the place of no availability plan", () => {
@@ -198,16 +220,16 @@ test("the sweep takes the place of no availability plan", () => {
 
 test("after many surveys, the sites of another build soon take the place of the old ones", () => {
   const findings = new HuntMemory(BUILT_IN);
-  const survey = (site: string, isSwept: boolean): void => {
+  const survey = (site: string): void => {
     const seen = { activity: "defragmentation", sites: [site] };
-    findings.addSites({ acted: { [site]: [] }, crashed: {}, isSwept, survey: seen }, true);
+    findings.addSites({ acted: { [site]: [] }, crashed: {}, survey: seen }, true);
   };
   const misses = (): number | undefined => findings.stored.surveys?.activities["defragmentation"]?.misses;
-  for (let i = 0; i < 30; i++) survey("after rename backend.defrag:1", i >= 28);
-  assert.equal(misses(), 2, "only the sweep's own plans are misses");
-  survey("after rename backend.defrag:2", false);
+  for (let i = 0; i < 30; i++) survey("after rename backend.defrag:1");
+  assert.equal(misses(), 29);
+  survey("after rename backend.defrag:2");
   assert.equal(misses(), 0);
-  for (let i = 0; i < 3; i++) survey("after rename backend.defrag:2", false);
+  for (let i = 0; i < 3; i++) survey("after rename backend.defrag:2");
   assert.deepEqual(Object.keys(findings.stored.surveys?.sites ?? {}), ["after rename backend.defrag:2"]);
 });
 
