@@ -3,7 +3,7 @@ import type { RunEvent } from "../model/events.ts";
 import type { Split } from "../model/sides.ts";
 
 /** How long a healed member and its clients have to reconnect, before it counts among the others. */
-const REJOINING_NS = 2e9;
+export const REJOINING_NS = 2e9;
 
 export class SplitTracker {
   readonly #members: Set<string>;

@@ -49,15 +49,15 @@ test("a pass begins with what the fault did to each read mode and to writes, on 
   );
 });
 
-test("if the faults hit different members, each is on the hit side only meanwhile", async () => {
+test("if the faults hit different members, each is on the hit side until it has rejoined", async () => {
   const second: readonly RunEvent[] = [
     { atNs: 9 * S, kind: "fault-injected", fault: "again", members: ["n2"], description: "" },
     { atNs: 11 * S, kind: "fault-healed", fault: "again" },
   ];
   const header = headerOf(await pageOf(withSides(RECORDED, RECORDED.events.toSpliced(-1, 0, ...second))));
   assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-rate", 8, 9), { "hit members": null, "the others": 53 });
-  assert.deepEqual(levelsOf(header, "put-rate", 9, 10.5), { "hit members": 53, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-rate", 2, 5), { "hit members": null, "the others": 53 });
+  assert.deepEqual(levelsOf(header, "put-rate", 8, 8.75), { "hit members": 53, "the others": 53 });
 });
 
 test("a pass without faults begins with throughput and latency, below any warning", async () => {

@@ -71,5 +71,6 @@ export const PLOT_STYLE: string = `
   .plot { padding: 10px 18px 6px 8px; --gutter: max(48px, var(--lane-names, 0px)); } .zoom { padding: 6px 8px; font-size: 12px; } .zoom span, .zoom output { display: none; }
 }
 @container (max-width: 480px) { .canvas .x > :nth-child(even):not(:first-child:nth-last-child(-n+4) ~ *) { display: none; } }
+@container (max-width: 240px) { .canvas .x > :first-child:nth-last-child(n+8) ~ :nth-child(4n+3) { display: none; } }
 @media print { .scripted .zoom { display: none; } }
 `;

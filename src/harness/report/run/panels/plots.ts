@@ -67,7 +67,7 @@ function ratePlot(id: string, title: string, series: readonly PlotSeries[]): Lin
 function among(used: readonly string[], groups: readonly MemberGroup[]): readonly MemberGroup[] {
   return groups.map((group) => ({
     ...group,
-    membersAt: (ns) => group.membersAt(ns).filter((member) => used.includes(member)),
+    membersIn: (span) => group.membersIn(span).filter((member) => used.includes(member)),
   }));
 }
 
@@ -88,13 +88,13 @@ function linesOf(
   measure: (slice: Slice, members: readonly string[]) => number | null,
 ): readonly PlotSeries[] {
   const slices = slicesOf(buckets);
-  return groups.map(({ label, colour, membersAt }) => ({
+  return groups.map(({ label, colour, membersIn }) => ({
     label,
     colour,
     points: slices.flatMap((slice, i) => {
       const { startNs, endNs } = slice;
       const middleNs = Math.round((startNs + endNs) / 2);
-      const members = membersAt(middleNs);
+      const members = membersIn(slice);
       const value = members.length === 0 ? null : measure(slice, members);
       const point = [middleNs, value === null ? null : rounded(value)] as const;
       const follows = i === 0 || slices[i - 1]?.endNs === startNs;
