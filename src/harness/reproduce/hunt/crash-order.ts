@@ -20,7 +20,7 @@ export interface Crash {
 }
 
 /** What one injection waits for. */
-export interface CrashChoice {
+interface CrashChoice {
   readonly sites: readonly string[];
   readonly powerLoss: boolean;
 }
