@@ -391,6 +391,6 @@ function withoutAliases(schema: object): object {
 export function readSettings(written: PlanText): SuiteSettings {
   const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
-    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(suiteJsonSchema())));
+    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(jsonSchemaOf(suiteSchema))));
   return parsed.data;
 }

@@ -39,6 +39,7 @@ test("a suite that cannot run, or would check nothing, is rejected with the posi
   const head = "name: own\nbudget: 5m\n";
   assert.equal(await errorOf(head), "1:1 suite: nothing to run: list plans under `plans` or `search`");
   assert.equal(await errorOf(`${head}plan: [steady]\n`), "3:1 plan: unknown setting; did you mean plans?");
+  assert.equal(await errorOf("name: own\nbudget: [5m]\n"), '2:1 budget: expected a duration such as 5s, got ["5m"]');
   assert.match(await errorOf(`${head}plans: [stedy]\n`), /^3:9 plans\.0: stedy: no such plan; did you mean steady/);
   assert.match(await errorOf(`${head}plans: [steady, steady]\n`), /^3:17 plans\.1: steady is listed twice/);
   assert.match(

@@ -10,20 +10,14 @@ import { suggestion } from "../../plan/advice.ts";
 import { parseLeniently } from "../../plan/coerce.ts";
 import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { validationErrorsOf } from "../../plan/issues.ts";
-import { isFields } from "../../plan/json-schema.ts";
+import { isFields, jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
 import { placeholdersIn } from "./placeholders.ts";
-import {
-  type CommandTemplate,
-  type RoleDescription,
-  type TargetDescription,
-  targetFileSchema,
-  targetJsonSchema,
-} from "./schema.ts";
+import { type CommandTemplate, type RoleDescription, type TargetDescription, targetFileSchema } from "./schema.ts";
 import { roleSettingsOf } from "./settings.ts";
 
 type Path = ValidationError["path"];
@@ -39,7 +33,7 @@ export function parseTargetFile(text: string, file: string): TargetDescription {
   refuseOtherKind(written.value, file, "target file");
   const parsed = parseLeniently(targetFileSchema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
-    throw written.toError(validationErrorsOf(parsed.error.issues.map(explained), targetJsonSchema()));
+    throw written.toError(validationErrorsOf(parsed.error.issues.map(explained), jsonSchemaOf(targetFileSchema)));
   const errors = [
     ...(parsed.data.members === undefined ? launchErrors(parsed.data) : memberErrors(parsed.data)),
     ...promiseErrors(parsed.data),

@@ -53,6 +53,7 @@ test("each error is one line with its place and its cause", () => {
     ],
     [[db, db], 'roles.1.name: duplicate role name "db"'],
     [[`${db}, ready: rang`], "did you mean range?"],
+    [[`${db}, startTimeout: [1]`], "roles.0.startTimeout: expected a duration such as 5s, got [1]"],
     [[`${db}, env: {}`], "roles.0.env: unknown setting; did you mean environment?"],
     [['name: a, count: 8, command: [a, "{client}"]'], "roles.0.count: must be at most 7"],
   ];
