@@ -67,6 +67,12 @@ test("the package has the docs, the licence and the Docker files, and no tests",
   assert.deepEqual(readdirSync(join(root, "dist")), ["src"]);
 });
 
+test("the package has the server's code cache, but not that of the mutants", () => {
+  const files = readdirSync(join(project, "node_modules/faultline/dist/src/bundle"));
+  const cached = new Set(files.filter((name) => name.endsWith(".cache")).map((name) => name.split(".")[0]));
+  assert.deepEqual([...cached].sort(), ["etcd", "etcdctl"]);
+});
+
 test("the three programs start", () => {
   assert.equal(typeof JSON.parse(exec(0, "npx --silent --no-install faultline schema plan")), "object");
   assert.match(exec(0, "node_modules/.bin/etcd-ts --version"), /^etcd Version: /);
