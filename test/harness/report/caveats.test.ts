@@ -8,6 +8,7 @@ import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
 import { decideOutcome, evidenceOfPart, headlineOf } from "../../../src/harness/model/outcome.ts";
 import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
+import { leadOf, suiteHead } from "../../../src/harness/report/dashboard/head.ts";
 import { headOf } from "../../../src/harness/report/document/head.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
@@ -19,6 +20,7 @@ import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts"
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { verdictOf } from "../reproduce/failures.ts";
+import { generatedHistory } from "./dashboard/generated.ts";
 import { partitionedRun } from "./partitioned-run.ts";
 
 const { stalled, mostlyStalled, late } = STORED_CAVEATS;
@@ -107,6 +109,13 @@ test("a suite tells a change of speed, a shared node and a stall apart", () => {
   const head = headOf({ outcome, headline: "", caveats });
   assert.match(head.caveat, /the host's speed changed\..*their node was shared\..*the host stalled\.$/);
   assert.deepEqual([head.warnings, head.caveatDetails[1]], [[], "Timed on a shared node"]);
+});
+
+test("the dashboard takes the caveats out of a long headline before it cuts that", () => {
+  const [suiteRun] = generatedHistory({ length: 1, plans: 1, metrics: 1, seed: 7, failures: 0 });
+  const standing = { latest: { ...suiteRun, outcome: QUALIFIED.outcome }, open: [] };
+  const lead = leadOf({ suiteRuns: [], rows: [] }, standing, new Set());
+  assert.match(suiteHead(lead, standing, null).markup, /\(n = 480\)<\/h1>.*Caveat: .*the host stalled/s);
 });
 
 test("a waiver names the first results that it waived, and counts the others", () => {

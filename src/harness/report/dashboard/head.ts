@@ -18,7 +18,7 @@ import {
   regressionAdvice,
   unmeasuredText,
 } from "../text/regression.ts";
-import { reworded } from "../text/rewording.ts";
+import { briefText } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -53,9 +53,9 @@ export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteS
     run.exitCode === outcome.exitCode &&
     (latest.outcome === undefined || runSubject(run) === reason.subject);
   const row = rows.find(({ runs }) => isCause(runs[0]));
-  if (row === undefined) return { sentence: reason.summary, next: nextStepsOf(outcome) };
+  if (row === undefined) return { sentence: briefText(reason.summary, [reason]), next: nextStepsOf(outcome) };
   const run = row.runs[0] as SuiteEntry;
-  const sentence = `${row.label}: ${besideStatus(outcome.status, reworded(run.headline, run.evidence))}`;
+  const sentence = `${row.label}: ${besideStatus(outcome.status, briefText(run.headline, run.evidence ?? []))}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
   const advice = steps.slice(0, 1).map(({ text }) => text);
