@@ -1,13 +1,13 @@
 /** `faultline bench http`: its options and its output. */
 
 import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harness/bench/http/benchmark.ts";
+import { caveatOf } from "../../harness/model/caveats.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf, isOfLogs } from "../../harness/model/outcome.ts";
 import { hasProxies } from "../../harness/model/proxies.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
-import { partCaveats } from "../../harness/report/text/limit.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../harness/run/plan-file.ts";
 import { type Command, type CommandLine, defineCommand } from "../shared/command.ts";
@@ -113,7 +113,9 @@ export function httpResult(
     outcome,
     headline,
     ...(outcome.status === "PASS" ? { proof: blocks, sections: [] } : { sections: [{ blocks }] }),
-    caveats: measurements.flatMap(({ target, mode, hostLimit }) => partCaveats(`${target}, ${mode}`, hostLimit)),
+    caveats: measurements.flatMap(({ target, mode, hostLimit }) =>
+      hostLimit === null ? [] : caveatOf("host-stall", `${target}, ${mode}: ${hostLimit}.`),
+    ),
     next: stepsAfter(result),
     command,
     json: { ...request, ...result },

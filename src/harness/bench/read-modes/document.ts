@@ -8,7 +8,7 @@ import { headlineOf } from "../../model/outcome.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
-import { partCaveats } from "../../report/text/limit.ts";
+import { type Limit, limitCaveats, limitText } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
 import { TargetNames } from "../../report/text/target-names.ts";
 import { saveResult } from "../../run/series/save-result.ts";
@@ -109,7 +109,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       chartSection(
         "Latency and load",
         "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
-        featured.flatMap((cluster) => [rateChart(cluster), warning(cluster.limits.rates)]),
+        featured.flatMap((cluster) => [rateChart(cluster), warning(limitText(cluster.limits.rates))]),
       ),
       chartSection(
         "Latency and distance",
@@ -174,6 +174,10 @@ function caveatsOf({ target, limits, byRole }: ClusterResult): readonly Caveat[]
   ];
 }
 
+function partCaveats(part: string, limits: readonly Limit[]): readonly Caveat[] {
+  return limitCaveats(limits).map((caveat) => ({ ...caveat, detail: `${part}: ${caveat.detail}` }));
+}
+
 function warning(text: string | null): Text | null {
   return text === null ? null : { text: `${text}.`, style: "warning" };
 }
@@ -181,9 +185,10 @@ function warning(text: string | null): Text | null {
 function throughputBlocks({ figures, clusters }: Pick<ReadModesResult, "figures" | "clusters">): readonly Block[] {
   if (figures.length === 0) return [];
   const table: Block[] = [throughputTable(figures), { text: THROUGHPUT_LEGEND, style: "soft" }];
-  const limits = clusters.flatMap((cluster): Fact[] =>
-    cluster.limits.healthy === null ? [] : [[clusterText(cluster), cluster.limits.healthy]],
-  );
+  const limits = clusters.flatMap((cluster): Fact[] => {
+    const text = limitText(cluster.limits.healthy);
+    return text === null ? [] : [[clusterText(cluster), text]];
+  });
   return limits.length === 0 ? table : [...table, { facts: limits }];
 }
 

@@ -6,7 +6,7 @@ import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from ".
 import { type NetworkPath, pathOf } from "../../model/proxies.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
-import { limitsIn, limitText } from "../../report/text/limit.ts";
+import { type Limit, limitsIn } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -33,7 +33,7 @@ export interface ClusterResult extends Cluster, Places {
   /** What the traffic of the healthy cluster passed through. Partitions always have proxies. */
   readonly path: NetworkPath;
   /** What limited the latencies of each part, if it was not the store. */
-  readonly limits: Readonly<Record<"healthy" | "partitions" | "rates", string | null>>;
+  readonly limits: Readonly<Record<"healthy" | "partitions" | "rates", readonly Limit[]>>;
   /** Empty if the cluster had no sweep of rates. */
   readonly rates: readonly RatePoint[];
 }
@@ -118,11 +118,11 @@ export async function measureReadModes(
     const metrics = metricsOfRun(cluster, places, result.samples, result.history.operations);
     figures.push(...metrics);
     if (metrics.length > 0) {
-      const { rates, limit } = setup.isDetailed ? await sweep(setup, metrics, runAgain) : NO_SWEEP;
+      const { rates, rateLimits } = setup.isDetailed ? await sweep(setup, metrics, runAgain) : NO_SWEEP;
       const limits = {
-        healthy: limitOf(result, ({ phase }) => phase === STEADY_PHASE),
-        partitions: limitOf(second ?? result, ({ faults }) => faults.length > 0),
-        rates: limit,
+        healthy: limitsWhere(result, ({ phase }) => phase === STEADY_PHASE),
+        partitions: limitsWhere(second ?? result, ({ faults }) => faults.length > 0),
+        rates: rateLimits,
       };
       clusters.push({ ...cluster, ...places, path: pathOf(result.samples.environment.proxy), limits, rates });
     } else if (result.verdict.exitCode === EXIT.pass)
@@ -144,8 +144,8 @@ export async function measureReadModes(
   return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
 }
 
-function limitOf({ samples }: RunResult, isShown: (interval: NamedIntervalSummary) => boolean): string | null {
-  return limitText(limitsIn(samples, samples.stretches?.filter(isShown) ?? []));
+function limitsWhere({ samples }: RunResult, isShown: (interval: NamedIntervalSummary) => boolean): readonly Limit[] {
+  return limitsIn(samples, samples.stretches?.filter(isShown) ?? []);
 }
 
 /** Runs another plan for the same cluster. Resolves with null if it has no usable measurements. */
@@ -153,10 +153,10 @@ type FurtherRun = (purpose: string, plan: WrittenPlan) => Promise<RecordedRun | 
 
 interface Sweep {
   readonly rates: readonly RatePoint[];
-  readonly limit: string | null;
+  readonly rateLimits: readonly Limit[];
 }
 
-const NO_SWEEP: Sweep = { rates: [], limit: null };
+const NO_SWEEP: Sweep = { rates: [], rateLimits: [] };
 
 async function sweep(setup: ClusterSetup, metrics: readonly ModeMetrics[], run: FurtherRun): Promise<Sweep> {
   const steps = metrics.flatMap(({ asked, mode, mostPerSecond }) =>
@@ -164,7 +164,7 @@ async function sweep(setup: ClusterSetup, metrics: readonly ModeMetrics[], run: 
   );
   const result = steps.length === 0 ? null : await run("rising rates", sweepPlanOf(setup, steps));
   if (result === null) return NO_SWEEP;
-  return { rates: ratePointsOf(steps, result.samples), limit: limitOf(result, () => true) };
+  return { rates: ratePointsOf(steps, result.samples), rateLimits: limitsWhere(result, () => true) };
 }
 
 function timeText(ms: number): string {

@@ -15,7 +15,7 @@ import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from 
 import { starvationText } from "../../model/starvation.ts";
 import { pooledPeriodsOf } from "../run/periods.ts";
 
-/** JSON has these names, alone and within `limitText`. */
+/** By the name that a limit has in JSON. */
 const CAVEAT_NAMES = {
   "the load generator": "generator-saturated",
   "the run's use of all cores": "all-cores",
@@ -47,13 +47,6 @@ export function seriesCaveats(runs: readonly (readonly Limit[])[]): readonly Cav
   return [...groupBy(runs.flat(), ({ name }) => name)].map(([name, { length }]) =>
     caveatOf(CAVEAT_NAMES[name], `Limited by ${name} in ${formatCount(length)} of ${plural(runs.length, "run")}.`),
   );
-}
-
-/** The caveats of a benchmark's result, which keeps only the `limitText` of each part. */
-export function partCaveats(part: string, text: string | null): readonly Caveat[] {
-  return Object.entries(CAVEAT_NAMES)
-    .filter(([limit]) => text?.includes(limit))
-    .map(([, name]) => caveatOf(name, `${part}: ${text}.`));
 }
 
 /** A closed loop's rate in these phases, marked as a lower bound if the load generator limited one of them. */
