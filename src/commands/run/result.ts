@@ -14,7 +14,7 @@ import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
-import { runCaveats } from "../../harness/report/run/caveats.ts";
+import { brokenRunLimit, runCaveats } from "../../harness/report/run/caveats.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
 import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
@@ -49,7 +49,7 @@ export function resultOf(
       ...detailSections(samples, verdict),
       { only: ["terminal"], blocks: leases === null ? [] : leaseLines(leases) },
       { only: ["markdown"], blocks: sideBlocks(samples, verdict) },
-      ...metricsSections(samples),
+      ...metricsSections(samples, brokenRunLimit(samples, verdict)),
     ],
     json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
   };

@@ -6,6 +6,7 @@ import { OPERATIONS } from "../../harness/model/operations.ts";
 import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
+import { isBroken } from "../../harness/report/run/caveats.ts";
 import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
@@ -20,7 +21,7 @@ const THRESHOLDS_MAX = 3;
 const FAULT_NAMES_MAX = 2;
 /** None after a violation or a crash, because the speed of a broken store would only distract. */
 export function summarySections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
-  if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
+  if (isBroken(verdict)) return [];
   const table = latencyBlocks(samples);
   const faults = faultFacts(samples);
   const hit = table.length === 0 ? undefined : samples.overview?.sides?.find(({ name }) => name === "hit");

@@ -6,7 +6,7 @@ import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts
 import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
 import { environmentRemarks } from "../../../src/harness/report/text/warnings.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
-import { runDocument } from "../../commands/golden/screens.ts";
+import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
 
 const EXAMPLE = "reports/example";
@@ -111,4 +111,13 @@ test("every output names a generator that limited an open loop, and only marks t
     assert.doesNotMatch(text, /Limited by the load generator|generator was saturated/);
     assert.equal(text.match(/≥ [\d,]+\/s/g)?.length, 1);
   }
+});
+
+test("after a violation, Markdown has the limit beside the metrics, and not as a caveat", () => {
+  const stored = readSamples(EXAMPLE);
+  const saturated = [{ phase: "steady", busyPercent: 99 }];
+  const samples = { ...stored, environment: { ...stored.environment, saturated } };
+  const text = resultMarkdown(runDocument(VERDICTS["a violation"], samples));
+  assert.match(text, /<summary>Metrics<.*Limited by the load generator/s);
+  assert.doesNotMatch(text, /may be faster/);
 });

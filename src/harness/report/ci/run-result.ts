@@ -28,8 +28,8 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
   });
 }
 
-/** The target and a collapsed table of metrics, for Markdown. */
-export function metricsSections(samples: Samples): readonly ResultSection[] {
+/** The target and a collapsed table of metrics, for Markdown. `limit` follows the table. */
+export function metricsSections(samples: Samples, limit: string | null = null): readonly ResultSection[] {
   const rows = (samples.stretches ?? [])
     .flatMap(withSides)
     .flatMap(({ name, label, loop, classes }) =>
@@ -47,7 +47,7 @@ export function metricsSections(samples: Samples): readonly ResultSection[] {
   const target = `${formatTarget(samples.environment.target)}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
   return [
     { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
-    { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows)] },
+    { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows), limit] },
   ];
 }
 

@@ -4,7 +4,7 @@ import { type Caveat, caveatOf, environmentCaveats } from "../../model/caveats.t
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { indicativeText } from "../text/indicative.ts";
-import { limitCaveats, limitsOf } from "../text/limit.ts";
+import { limitCaveats, limitsOf, limitText } from "../text/limit.ts";
 
 export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[] {
   const ofSpeed = isBroken(verdict) ? [] : [...limitCaveats(limitsOf(samples)), ...lateCaveats(samples)];
@@ -14,6 +14,11 @@ export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[
 /** Beside a violation or a crash, a caveat on speed would read as a doubt about the failure. */
 export function isBroken({ outcome }: Verdict): boolean {
   return outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash");
+}
+
+/** What limited a broken run, to be shown beside its metrics. Any other run has this among its caveats. */
+export function brokenRunLimit(samples: Samples, verdict: Verdict): string | null {
+  return isBroken(verdict) ? limitText(limitsOf(samples)) : null;
 }
 
 /** What the checks had to leave out. */

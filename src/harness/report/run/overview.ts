@@ -19,13 +19,13 @@ import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
-import { limitsOf, limitText, peakText, rateText } from "../text/limit.ts";
+import { peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { environmentRemarks } from "../text/warnings.ts";
-import { isBroken } from "./caveats.ts";
+import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
 import { COLUMNS, type Period, periodTitle, stalenessFacts, widePeriods } from "./periods.ts";
 
@@ -65,8 +65,7 @@ function hasRequests({ unsent }: Samples, { requests: { ok, failed, unknown } }:
 function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html | null {
   if (!hasRequests(samples, scope)) return null;
   const tables = periodTables(samples, verdict) ?? readModes(samples, verdict, scope);
-  // Any other run has this among its caveats.
-  const limit = isBroken(verdict) ? limitText(limitsOf(samples)) : null;
+  const limit = brokenRunLimit(samples, verdict);
   const sentences = [
     ...(limit === null ? [] : [limit]),
     ...relistFacts(samples).map(([name, text]) => `${capitalize(name)}: ${styled(text).text}`),
