@@ -36,6 +36,9 @@ export class RequestFacts {
   readonly abandonedWaitsNs: Map<string, number[]> = new Map();
   /** The denied transactions that both read and write. */
   readonly deniedReadWrites: Pick<CallRecord, "member" | "startNs">[] = [];
+  /** When a write first deleted the last of the keys that the operations had put, be it to create it again. */
+  emptiedNs: number = Infinity;
+  readonly #liveKeys = new Set<string>();
   readonly #watchersWithPrevKv = new Set<number>();
 
   add(record: HistoryRecord): void {
@@ -78,8 +81,16 @@ export class RequestFacts {
     }
   }
 
+  #followKeys({ request, startNs }: OperationRecord): void {
+    const deletes = request.kind === "delete" || (request.kind === "put" && request.form === "rewrite");
+    if (deletes && this.#liveKeys.delete(request.key) && this.#liveKeys.size === 0)
+      this.emptiedNs = Math.min(this.emptiedNs, startNs);
+    if (request.kind === "put") this.#liveKeys.add(request.key);
+  }
+
   #addOperation(record: OperationRecord): void {
     const { request, outcome } = record;
+    if (outcome.kind === "ok") this.#followKeys(record);
     if (outcome.kind === "ok" && outcome.response.kind === "delete" && outcome.response.deleted > 0)
       this.deleteRevisions.add(outcome.response.revision);
     if (request.kind !== "put") return;

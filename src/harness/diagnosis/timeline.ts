@@ -7,6 +7,7 @@ type Activity =
   | "compaction-resumed"
   | "defragment-started"
   | "defragment-ended"
+  | "hash-mismatch"
   | "snapshot-received"
   | "snapshot-applying"
   | "snapshot-applied"
@@ -26,6 +27,7 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "compaction-resumed": /resume scheduled compaction(?: at |.*"scheduled-compact-revision":)(\d+)/,
   "defragment-started": /starting (?:to )?defragment/,
   "defragment-ended": /finished defragment(?:"|ing the)|failed to defragment/,
+  "hash-mismatch": /hashes must match|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
   "snapshot-received": /received and saved database snapshot/,
   "snapshot-applying": /applying snapshot/,
   "snapshot-applied": /finished applying incoming snapshot|"applied snapshot"/,

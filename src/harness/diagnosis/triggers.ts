@@ -5,9 +5,11 @@
 
 import { adminFailureText } from "../model/admin.ts";
 import { classifyError, ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { loggedFailures } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
+import { loggedWith } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
 import type { RunFacts } from "./facts.ts";
@@ -69,6 +71,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   20716: waitsCancelledAtOnce,
   20874: promotionWithUsers,
   21736: wrongAdminResponse,
+  21873: hashMonitorRaced,
   21966: memberRemoved,
   22376: rewriteCompacted,
   "15815": forbiddenRequestSent,
@@ -77,6 +80,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   "CVE-2026-44283": forbiddenRequestSent,
   "GHSA-xg4h-6gfc-h4m8": forbiddenRequestSent,
   "auth-snapshot": snapshotWithUsers,
+  "empty-hash": emptyStoreHashed,
   "lost-snapshot": powerLossUndidSnapshot,
   "prev-kv": newWatchLackedPrevKv,
   "refused-url": refusedUpdateReplayed,
@@ -443,6 +447,22 @@ function snapshotWithUsers(onset: Onset, facts: RunFacts): TriggerEvidence | und
   if ((facts.plan.clients.users ?? 0) === 0) return undefined;
   const recent = { member: onset.member, fromNs: onset.atNs - REQUEST_TIMEOUT_NS, untilNs: onset.atNs };
   return shownBy(logged(facts, "snapshot-applying", recent), "applied a snapshot with authentication on");
+}
+
+function hashMonitorRaced({ symptom, member }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const report = loggedFailures(facts.events).find(({ signature }) => matches(loggedWith(signature), symptom));
+  const lines = report === undefined ? [] : [report.signature, ...report.lines];
+  if (!lines.some((line) => line.includes("monitorKVHash"))) return undefined;
+  return shownBy(logged(facts, "snapshot-applying", { member }), "applied a snapshot beside the corruption check");
+}
+
+/** The log does not say which revision was hashed, and other workloads may have had keys. */
+function emptyStoreHashed({ text }: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
+  const [mismatch] = logged(facts, "hash-mismatch");
+  if (mismatch === undefined || !text.includes(ETCD_MESSAGES.corrupt) || hasWrongState(all)) return undefined;
+  const hasCompacted = logged(facts, "compacted", { untilNs: mismatch.atNs }).length > 0;
+  if (!hasCompacted || facts.requests.emptiedNs > mismatch.atNs) return undefined;
+  return circumstantial(sentence(mismatch, "found different hashes, after a compaction and a delete of the last key"));
 }
 
 /** 20271 also brings the old database back, so a snapshot that overlapped a defragmentation does not count. */

@@ -11,6 +11,7 @@ export const ETCD_MESSAGES = {
   keyNotFound: "etcdserver: key not found",
   leaseNotFound: "etcdserver: requested lease not found",
   noSpace: "etcdserver: mvcc: database space exceeded",
+  corrupt: "etcdserver: corrupt cluster",
   permissionDenied: "etcdserver: permission denied",
   authFailed: "etcdserver: authentication failed, invalid user ID or password",
   noLeader: "etcdserver: no leader",

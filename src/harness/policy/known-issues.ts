@@ -375,6 +375,15 @@ export const BUGS: readonly Bug[] = [
     trigger: "update-promotes-learner",
   },
   {
+    id: "21873",
+    summary: "The periodic corruption check reads the database handle while a snapshot replaces it.",
+    since: ["3.6.0-rc.0"],
+    fixedIn: [],
+    // With ETCD_VERIFY, the check goes on to use the new database, and races with its constructor.
+    symptoms: [{ crash: "applySnapshot and etcdserver." }, { crash: "backend.new" }],
+    plans: ["etcd-21873"],
+  },
+  {
     id: "21966",
     summary: "A member that is removed while running panics on a Status request.",
     fixedIn: [],
@@ -438,6 +447,13 @@ export const BUGS: readonly Bug[] = [
     fixedIn: [],
     symptoms: [{ crash: "nil pointer dereference in bbolt.(*Tx).Bucket" }],
     plans: ["etcd-auth-snapshot"],
+  },
+  {
+    id: "empty-hash",
+    summary: "A corruption check raises its alarm on a healthy cluster that has no key during a compaction.",
+    fixedIn: [],
+    symptoms: [{ kind: "liveness" }],
+    plans: ["etcd-empty-hash"],
   },
   {
     id: "lost-snapshot",

@@ -119,6 +119,27 @@ function wentDown(at: number, how: string, member = "n1"): Part[] {
   ];
 }
 
+function backendRace(caller: string): Part {
+  const signature = "data race between backend.(*backend).BatchTx and backend.newBackend";
+  return event(6, "failure-logged", { signature, lines: [`etcdserver.(*EtcdServer).${caller}()`] });
+}
+
+test("a race with a new database is not named after a bug of another caller", () => {
+  assert.match(causesOf([backendRace("Defragment"), SNAPSHOT], "3.7.5").join(), /^logged \(data race/);
+});
+
+const CORRUPT_ALARM = [
+  put(0.5, "plain", { kind: "ok", response: { revision: 2 } }),
+  COMPACTED,
+  logLine(5, "same compact revision then hashes must match"),
+  { outage: outageOf("put", "etcdserver: corrupt cluster") },
+];
+const LAST_KEY_DELETED = put(1, "rewrite", { kind: "ok", response: { revision: 3 } });
+
+test("a corruption alarm is not taken for a false one if the members have diverged", () => {
+  assert.doesNotMatch(causesOf([...CORRUPT_ALARM, LAST_KEY_DELETED, DIVERGED], "3.7.5").join(), /empty-hash/);
+});
+
 /** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
 const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly Part[]]>> = {
   11456: [
@@ -190,6 +211,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [{ plan: { clients: { users: 1 } } }],
   ],
   21736: wrongAdminResponse("3.6.4", "Unchanged", "MemberUpdate of a learner"),
+  21873: ["3.7.5", [backendRace("monitorKVHash")], [SNAPSHOT]],
   21966: ["3.7.5", [crash(6, "failed to find local ID in cluster")], [logLine(5, "removed member")]],
   22376: [
     "3.7.5",
@@ -207,6 +229,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
     [crash(6, "nil pointer dereference in bbolt.(*Tx).Bucket"), SNAPSHOT],
     [{ plan: { clients: { users: 1 } } }],
   ],
+  "empty-hash": ["3.7.5", CORRUPT_ALARM, [LAST_KEY_DELETED]],
   "lost-snapshot": [
     "3.7.5",
     [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), ...wentDown(3, "lost power")],

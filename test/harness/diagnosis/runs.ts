@@ -70,7 +70,8 @@ export function diagnosedRun(parts: readonly Part[], version?: string, isRelease
   const events = all("event");
   const crashReasons = events.flatMap(({ crashed, reason }) => (crashed ? reason : []));
   const crashed = events.flatMap(({ crashed, member }) => (crashed ? member : []));
-  const verdict = verdictOf({ checks: [...checks, VALID], liveness: all("outage"), crashed, crashReasons });
+  const logged = events.filter(({ kind }) => kind === "failure-logged");
+  const verdict = verdictOf({ checks: [...checks, VALID], liveness: all("outage"), crashed, crashReasons, logged });
   const requests = new RequestFacts();
   for (const record of all("record")) requests.add(record);
   const plan = { ...PLAN, ...all("plan")[0] };

@@ -53,9 +53,12 @@ function isRedundant(site: string, powerLoss: boolean): boolean {
 
 /**
  * Shares ordered crashes out among at most `count` injections. An injection acts at whichever of its sites is visited
- * first, so a frequent site of low priority would always win if it were among them.
+ * first, so a frequent site of low priority would always win if it were among them. After `misses` plans without a
+ * new crash, the later ones get their turn, since the first may be out of reach.
  */
-export function shareCrashes(crashes: readonly Crash[], count: number): readonly CrashChoice[] {
+export function shareCrashes(ordered: readonly Crash[], count: number, misses: number): readonly CrashChoice[] {
+  const skipped = Math.min(misses * count, ordered.length);
+  const crashes = [...ordered.slice(skipped), ...ordered.slice(0, skipped)];
   const firsts = crashes.slice(0, count);
   return firsts.map((first) => {
     const { powerLoss } = first;

@@ -244,7 +244,8 @@ export function sweptFaults(
       }
       steer(alike, typicalSites(sweep, activity, kind, prng).slice(0, TYPICAL_MAX * alike.length));
       if (kind !== KILL_AT_LOCK.name) continue;
-      const choices = shareCrashes(crashesLeft(sweep, activity, ground), alike.length);
+      const { misses = 0 } = sweep.surveys?.activities[activity] ?? {};
+      const choices = shareCrashes(crashesLeft(sweep, activity, ground), alike.length, misses);
       for (const [turn, { sites, powerLoss }] of choices.entries())
         steer(alike.slice(turn, turn + 1), sites, powerLoss ? { powerLoss } : {});
     }

@@ -189,6 +189,10 @@ test("an activity's own calls come before a commit with many callers, which coul
       [[before], true],
     ],
   );
+
+  for (let miss = 0; miss < 2; miss++) findings.addSites({ acted: seen, crashed: {}, survey }, true);
+  const later = sweptFaults(plan, findings.stored, GROUND, new Prng(1))?.find(({ fault }) => "prefer" in fault);
+  assert.match(`${later?.fault["prefer"]}`, /^after fdatasync/, "sites that are out of reach give way");
 });
 
 test("only the sweep's plans survey an activity, and they all have the same flags and workloads", () => {
