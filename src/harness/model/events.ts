@@ -96,7 +96,7 @@ export type RunEvent = { readonly atNs: number } & (
       readonly kind: "failure-logged";
       readonly member: string;
       readonly signature: string;
-      /** The start of the report, or the line that matches. */
+      /** The report with the top of each stack, or the line that matches. */
       readonly lines: readonly string[];
     }
   /** The members' logs may hold a failure that was not recorded. */

@@ -11,13 +11,16 @@ import { isLogEntry, withoutMajorVersion } from "./log-lines.ts";
 export interface SanitizerReport {
   /** The kind of error and where it happened. It has no address or line number, so it is the same in every run. */
   readonly signature: string;
-  /** The first lines of the report, without the log entries that came between them. */
+  /** The first lines of each section of the report, without the log entries that came between them. */
   readonly lines: readonly string[];
   /** Whether the sanitizer ends the process after such a report, unless it is told not to. */
   readonly isFatal: boolean;
 }
 
-const KEPT_LINES_MAX = 80;
+const KEPT_LINES_MAX = 160;
+/** A deep stack must leave room for the next: that of a race's other access, or of the call that freed the memory. */
+const SECTION_LINES_MAX = 40;
+const OMISSION = "  ...";
 /** A report that has not ended after this many lines was cut short. */
 const REPORT_LINES_MAX = 2000;
 /** A race has two names, and both must fit into the site of a failure. */
@@ -73,6 +76,8 @@ interface OpenReport {
   /** Whether the next frame belongs to the last of `stacks`. */
   isInStack: boolean;
   linesRead: number;
+  /** The number of lines since the last empty one or the heading of an access, without log entries. */
+  sectionLines: number;
 }
 
 /** Takes the lines of one log in order. */
@@ -152,7 +157,8 @@ function undefinedBehaviorIn(line: string): SanitizerReport | null {
 function reportOpenedBy(line: string): OpenReport | null {
   const open = (kind: string, isFatal = false): OpenReport => {
     const isRace = kind === DATA_RACE;
-    return { kind, isFatal, lines: [line], stacks: isRace ? [] : [[]], isInStack: !isRace, linesRead: 1 };
+    const stacks = isRace ? [] : [[]];
+    return { kind, isFatal, lines: [line], stacks, isInStack: !isRace, linesRead: 1, sectionLines: 0 };
   };
   if (line.startsWith(GO_HEADER)) return open(DATA_RACE);
   if (LEAK_HEADER.test(line)) return open(LEAK);
@@ -171,7 +177,7 @@ function errorName(text: string): string {
 
 function extend(report: OpenReport, line: string): void {
   report.linesRead++;
-  if (report.lines.length < KEPT_LINES_MAX && !isLogEntry(line)) report.lines.push(line);
+  if (report.lines.length < KEPT_LINES_MAX && !isLogEntry(line)) quote(report, line);
   const { kind, stacks } = report;
   if (kind === DATA_RACE && stacks.length < 2 && ACCESS.test(line)) {
     stacks.push([]);
@@ -184,6 +190,13 @@ function extend(report: OpenReport, line: string): void {
   if (line === "") report.isInStack = kind !== DATA_RACE && stack.length === 0;
   const frame = frameIn(line.slice(0, FRAME_MAX_CHARACTERS));
   if (frame !== null) stack.push(frame);
+}
+
+function quote(report: OpenReport, line: string): void {
+  const isBoundary = line === "" || ACCESS.test(line) || REPORT_END.test(line);
+  report.sectionLines = isBoundary ? 0 : report.sectionLines + 1;
+  if (report.sectionLines <= SECTION_LINES_MAX) report.lines.push(line);
+  else if (report.sectionLines === SECTION_LINES_MAX + 1) report.lines.push(OMISSION);
 }
 
 function frameIn(line: string): Frame | null {

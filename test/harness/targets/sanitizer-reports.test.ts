@@ -86,6 +86,17 @@ test("a report that is cut short counts with what it has, and leaves the next on
   assert.deepEqual(signaturesIn("==1==ERROR: LeakSanitizer: detected memory leaks\n"), ["LeakSanitizer: memory leak"]);
 });
 
+test("a deep stack leaves room for the other access, and the quoted lines have a limit", () => {
+  const quoted = (log: string): readonly string[] => {
+    const reader = new SanitizerReports();
+    return log.split("\n").flatMap((line) => reader.add(line))[0].lines;
+  };
+  const deep = (name: string): readonly string[] => Array(120).fill(name);
+  const text = quoted(goRace(deep("main.put"), deep("main.get"))).join("\n");
+  assert.match(text, /main\.put.*0x5c\n {2}\.{3}\n\nPrevious read.*main\.get.*main\.start/s);
+  assert.equal(quoted(goRace(...Array(6).fill(deep("main.put")))).length, 160);
+});
+
 test("each leak of a report has its own signature", () => {
   assert.deepEqual(signaturesIn(logOf("lsan").replace("open_segment", "grant_lease")), [
     "LeakSanitizer: memory leak in grant_lease",
