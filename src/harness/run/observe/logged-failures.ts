@@ -3,6 +3,7 @@ import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { stripVTControlCharacters } from "node:util";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
 import { redact } from "../../secrets/known.ts";
@@ -109,7 +110,8 @@ export class LogWatch {
       }
   }
 
-  #search(log: FollowedLog, lines: readonly string[]): void {
+  #search(log: FollowedLog, written: readonly string[]): void {
+    const lines = written.map((line) => (line.includes("\x1b") ? stripVTControlCharacters(line) : line));
     for (const line of lines) this.#addReports(log, log.reports.add(line));
     // A secret is redacted first, because it would not be recognized without its digits.
     for (const { pattern, text, line } of this.#patterns.matchesIn(lines))

@@ -42,6 +42,13 @@ test("a pattern's signature is what it matches, without numbers and secrets", as
   assert.doesNotMatch(JSON.stringify(events), /sesame/);
 });
 
+test("a line is searched and quoted without its colours", async (t) => {
+  const { file, events, finish } = watch(t, ["^BUG: .*"]);
+  writeFileSync(file, "\x1b[31mBUG: red\x1b[0m\n\x1b[1mBUG\x1b[0m: last");
+  assert.deepEqual(await finish(), ["BUG: red", "BUG: last"]);
+  assert.deepEqual(events[0].lines, ["BUG: red"]);
+});
+
 test("a pattern with too many signatures is a doubt, and hides no report", async (t) => {
   const { file, finish } = watch(t, ["key-\\w+"]);
   const lines = Array.from({ length: 10 * SIGNATURES_MAX }, (_, i) => `key-x${i}\n`);
