@@ -5,11 +5,19 @@ import { isFileTarget, type Plan } from "../model/plan.ts";
 const PATTERNS_MAX = 20;
 const PATTERN_MAX_LENGTH = 500;
 
+/** Slashes alone may be those of a path, so only the usual flags or an anchor between them show a literal. */
+const LITERAL = /^\/(?:.+\/(?:i|g|m|gi|ig|gm|im|gim)|\^.*\/[a-z]*|.*[^\\]\$\/[a-z]*)$/;
+/** An escape, a character class or a single character. */
+const ATOM = /\\(?:x[\da-f]{2}|u[\da-f]{4}|0\d\d|.)|\[(?:\\.|[^\\\]])*\]|./gis;
+const POSIX_CLASS = /\[:(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]$/;
+const NEWLINES = ["\n", "\\n"];
+const COLOUR_ESCAPES = ["\x1b", "\\x1b", "\\u001b", "\\033"];
+
 const pattern = z
   .string()
   .max(PATTERN_MAX_LENGTH)
   .superRefine((source, context) => {
-    const message = whyInvalid(source);
+    const message = whyInvalid(source) ?? whyMistaken(source);
     if (message !== null) context.addIssue({ code: "custom", message });
   });
 
@@ -29,4 +37,16 @@ function whyInvalid(source: string): string | null {
   } catch (error) {
     return (error as Error).message;
   }
+}
+
+/** A valid expression that cannot match what its author meant would let every run pass. */
+function whyMistaken(source: string): string | null {
+  if (LITERAL.test(source))
+    return "takes no enclosing slashes or flags: write [Ll]eader for /leader/i, or start a path with \\/";
+  for (const atom of source.match(ATOM) ?? []) {
+    if (NEWLINES.includes(atom)) return "has a newline, but each line is searched on its own";
+    if (COLOUR_ESCAPES.includes(atom.toLowerCase())) return "has an ANSI escape, but lines are searched without those";
+    if (POSIX_CLASS.test(atom)) return "has a POSIX class, which JavaScript lacks: write a range such as [0-9]";
+  }
+  return null;
 }

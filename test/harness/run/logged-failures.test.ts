@@ -1,6 +1,9 @@
-/** What the verdict, suites, hunts and `shrink` make of a failure that a member has logged. */
+/** What the verdict, reports, suites, hunts, `pack` and `shrink` make of a failure that a member has logged. */
 import assert from "node:assert/strict";
+import { appendFileSync, cpSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { verdictOf } from "../../../src/harness/checks/run-checks.ts";
 import { diagnose } from "../../../src/harness/diagnosis/diagnose.ts";
 import { failureName, unavailable } from "../../../src/harness/model/failure.ts";
@@ -11,16 +14,22 @@ import { crashWith, loggedWith } from "../../../src/harness/policy/identify.ts";
 import { includesFailure } from "../../../src/harness/policy/match.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { nextStepsOf } from "../../../src/harness/report/document/head.ts";
+import { incidentLinks } from "../../../src/harness/report/run/incidents/finding-text.ts";
+import { incidentsOf } from "../../../src/harness/report/run/incidents/incidents.ts";
 import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
+import { packRun } from "../../../src/harness/reproduce/pack/pack.ts";
 import { momentOf } from "../../../src/harness/reproduce/shrink/sighting.ts";
 import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
 import { crashOf } from "../../../src/harness/reproduce/trials/runner.ts";
 import { requireSelectable, selectFailure } from "../../../src/harness/reproduce/trials/selection.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { addSecrets } from "../../../src/harness/secrets/known.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
 import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
+import { documentOf, failed, resultOf } from "../reproduce/hunt/pages.ts";
 
 const RACE = "data race between mvcc.(*store).Put and mvcc.(*store).Range";
 const OVERFLOW = "AddressSanitizer: heap-buffer-overflow in copy_key";
@@ -136,6 +145,45 @@ test("an invalid pattern is refused, and a new target file may not drop one", ()
   assert.throws(() => parseTargetFile(running, "a"), /failOnLog.*has no logs/);
   const target = { kind: "target-file", roles: [] };
   assert.deepEqual(concessionsOf({ ...target, failOnLog: ["BUG"] }, target), ["pattern BUG of failOnLog"]);
+});
+
+test("a pattern that cannot match what it means is refused, and one that only resembles it is not", () => {
+  const load = (pattern: string) => planWith(`failOnLog: [${JSON.stringify(pattern)}]`);
+  for (const pattern of ["/leader/i", "/^BUG/", "/lost$/"]) assert.throws(() => load(pattern), /failOnLog.*slashes/);
+  for (const pattern of ["a\nb", "a\\nb"]) assert.throws(() => load(pattern), /failOnLog.*newline/);
+  for (const pattern of ["[[:digit:]]", "a[^_[:space:]]"]) assert.throws(() => load(pattern), /failOnLog.*POSIX/);
+  assert.throws(() => load("\\x1B\\[31m"), /failOnLog.*ANSI/);
+  for (const pattern of ["/health/", "/proc/sys", "/app/ui", "\\/a/i", "a\\\\nb", "a[^\\n]+", "\\[:digit:]"])
+    assert.deepEqual(load(pattern).failOnLog, [pattern]);
+});
+
+test("a pack quotes the first logged failures, without secrets and within a limit", async (t) => {
+  const run = temporaryDirectory(t);
+  cpSync("test/harness/report/released-run", run, { recursive: true });
+  const packed = async () => parse(await packRun(run, false, () => undefined))["x-evidence"].logged;
+  assert.equal(await packed(), undefined);
+  addSecrets(["open-barley-5678"]);
+  const lines = ["WARNING: DATA RACE", "Write at 0x1:", "  main.put()", "", "Previous read at 0x1:", "  main.get()"];
+  const huge = { ...logged("BUG"), lines: Array(2000).fill("BUG: open-barley-5678") };
+  for (const event of [{ ...logged(RACE), lines }, ...Array(11).fill(huge)])
+    appendFileSync(join(run, "events.jsonl"), `${JSON.stringify(event)}\n`);
+  const texts = await packed();
+  assert.ok(texts[0].endsWith([`n2 logged a failure (${RACE})`, ...lines].join("\n")));
+  assert.doesNotMatch(texts.join(), /barley/);
+  assert.equal(texts[1].length, 20_001);
+  assert.deepEqual(texts.slice(10), ["The run has 2 more logged failures."]);
+});
+
+test("a report's links tell logged failures apart by their whole signatures", () => {
+  const { markup } = incidentLinks(incidentsOf({ checks: [] }, [logged(RACE), logged(`${RACE}<T>`)]));
+  assert.ok(markup.includes(`>1. n2: ${RACE}</a>`) && markup.includes(`>2. n2: ${RACE}&`), markup);
+});
+
+test("a hunt's result says a signature once", () => {
+  const events = [logged(RACE)];
+  const [diagnosis] = diagnose([loggedWith(RACE)], { verdict: verdictWith(...events), events }, []);
+  const { proof } = documentOf(resultOf(failed(diagnosis.cause, diagnosis.symptoms, diagnosis)));
+  assert.equal(proof[0], `Unknown, in 1 of 1 run: n2 logged a failure (${RACE}).`);
 });
 
 test("a build with the race detector hashes passwords cheaply, unless the plan sets the cost", () => {

@@ -2,9 +2,10 @@
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
 import { stepOf } from "../../checks/steps.ts";
-import { isBookkeeping } from "../../model/events.ts";
-import { formatTimestamp } from "../../model/format.ts";
+import { isBookkeeping, type LoggedFailure } from "../../model/events.ts";
+import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
+import { redact } from "../../secrets/known.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
@@ -24,6 +25,8 @@ export interface PackEvidence {
   readonly events: readonly string[];
   /** The operations that the findings refer to, in order of start time. */
   readonly operations: readonly string[];
+  /** The first sanitizers' reports and matches of `failOnLog`, each below its event. Absent if there is none. */
+  readonly logged?: readonly string[];
   /** Each member's log lines around the first finding or crash. */
   readonly logs: Readonly<Record<string, readonly string[]>>;
 }
@@ -32,6 +35,8 @@ const FINDINGS_MAX = 5;
 const EVENTS_MAX = 60;
 const OPERATIONS_MAX = 60;
 const LINES_MAX = 20;
+const LOGGED_MAX = 10;
+const LOGGED_MAX_CHARACTERS = 20_000;
 /** Log lines are taken from this long before and after the first finding or crash. */
 const AROUND_NS = 3e9;
 
@@ -48,7 +53,7 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
       operations.push(operationText(record));
   const events = readEvents(folder);
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
-  const logged = events.filter(({ kind }) => kind === "failure-logged");
+  const logged = events.filter((event) => event.kind === "failure-logged");
   const atNs = Math.min(...[...findings, ...crashes, ...logged].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
   const logs: Record<string, readonly string[]> = {};
   // Members that joined during the run are not in the history's header.
@@ -77,8 +82,19 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
       EVENTS_MAX,
     ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
     operations,
+    ...(logged.length > 0 && { logged: loggedTexts(logged) }),
     logs,
   };
+}
+
+function loggedTexts(events: readonly LoggedFailure[]): readonly string[] {
+  const texts = events.slice(0, LOGGED_MAX).map((event) => {
+    const lines = [`${formatTimestamp(event.atNs)}  ${eventText(event)}`, ...event.lines];
+    // A secret that was cut could no longer be redacted.
+    return clip(redact(lines).join("\n"), LOGGED_MAX_CHARACTERS);
+  });
+  const hidden = events.length - texts.length;
+  return hidden === 0 ? texts : [...texts, `The run has ${plural(hidden, "more logged failure")}.`];
 }
 
 /** The `max` items closest to `atNs`, in their original order; the first ones if `atNs` is infinite. */

@@ -1,6 +1,6 @@
 /** The result of a hunt, as a document. Its page adds a section for each finding. */
 
-import { failureText } from "../../model/failure.ts";
+import { failureText, isLogged } from "../../model/failure.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { issueUrl, matchText } from "../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../model/outcome.ts";
@@ -76,16 +76,22 @@ export function huntTitle({ groups, plans }: TargetHuntResult): string {
 }
 
 function findingTexts(group: CauseGroup, plans: number): readonly Text[] {
-  const { cause, text, match, count, isWaived } = group;
+  const { match, count, isWaived } = group;
   const label = isUnknown(group) ? "Unknown" : isWaived ? "Known and waived" : "Known";
   const unlisted = group.symptoms.filter(({ isListed }) => !isListed).map(({ failure }) => failureText(failure));
   const ofBug = isUnknown(group) ? `${unlisted.join("; ")}, which followed a known bug` : match?.summary;
-  const parts = match?.isAffected ? [ofBug] : [cause, text];
+  const parts = match?.isAffected ? [ofBug] : descriptionOf(group);
   const sentences = parts.flatMap((part) => (part ? clip(part.replace(/\.?$/, "."), TEXT_MAX_LENGTH) : []));
   const finding = `${label}, in ${formatCount(count)} of ${plural(plans, "run")}: ${sentences.join(" ")}`;
   if (match === null) return [finding];
   const url = issueUrl(match.bug);
   return [finding, { text: `  The run ${matchText(match)}.`, ...(url !== null && { url }) }];
+}
+
+/** The text of a logged failure has its signature, which is all that its cause says. */
+function descriptionOf({ cause, text, symptoms }: CauseGroup): readonly string[] {
+  const isLoggedCause = symptoms.some(({ failure }) => isLogged(failure) && failureText(failure) === cause);
+  return isLoggedCause ? [text || cause] : [cause, text];
 }
 
 function tallyText({ plans, passed, partial, states }: TargetHuntResult, seed: number): string {

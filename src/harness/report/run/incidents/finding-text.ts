@@ -7,6 +7,8 @@ import { type Html, html } from "../../document/html.ts";
 import type { Incident } from "./incidents.ts";
 
 const LINKS_MAX = 8;
+/** The signatures of two races may differ only at their ends. */
+const SIGNATURE_MAX_CHARACTERS = 200;
 
 /** A finding's text, and where its operations are if `withIds` or if they are in another tool's file. */
 export function findingText({ text, operations, sources }: Finding, withIds: boolean, maxCharacters = 400): Html {
@@ -19,6 +21,11 @@ export function findingText({ text, operations, sources }: Finding, withIds: boo
 export function incidentLinks(incidents: readonly Incident[]): Html {
   const links = incidents
     .slice(0, LINKS_MAX)
-    .map(({ id, number, title }) => html`<a href="#${id}">${number}. ${clip(title, 60)}</a> `);
+    .map((incident) => html`<a href="#${incident.id}">${incident.number}. ${linkText(incident)}</a> `);
   return html`<span class="links">${links}</span>`;
+}
+
+function linkText({ title, logged, crash }: Incident): string {
+  if (logged === undefined || crash !== undefined) return clip(title, 60);
+  return clip(`${logged.member}: ${logged.signature}`, SIGNATURE_MAX_CHARACTERS);
 }
