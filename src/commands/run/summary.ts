@@ -35,7 +35,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
     ...failoverFacts(samples),
     // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
-    ...(verdict.outcome.status === "PASS" ? [...sideStalenessFacts(samples, verdict), ...metFacts(verdict)] : []),
+    ...(verdict.outcome.status === "PASS" ? [...sideStalenessFacts(samples, verdict), ...thresholdFacts(verdict)] : []),
     ...droppedFacts(samples),
   ];
   // The table says nothing about an application, or about a load outside the operation mix.
@@ -105,7 +105,13 @@ function faultFacts(samples: Samples): readonly Fact[] {
   return [["faults", parts.join("; ")]];
 }
 
-function metFacts({ thresholds = [] }: Verdict): readonly Fact[] {
-  if (thresholds.length > THRESHOLDS_MAX) return [["met", `all ${thresholds.length} thresholds`]];
-  return named("met", thresholds.map(thresholdSentence));
+/** In a run that has passed, a threshold that was not met has been waived. */
+function thresholdFacts({ thresholds = [] }: Verdict): readonly Fact[] {
+  const met = thresholds.filter(({ verdict }) => verdict === "met");
+  const waived = thresholds.filter(({ verdict }) => verdict !== "met");
+  return Object.entries({ met, waived }).flatMap(([label, results]) => {
+    if (results.length <= THRESHOLDS_MAX) return named(label, results.map(thresholdSentence));
+    const share = results.length === thresholds.length ? "all" : `${results.length} of`;
+    return named(label, [`${share} ${thresholds.length} thresholds`]);
+  });
 }

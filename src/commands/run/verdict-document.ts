@@ -10,7 +10,6 @@ import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkCaveats } from "../../harness/report/run/caveats.ts";
 import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
-import { causesOf } from "../../harness/report/text/policy.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
 
@@ -74,7 +73,10 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
   const kind = verdict.outcome.reasons[0]?.kind;
   if (folder === null)
     return kind === "violation"
-      ? [{ text: "Look up these requests in the store's logs. `--verbose` lists every finding." }]
+      ? [
+          { text: "Look up these requests in the store's logs." },
+          { text: "`--verbose` lists every finding.", verbose: false },
+        ]
       : nextStepsOf(verdict.outcome);
   const shrink = shrinkOptions
     ? [
@@ -93,10 +95,7 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
       return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":
       return [{ text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." }];
-    default: {
-      const isUnverified = causesOf(verdict.outcome).includes("fault-unverified");
-      const open = isUnverified ? [{ text: "Open the report for why the fault could not be verified." }] : [];
-      return [...open, ...nextStepsOf(verdict.outcome)];
-    }
+    default:
+      return nextStepsOf(verdict.outcome);
   }
 }

@@ -48,10 +48,11 @@ export function terminalText(result: ResultDocument, options: TerminalOptions = 
       ...blocks.flatMap((block) => blockLines(block, width, title === undefined ? "" : "  ")),
     ]);
   const evidence = evidenceLines(verbose ? verboseEvidence(document, head) : head.rest, width);
+  const next = head.next.filter((step) => (step.verbose ?? verbose) === verbose);
   return [
     ...(quiet ? [] : [evidence, ...sections]),
-    headLines(document, head, width),
-    footerLines(document, head, width),
+    headLines(document, head, width, verbose),
+    footerLines(document, { ...head, next }, width),
   ]
     .flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n")))
     .join("\n\n");
@@ -63,7 +64,7 @@ function verboseEvidence(document: ResultDocument, { rest }: Head): readonly Evi
   return [...all, ...rest.filter(({ summary }) => !summaries.has(summary))];
 }
 
-function headLines({ terminal = {} }: ResultDocument, head: Head, width: number): readonly string[] {
+function headLines({ terminal = {} }: ResultDocument, head: Head, width: number, verbose: boolean): readonly string[] {
   const sentence = terminal.label === undefined ? head.sentence : `${terminal.label}: ${head.sentence}`;
   return [
     ...(terminal.isVerdict
@@ -73,7 +74,7 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number)
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.waivers, ...caveatLines(head)]
+    ...[...head.proof, ...head.waivers, ...caveatLines(head, verbose)]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
@@ -81,9 +82,9 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number)
 }
 
 /** Without a report, nothing else leads the reader to the details. */
-function caveatLines({ caveat, report }: Head): readonly string[] {
+function caveatLines({ caveat, report }: Head, verbose: boolean): readonly string[] {
   if (caveat === null) return [];
-  return [report === undefined ? `${caveat} --verbose has the details.` : caveat];
+  return [report === undefined && !verbose ? `${caveat} --verbose has the details.` : caveat];
 }
 
 /** The next steps, then paths and commands. Those stay on one line each, because scripts read them. */

@@ -232,7 +232,13 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
     ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(ABOUT_RUN, interruptedBy),
     ...doubts.map(
-      ({ cause, text }): Evidence => ({ ...ABOUT_RUN, kind: "inconclusive", cause, summary: `Inconclusive: ${text}` }),
+      ({ cause, text, details }): Evidence => ({
+        ...ABOUT_RUN,
+        kind: "inconclusive",
+        cause,
+        summary: `Inconclusive: ${text}`,
+        ...(details && { details }),
+      }),
     ),
   ];
   return evidence.length > 0 ? evidence : [{ ...ABOUT_RUN, kind: "pass", summary: "No member crashed" }];

@@ -12,7 +12,7 @@ import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { MemberInstruments } from "./instruments.ts";
-import type { HttpResponse } from "./member-http.ts";
+import type { HttpEndpoint, HttpResponse } from "./member-http.ts";
 import type { MetadataLedger } from "./metadata/ledger.ts";
 import type { Scrape } from "./scrape.ts";
 
@@ -241,8 +241,8 @@ export interface LaunchedCluster extends Cluster {
   proxiesFor?(proxy: string): readonly string[];
   /** Each member and peer between which a connection avoids the proxies, as far as this host can see. Default: none. */
   directConnections?(): Promise<readonly { readonly from: string; readonly to: string }[]>;
-  /** @internal Returns what requests the member's health endpoint; null if it has none. */
-  healthEndpoint?(member: string): ((timeoutMs: number) => Promise<HttpResponse>) | null;
+  /** @internal The member's health endpoint; null if it has none. */
+  healthEndpoint?(member: string): HttpEndpoint | null;
   /** Cuts members off from their peers in a cluster that has no proxies. */
   readonly isolator?: Isolator;
   /** The path of the member's log, which continues across restarts. */

@@ -21,7 +21,7 @@ import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
 import { type Claims, LeaderPoll } from "./leader-poll.ts";
 import { Member } from "./member.ts";
-import { type HttpResponse, requestOnce } from "./member-http.ts";
+import { type HttpEndpoint, requestOnce } from "./member-http.ts";
 import { MetadataLedger } from "./metadata/ledger.ts";
 import type { ClusterOptions } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
@@ -259,11 +259,12 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
-  healthEndpoint(name: string): ((timeoutMs: number) => Promise<HttpResponse>) | null {
+  healthEndpoint(name: string): HttpEndpoint | null {
     const member = this.member(name);
     const endpoint = this.#role.healthAt?.(member) ?? null;
     if (endpoint === null) return null;
-    return (timeoutMs) => requestOnce(authority(member.instance.host, endpoint.port), endpoint.path, timeoutMs);
+    const { port, path } = endpoint;
+    return { path, request: (timeoutMs) => requestOnce(authority(member.instance.host, port), path, timeoutMs) };
   }
 
   processUsage(member: string): ProcessUsage | null {

@@ -73,3 +73,9 @@ export function requestOnce(
   const http = new MemberHttp(`http://${address}`, {});
   return http.request(path, timeoutMs, signal).finally(() => http.close());
 }
+
+export interface HttpEndpoint {
+  readonly path: string;
+  /** Rejects if no response arrives. */
+  request(timeoutMs: number): Promise<HttpResponse>;
+}

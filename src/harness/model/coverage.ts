@@ -47,3 +47,10 @@ export function coverageText(coverage: AvailabilityCoverage): string {
     ? `${share}, including load after the last fault, but no failover`
     : `${share}, but not across a failover or after the last fault`;
 }
+
+/** `coverageText` as people are shown it. JSON keeps the released "checked on 0 %". */
+export function shownCoverage(coverage: AvailabilityCoverage): string {
+  const { runs, checkedRequests } = coverage;
+  if (checkedRequests > 0) return coverageText(coverage).replace("on 0 %", "on less than 1 %");
+  return `Availability was not checked${runs > 1 ? ` in ${runs} runs with faults` : ""}`;
+}

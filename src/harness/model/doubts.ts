@@ -36,6 +36,7 @@ export type DoubtCause =
 export interface Doubt {
   readonly cause: DoubtCause;
   readonly text: string;
+  readonly details?: readonly string[];
 }
 
 /** What each cause means and what the user can do about it, as Markdown for the guide to verdicts. */
@@ -81,7 +82,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   "fault-unverified": {
     meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
     advice:
-      "If the fault never began, make the load longer or check its trigger. Otherwise make the fault longer, or move it away from other faults.",
+      "If the fault never began, make the load longer or check its trigger. If its site was not reached, add the load or fault that leads there. Otherwise make the fault longer, or move it away from other faults.",
   },
   "harness-failed": {
     meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",

@@ -35,6 +35,10 @@ export function unverifiedText(fault: string): string {
   return `fault ${fault} could not be verified`;
 }
 
+export function whyUnverified({ fault, reason }: { readonly fault: string; readonly reason: string }): string {
+  return `Fault ${fault}: ${reason}`;
+}
+
 /** A confirmed change of the members that is not undone. An added member has been started, but may not serve yet. */
 export type MembershipChange =
   | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }
@@ -43,6 +47,8 @@ export type MembershipChange =
 /** A member whose health endpoint has disagreed with its linearizable reads in every attempt. */
 export interface HealthMismatch {
   readonly member: string;
+  /** The path that was requested. */
+  readonly path?: string | undefined;
   /** What the endpoint said in the last attempt. The read had the opposite result. */
   readonly isHealthy: boolean;
   /** The error of the one that failed. */

@@ -44,7 +44,13 @@ export const VERDICTS: Readonly<Record<string, Verdict>> = {
   "too few samples": gated("put.steady.p99", 50),
   "a metric that was not measured": gated("request.run.degradation", 300),
   "an unverified fault": verdictWith({
-    doubts: [{ cause: "fault-unverified", text: "fault partition could not be verified" }],
+    doubts: [
+      {
+        cause: "fault-unverified",
+        text: "fault partition could not be verified",
+        details: ["Fault partition: n1 never noticed being cut off"],
+      },
+    ],
   }),
   "a stalled host": verdictWith({
     liveness: [waive("stalled-host", { ...OUTAGE, summary: "The host starved the run, so liveness is inconclusive" })],

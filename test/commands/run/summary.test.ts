@@ -3,8 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
+import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
+import { valueCaveats } from "../../../src/harness/report/text/caveats.ts";
 import { briefText } from "../../../src/harness/report/text/rewording.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
 import { verdictOf } from "../../harness/reproduce/failures.ts";
@@ -94,4 +98,27 @@ test("the command that shrinks a failure has the run's plugins and consent", () 
   const command = "faultline run p.yaml --plugin 'my check.js' --seed 7 --trust";
   const text = terminalText(runDocument(VERDICTS["a violation"], { ...readSamples(EXAMPLE), command }));
   assert.match(text, / shrink reports\/run-1 --plugin 'my check\.js' --trust$/m);
+});
+
+test("a threshold that is waived for the race detector is not shown as met", () => {
+  const passed = VERDICTS["a pass"];
+  const [met] = passed.thresholds;
+  const [missed] = VERDICTS["a missed threshold"].thresholds;
+  const textOf = (results): string => terminalText(runDocument(gate(passed, results, undefined, [], true)));
+  assert.match(textOf([missed]), /^waived +The .* the race detector/m);
+  assert.doesNotMatch(textOf([missed]), /^met /m);
+  assert.match(textOf([met, met, met, met, missed]), /^met +4 of 5 thresholds\nwaived /m);
+});
+
+test("the closing block says why a fault could not be verified", () => {
+  const text = terminalText(runDocument(VERDICTS["an unverified fault"]), { quiet: true });
+  assert.match(text, /could not be verified\n {2}Fault partition: n1 never noticed/);
+});
+
+test("--verbose does not recommend itself", () => {
+  const checks = [failedCheck("linearizable", [STALE_READ])];
+  const caveats = valueCaveats([{ name: "put p50", phrases: [STORED_CAVEATS.beforeFaults] }]);
+  const document = { ...checkDocument(verdictOf({ checks }), null), caveats };
+  assert.match(terminalText(document), /--verbose has the details.*`--verbose` lists every finding/s);
+  assert.doesNotMatch(terminalText(document, { verbose: true }), /--verbose/);
 });

@@ -46,8 +46,9 @@ export function excusedHealth(events: readonly RunEvent[]): readonly Evidence[] 
   return tolerated("explained-health", texts, excused.length);
 }
 
-function symptomOf({ member, isHealthy, reason }: HealthMismatch, duration: string): string {
+function symptomOf({ member, path, isHealthy, reason }: HealthMismatch, duration: string): string {
+  const endpoint = `${member}'s health endpoint${path === undefined ? "" : ` ${path}`}`;
   return isHealthy
-    ? `${member}'s health endpoint succeeded for ${duration} after the load, although its reads failed: ${reason}`
-    : `${member}'s health endpoint failed for ${duration} after the load, although it served reads: ${reason}`;
+    ? `${endpoint} succeeded for ${duration} after the load, although its reads failed: ${reason}`
+    : `${endpoint} failed for ${duration} after the load, although it served reads: ${reason}`;
 }

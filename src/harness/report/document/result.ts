@@ -80,6 +80,8 @@ export interface NextStep {
   readonly text: string;
   /** A command to paste, which is shown below the sentence. */
   readonly command?: string;
+  /** The terminal leaves the step out under `--verbose`. */
+  readonly verbose?: false;
 }
 
 type Medium = "terminal" | "markdown" | "page";

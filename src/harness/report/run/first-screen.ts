@@ -1,4 +1,5 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
+import { whyUnverified } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
@@ -96,13 +97,12 @@ function headlineOf({ outcome, headline }: Verdict): string {
   return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
 }
 
-/** The verdict names a fault that could not be verified, and only its event says why. */
+/** Why faults could not be verified, where the verdict does not say: after a stall, and up to 0.4.0. */
 function unverifiedTexts({ verdict, events }: HeadedRun): readonly string[] {
   if (verdict.outcome.reasons[0]?.kind !== "inconclusive") return [];
-  const texts = events.flatMap((event) =>
-    event.kind === "fault-unproven" ? `Fault ${event.fault}: ${event.reason}` : [],
-  );
-  return texts.slice(0, UNVERIFIED_MAX);
+  const texts = events.flatMap((event) => (event.kind === "fault-unproven" ? whyUnverified(event) : []));
+  const said = verdict.outcome.reasons.flatMap(({ details = [] }) => details);
+  return texts.filter((text) => !said.includes(text)).slice(0, UNVERIFIED_MAX);
 }
 
 function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly string[] {

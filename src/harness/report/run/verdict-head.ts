@@ -78,7 +78,7 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
   const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
   return [
     ...(verdict.headline.includes(summary) ? [] : [besideStatus("INCONCLUSIVE", summary)]),
-    ...more.slice(0, 1).map((line) => `Also: ${line}`),
+    ...more.slice(0, 1).map((line) => (reason.cause === "fault-unverified" ? line : `Also: ${line}`)),
   ];
 }
 

@@ -1,6 +1,6 @@
 /** Puts an outcome's doubts and waivers into sentences. Every output shows them. */
 
-import { addCoverage, coverageText, type ExcusingFaults } from "../../model/coverage.ts";
+import { addCoverage, type ExcusingFaults, shownCoverage } from "../../model/coverage.ts";
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
@@ -77,17 +77,20 @@ function availabilityText({ notes, reasons }: Outcome): string | null {
   const all = notes.flatMap(({ coverage }) => coverage ?? []);
   if (all.length === 0 || reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return null;
   const total = all.reduce(addCoverage);
+  const checked = shownCoverage(total);
+  const excused = total.checkedRequests === 0 ? "every request" : "the rest";
   if (total.lacksPromise === true)
-    return `${coverageText(total)}; faults excused every error, because the target file has no \`availability.mayLose\``;
+    return `${checked}; faults excused every error, because the target file has no \`availability.mayLose\``;
   if (total.excusedBy !== undefined && total.checkedRequests < total.requests)
-    return `${coverageText(total)}; ${excusedText(total.excusedBy)}`;
+    return `${checked}; ${excusedText(total.excusedBy, excused)}`;
+  if (total.checkedRequests === 0) return `${checked}; faults, their recovery time or the plan excused ${excused}`;
   const isShort = total.runs === 1 && total.runsWithFailover + total.runsWithLoadAfterFaults === 0;
-  return coverageText(total) + (isShort ? "; that needs a long leader fault and a longer load" : "");
+  return checked + (isShort ? "; that needs a long leader fault and a longer load" : "");
 }
 
-function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults): string {
+function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults, requests: string): string {
   const faults = otherFaults === 0 ? fault : `${fault} and ${plural(otherFaults, "other fault")}`;
-  return `${faults} excused the rest${isFloorChecked ? ", but a connected majority had to commit" : ""}`;
+  return `${faults} excused ${requests}${isFloorChecked ? ", but a connected majority had to commit" : ""}`;
 }
 
 /**

@@ -33,6 +33,7 @@ interface HealthContext {
 /** The requests to one member. */
 export interface HealthQueries {
   readonly member: string;
+  readonly path: string;
   /** Rejects if no response arrives. */
   health(): Promise<HttpResponse>;
   /** Resolves with the error of a linearizable read, or with null. */
@@ -90,7 +91,7 @@ async function attempt(queries: HealthQueries): Promise<ProbeResult> {
   const [response, readError] = await Promise.all([health().catch((error: Error) => error), read()]);
   // The endpoint has no login, so it cannot know that the store refuses one.
   if (readError !== null && isLoginRefused(readError.message)) return { member, excuse: "login" };
-  const mismatch = mismatchOf(member, response, readError);
+  const mismatch = mismatchOf(queries, response, readError);
   // An alarm of any member makes every member report itself unhealthy, although NOSPACE leaves the reads working. It
   // does not explain an endpoint that is missing or silent.
   if (mismatch === null || response instanceof Error || response.status < 500) return mismatch;
@@ -99,12 +100,22 @@ async function attempt(queries: HealthQueries): Promise<ProbeResult> {
   return hasAlarm ? { member, excuse: "alarm" } : mismatch;
 }
 
-function mismatchOf(member: string, response: HttpResponse | Error, readError: Error | null): HealthMismatch | null {
+function mismatchOf(
+  { member, path }: HealthQueries,
+  response: HttpResponse | Error,
+  readError: Error | null,
+): HealthMismatch | null {
   // A kubelet reads only the status.
   const isHealthy = !(response instanceof Error) && response.status >= 200 && response.status < 400;
   if (isHealthy === (readError === null)) return null;
   const mismatch = (text: string, hasTimedOut: boolean): HealthMismatch => {
-    return { member, isHealthy, reason: text.replace(/\s+/g, " ").trim().slice(0, REASON_MAX_CHARACTERS), hasTimedOut };
+    return {
+      member,
+      path,
+      isHealthy,
+      reason: text.replace(/\s+/g, " ").trim().slice(0, REASON_MAX_CHARACTERS),
+      hasTimedOut,
+    };
   };
   if (readError !== null) return mismatch(readError.message, !isRefusedCall(readError));
   if (response instanceof Error) return mismatch(response.message, !("code" in response));
@@ -116,11 +127,12 @@ function mismatchOf(member: string, response: HttpResponse | Error, readError: E
 
 function queriesOf(role: LaunchedCluster, member: ClusterMember, context: HealthContext): HealthQueries | null {
   const { name } = member;
-  const request = role.healthEndpoint?.(name) ?? null;
-  if (request === null) return null;
+  const endpoint = role.healthEndpoint?.(name) ?? null;
+  if (endpoint === null) return null;
   return {
     member: name,
-    health: () => request(TIMEOUT_MS),
+    path: endpoint.path,
+    health: () => endpoint.request(TIMEOUT_MS),
     async read() {
       let failure: Error | null = null;
       await role.servesLinearizable(name, TIMEOUT_MS, (error) => {

@@ -185,6 +185,7 @@ export const EVENT: Format<StoredEvent> = format(
       mismatches: z.array(
         z.object({
           member: text,
+          path: text.optional(),
           isHealthy: z.boolean(),
           reason: text,
           hasTimedOut: z.boolean(),

@@ -240,14 +240,15 @@ test("a verdict says how much it has checked, without a warning", () => {
 test("requests that the plan allows to fail are neither checked nor explained by a fault", () => {
   for (const plan of [{ thresholds: ["request.run.errors <= 100%"] }, { mayOverload: true, put: () => NO_LEADER }]) {
     const outcome = outcomeOf({ events: FAILOVER, ...plan });
-    assert.match(policyLines(outcome).at(-1), /on 0 % of the requests, but not across a failover or after/);
+    assert.match(policyLines(outcome).at(-1), /^Availability was not checked; .* the plan excused every request$/);
+    assert.match(outcome.notes.find(({ coverage }) => coverage).summary, /^Availability was checked on 0 % of/);
     assert.equal(outcome.waived.find(({ by }) => by === "explained-by-fault").count, 1200 - 480);
   }
 });
 
 test("a success does not count as checked if its timeout would have been excused", () => {
   const lineOf = (scenario) => policyLines(outcomeOf(scenario)).join();
-  const nothing = /on 0 % of the requests, but not across a failover/;
+  const nothing = /Availability was not checked; .* excused every request/;
   assert.match(lineOf({ events: [...FAILOVER, ...fault(DELAY, 0, 40, "delay")] }), nothing);
   assert.match(lineOf({ events: FAILOVER, mayOverload: true }), nothing);
   assert.match(lineOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), /on 75 %/);

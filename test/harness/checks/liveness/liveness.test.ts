@@ -447,14 +447,16 @@ test("contention explains a late expiry only if it also made requests time out",
 
 test("a fault that timed out shows a stuck cluster, unless the host stalled meanwhile", () => {
   const resultOf = (cause: string, starvation) => {
-    const unverified = { atNs: 35 * S, kind: "fault-unproven", fault: "cut", cause, reason: "" };
+    const unverified = { atNs: 35 * S, kind: "fault-unproven", fault: "cut", cause, reason: "n1 lived" };
     const { records, events, liveness } = runOf({ events: [...fault(5, 36), unverified], starvation });
     const verdict = runChecks(
       { header: HEADER, operations: records, events, watchEvents: [], watchers: [], leases: [] },
       { checks: [], windows: [], interruptedBy: null, nowMs: () => 0, liveness },
     );
     const isStuck = failuresOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
-    return [verdict.outcome.reasons[0].cause, isStuck];
+    const [doubt] = verdict.outcome.reasons;
+    if (doubt.cause === "fault-unverified") assert.deepEqual(doubt.details, ["Fault cut: n1 lived"]);
+    return [doubt.cause, isStuck];
   };
   assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 10, 30)), ["host-stall", false]);
   assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 2, 6)), ["fault-unverified", true]);

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import type { StopSignal } from "../../../../src/harness/model/events.ts";
-import { WAIVERS } from "../../../../src/harness/policy/waivers.ts";
+import { WAIVERS, waive } from "../../../../src/harness/policy/waivers.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import type { TargetHuntResult } from "../../../../src/harness/reproduce/hunt/hunt-target.ts";
 import { CARDS_MAX } from "../../../../src/harness/reproduce/hunt/page/findings.ts";
@@ -150,4 +150,11 @@ test("the pairs that have yet to meet take one line for each state or activity",
   const possible = ["start", "backup", "compaction"].map((second) => ({ first: "full disk", second }));
   const { page } = await saved(resultOf({ ...PASSED, pairs: { possible, met: possible.slice(0, 1) } }));
   assert.match(page, /Never reached.*2 of 3 pairs.*<li><b>full disk<\/b> with backup, compaction<\/li>/s);
+});
+
+test("requests that a fault excused are not counted as errors", async () => {
+  const coverage = { runs: 1, requests: 1646, checkedRequests: 0, runsWithFailover: 0, runsWithLoadAfterFaults: 0 };
+  const note = waive("explained-by-fault", { subject: "liveness", kind: "liveness", summary: "", coverage }, 1646);
+  const { page } = await saved(resultOf({ ...PASSED, evidence: [note] }));
+  assert.match(textOf(page), /requests that a fault allowed to fail, .*Availability was not checked\s*1,646/);
 });

@@ -20,7 +20,13 @@ async function probe(changes: (nowMs: () => number) => Partial<HealthQueries>) {
     return { cancel() {} };
   };
   const clock = { monotonicMs: () => nowMs, after };
-  const queries = { member: "n1", health: async () => HEALTHY, read: async () => null, hasAlarm: async () => false };
+  const queries = {
+    member: "n1",
+    path: "/ready",
+    health: async () => HEALTHY,
+    read: async () => null,
+    hasAlarm: async () => false,
+  };
   const waiting = { clock, timeoutMs: 20_000, signal: new AbortController().signal };
   const mismatch = await probeHealth({ ...queries, ...changes(clock.monotonicMs) }, waiting);
   return { mismatch, waitedMs: nowMs };
@@ -41,12 +47,15 @@ test("a mismatch counts only if it lasts for the whole recovery time", async () 
   assert.equal((await healthyFrom(20_000)).mismatch, null);
   const { kind, summary, outages } = evidenceOf((await healthyFrom(20_001)).mismatch);
   assert.deepEqual([kind, outages[0].what], ["liveness", "health endpoint"]);
-  assert.match(summary, /n1's health endpoint failed for 20\.0 s .* it served reads: HTTP 503 .*RAFT NO LEADER"}$/);
+  assert.match(
+    summary,
+    /n1's health endpoint \/ready failed for 20\.0 s .* it served reads: HTTP 503 .*RAFT NO LEADER"}$/,
+  );
 });
 
 test("a healthy endpoint on a member that serves no reads is a mismatch too", async () => {
   const { mismatch } = await probe(() => ({ read: async () => TIMEOUT }));
-  assert.match(evidenceOf(mismatch).summary, /endpoint succeeded for 20\.0 s .* its reads failed: no response/);
+  assert.match(evidenceOf(mismatch).summary, /endpoint \/ready succeeded for 20\.0 s .* its reads failed: no response/);
 });
 
 test("a stalled host explains timeouts, but no other response", async () => {

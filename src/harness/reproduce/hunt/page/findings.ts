@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
+import { shownCoverage } from "../../../model/coverage.ts";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { type BugMatch, issueUrl, matchText } from "../../../model/known-bug.ts";
@@ -149,10 +150,10 @@ function shrunkNotes({ after, stoppedBy }: ShrunkPlan): string {
 }
 
 function waiverTable(outcome: Outcome): Block {
-  const rows = evidenceOf(redact(outcome)).flatMap(({ waived, summary }) =>
-    waived === undefined
-      ? []
-      : [[WAIVERS[waived.by].shown, clip(summary, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]],
-  );
-  return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "times"], rows };
+  const rows = evidenceOf(redact(outcome)).flatMap(({ waived, summary, coverage }) => {
+    if (waived === undefined) return [];
+    const text = coverage === undefined ? summary : shownCoverage(coverage);
+    return [[WAIVERS[waived.by].shown, clip(text, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]];
+  });
+  return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "count"], rows };
 }
