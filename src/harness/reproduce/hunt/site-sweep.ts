@@ -97,7 +97,8 @@ function hasChangedAfter(
   plan: Pick<Plan, "faults" | "phases">,
   events: readonly RunEvent[],
 ): boolean {
-  if (wasCutShort(events)) return false;
+  // A trial ends before its final checks if a member crashes of its own accord.
+  if (wasCutShort(events) || events.some((event) => event.kind === "member-exited" && event.crashed)) return false;
   const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
   const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
   return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));

@@ -169,6 +169,8 @@ test("a crash at a file site counts only if the data then changed, and the run w
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), false), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], GROUND), true), [site]);
+  const panic = { atNs: 0, kind: "member-exited", member: "n2", crashed: true } as RunEvent;
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, panic], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
 });
 
