@@ -7,7 +7,8 @@
 # change against its v2 store.
 #
 # To confirm: give `etcdctl member update` the peer URL of another member, which is refused, and restart a member before
-# its next snapshot. It logs "ignored already updated member", and its `member list` has that URL twice.
+# its next snapshot. It logs "ignored already updated member", and its `member list` has that URL twice. If the updated
+# member leads, keepalives through the restarted one time out, because it forwards them to the wrong URL.
 name: etcd-refused-url
 description: A follower restarts after invalid membership changes were refused; they must still have no effect.
 target: etcd@3.7.5

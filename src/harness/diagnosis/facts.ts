@@ -36,8 +36,8 @@ export class RequestFacts {
   readonly abandonedWaitsNs: Map<string, number[]> = new Map();
   /** The denied transactions that both read and write. */
   readonly deniedReadWrites: Pick<CallRecord, "member" | "startNs">[] = [];
-  /** When a write first deleted the last of the keys that the operations had put, be it to create it again. */
-  emptiedNs: number = Infinity;
+  /** The latest revision that deleted the last of the operations' keys, even to create it again. 0 if none did. */
+  emptiedRevision: number = 0;
   readonly #liveKeys = new Set<string>();
   readonly #watchersWithPrevKv = new Set<number>();
 
@@ -81,16 +81,16 @@ export class RequestFacts {
     }
   }
 
-  #followKeys({ request, startNs }: OperationRecord): void {
+  #followKeys({ request }: OperationRecord, revision: number): void {
     const deletes = request.kind === "delete" || (request.kind === "put" && request.form === "rewrite");
     if (deletes && this.#liveKeys.delete(request.key) && this.#liveKeys.size === 0)
-      this.emptiedNs = Math.min(this.emptiedNs, startNs);
+      this.emptiedRevision = Math.max(this.emptiedRevision, revision);
     if (request.kind === "put") this.#liveKeys.add(request.key);
   }
 
   #addOperation(record: OperationRecord): void {
     const { request, outcome } = record;
-    if (outcome.kind === "ok") this.#followKeys(record);
+    if (outcome.kind === "ok") this.#followKeys(record, outcome.response.revision);
     if (outcome.kind === "ok" && outcome.response.kind === "delete" && outcome.response.deleted > 0)
       this.deleteRevisions.add(outcome.response.revision);
     if (request.kind !== "put") return;

@@ -401,11 +401,15 @@ function watchDeniedForToken({ text }: Onset, facts: RunFacts): TriggerEvidence 
   return rejection && circumstantial(sentence(rejection, "logged an invalid token"));
 }
 
-function refusedUpdateReplayed({ text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+/** If all members have the same wrong URL for the leader, only the requests that they forward to it show that. */
+function refusedUpdateReplayed({ symptom, text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const [refusal] = logged(facts, "peer-url-refused");
-  if (refusal === undefined || !text.includes("peer URLs of")) return undefined;
-  const replays = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs });
-  return shownBy(replays, "replayed a MemberUpdate, after a peer URL had been refused");
+  if (refusal === undefined) return undefined;
+  const replay = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs }).at(-1);
+  if (replay === undefined) return undefined;
+  const shown = sentence(replay, "replayed a MemberUpdate, after a peer URL had been refused");
+  if (symptom.kind === "liveness") return circumstantial(shown);
+  return text.includes("peer URLs of") ? direct(shown) : undefined;
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
@@ -460,8 +464,8 @@ function hashMonitorRaced({ symptom, member }: Onset, facts: RunFacts): TriggerE
 function emptyStoreHashed({ text }: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
   const [mismatch] = logged(facts, "hash-mismatch");
   if (mismatch === undefined || !text.includes(ETCD_MESSAGES.corrupt) || hasWrongState(all)) return undefined;
-  const hasCompacted = logged(facts, "compacted", { untilNs: mismatch.atNs }).length > 0;
-  if (!hasCompacted || facts.requests.emptiedNs > mismatch.atNs) return undefined;
+  const compaction = logged(facts, "compacted", { member: mismatch.member, untilNs: mismatch.atNs }).at(-1);
+  if (facts.requests.emptiedRevision < (compaction?.revision ?? Infinity)) return undefined;
   return circumstantial(sentence(mismatch, "found different hashes, after a compaction and a delete of the last key"));
 }
 

@@ -476,7 +476,10 @@ export const BUGS: readonly Bug[] = [
     summary: "A member that restarts applies a MemberUpdate that was refused.",
     since: ["3.7.0-beta.0"],
     fixedIn: [],
-    symptoms: classesOf("converged", "wrong member list", "diverged member list"),
+    symptoms: [
+      ...classesOf("converged", "wrong member list", "diverged member list"),
+      ...["lease-keepalive", "lease-time-to-live"].map(unavailable),
+    ],
     plans: ["etcd-refused-url"],
     trigger: "refused-update-replayed",
   },

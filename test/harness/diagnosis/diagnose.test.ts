@@ -134,9 +134,20 @@ const CORRUPT_ALARM = [
   logLine(5, "same compact revision then hashes must match"),
   { outage: outageOf("put", "etcdserver: corrupt cluster") },
 ];
-const LAST_KEY_DELETED = put(1, "rewrite", { kind: "ok", response: { revision: 3 } });
+const LAST_KEY_DELETED = put(1, "rewrite", { kind: "ok", response: { revision: 10 } });
 
-test("a corruption alarm is not taken for a false one if the members have diverged", () => {
+test("a refused peer URL that was replayed explains forwarded lease requests, and no other outage", () => {
+  const replayed = [
+    logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" }),
+    logLine(4, "ignored already updated member"),
+  ];
+  assert.deepEqual(causesOf([...replayed, { outage: outageOf("lease-keepalive") }], "3.7.5"), ["etcd refused-url"]);
+  assert.doesNotMatch(causesOf([...replayed, { outage: outageOf("put") }], "3.7.5").join(), /etcd/);
+});
+
+test("a corruption alarm is no false one if the members diverged, or had keys since the compaction", () => {
+  const earlier = put(1, "rewrite", { kind: "ok", response: { revision: 3 } });
+  assert.doesNotMatch(causesOf([...CORRUPT_ALARM, earlier], "3.7.5").join(), /empty-hash/);
   assert.doesNotMatch(causesOf([...CORRUPT_ALARM, LAST_KEY_DELETED, DIVERGED], "3.7.5").join(), /empty-hash/);
 });
 

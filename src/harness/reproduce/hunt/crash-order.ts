@@ -57,7 +57,7 @@ function isRedundant(site: string, powerLoss: boolean): boolean {
  * new crash, the later ones get their turn, since the first may be out of reach.
  */
 export function shareCrashes(ordered: readonly Crash[], count: number, misses: number): readonly CrashChoice[] {
-  const skipped = Math.min(misses * count, ordered.length);
+  const skipped = (misses * count) % Math.max(1, ordered.length);
   const crashes = [...ordered.slice(skipped), ...ordered.slice(0, skipped)];
   const firsts = crashes.slice(0, count);
   return firsts.map((first) => {
