@@ -7,6 +7,7 @@ type Activity =
   | "compaction-resumed"
   | "defragment-started"
   | "defragment-ended"
+  | "defragment-failed"
   | "hash-mismatch"
   | "snapshot-received"
   | "snapshot-applying"
@@ -26,7 +27,8 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "compaction-interrupted": /"Failed compaction".*interrupted due to stop signal/,
   "compaction-resumed": /resume scheduled compaction(?: at |.*"scheduled-compact-revision":)(\d+)/,
   "defragment-started": /starting (?:to )?defragment/,
-  "defragment-ended": /finished defragment(?:"|ing the)|failed to defragment/,
+  "defragment-ended": /finished defragment(?:"|ing the)/,
+  "defragment-failed": /failed to defragment/,
   "hash-mismatch": /hashes must match|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
   "snapshot-received": /received and saved database snapshot/,
   "snapshot-applying": /applying snapshot/,
@@ -186,5 +188,6 @@ export function wasDefragmenting(timeline: Timeline, member: string, fromNs: num
   const process = { member, fromNs: processStartNs(timeline, member, untilNs) };
   const started = logged(timeline, "defragment-started", { ...process, untilNs });
   const ended = logged(timeline, "defragment-ended", { ...process, untilNs: fromNs });
-  return started.length > ended.length;
+  const failed = logged(timeline, "defragment-failed", { ...process, untilNs: fromNs });
+  return started.length > ended.length + failed.length;
 }

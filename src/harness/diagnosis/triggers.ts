@@ -59,6 +59,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   18055: secondSnapshot,
   18089: (onset, facts) => watchFromCompaction(onset, facts, "compacted"),
   18667: (onset, facts, all) => compactedReadInWrite(onset, facts, all) ?? deniedReadInWrite(onset, facts, all),
+  18810: defragmentFailed,
   19179: (onset, facts) => watchFromCompaction(onset, facts, "compaction-resumed"),
   19557: memberUpdateUnsaved,
   20051: restartedAfterRemoval,
@@ -268,6 +269,10 @@ function deniedReadInWrite(
   const denied = requests.deniedReadWrites.findLast(({ startNs }) => startNs <= atNs);
   if (denied === undefined || !hasWrongState(all)) return undefined;
   return circumstantial(sentence({ ...denied, atNs: denied.startNs }, "denied a transaction that reads and writes"));
+}
+
+function defragmentFailed(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  return shownBy(logged(facts, "defragment-failed", ownProcess(onset, facts)), "failed to defragment");
 }
 
 /** The member serves from the snapshot until it restarts, and only then opens the file that replaced it. */

@@ -266,6 +266,13 @@ export const BUGS: readonly Bug[] = [
     trigger: "compacted-read-in-txn",
   },
   {
+    id: "18810",
+    summary: "A member panics after a defragmentation has failed, as it does on a full disk.",
+    fixedIn: ["3.4.35", "3.5.17", "3.6.0-rc.0"],
+    symptoms: [{ crash: "nil pointer dereference in bbolt.(*Tx)." }],
+    plans: ["etcd-18810"],
+  },
+  {
     id: "19179",
     summary:
       "A member killed during compaction drops the tombstone at the compaction revision, so watches miss that delete.",

@@ -187,6 +187,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   18055: ["3.7.5", [crash(6, "failed to open snapshot backend"), RECEIVED], [RECEIVED]],
   18089: ["3.5.4", [MISSED_AT_START], [COMPACTED]],
   18667: ["3.6.4", [LOST, DIVERGED], [REJECTED]],
+  18810: ["3.5.4", [crash(6, "nil pointer dereference in bbolt.(*Tx).Bucket")], [logLine(5, "failed to defragment")]],
   19179: ["3.5.16", [MISSED_AT_START], [COMPACTED, RESUMED]],
   19557: ["3.5.16", [crash(6, "too many learner members in cluster")], [logLine(1, "promote member")]],
   20051: [
