@@ -410,11 +410,17 @@ function watchDeniedForToken({ text }: Onset, facts: RunFacts): TriggerEvidence 
 function refusedUpdateReplayed({ symptom, text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
   const [refusal] = logged(facts, "peer-url-refused");
   if (refusal === undefined) return undefined;
-  const replay = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs }).at(-1);
-  if (replay === undefined) return undefined;
-  const shown = sentence(replay, "replayed a MemberUpdate, after a peer URL had been refused");
-  if (symptom.kind === "liveness") return circumstantial(shown);
-  return text.includes("peer URLs of") ? direct(shown) : undefined;
+  const replays = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs });
+  const did = "replayed a MemberUpdate, after a peer URL had been refused";
+  if (symptom.kind !== "liveness") return text.includes("peer URLs of") ? shownBy(replays, did) : undefined;
+  // The wrong URL is only in the memory of the process that replayed it, and a leader forwards nothing.
+  const named = text.split(/\W+/);
+  const leader = leadersOf(facts).findLast((one) => one.atNs <= atNs);
+  if (leader === undefined || named.includes(leader.member) || classifyError(text) !== "timeout") return undefined;
+  const replay = replays.findLast(
+    (one) => named.includes(one.member) && one.atNs >= processStartNs(facts, one.member, atNs),
+  );
+  return replay && circumstantial(sentence(replay, did));
 }
 
 function rewriteCompacted(onset: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {

@@ -139,10 +139,14 @@ const LAST_KEY_DELETED = put(1, "rewrite", { kind: "ok", response: { revision: 1
 test("a refused peer URL that was replayed explains forwarded lease requests, and no other outage", () => {
   const replayed = [
     logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" }),
-    logLine(4, "ignored already updated member"),
+    logLine(4, "ignored already updated member", {}, "n2"),
   ];
-  assert.deepEqual(causesOf([...replayed, { outage: outageOf("lease-keepalive") }], "3.7.5"), ["etcd refused-url"]);
-  assert.doesNotMatch(causesOf([...replayed, { outage: outageOf("put") }], "3.7.5").join(), /etcd/);
+  const causeOf = (what: string, text: string): string =>
+    causesOf([...replayed, { outage: outageOf(what, text) }], "3.7.5").join();
+  assert.equal(causeOf("lease-keepalive", "on n2: deadline exceeded"), "etcd refused-url");
+  assert.doesNotMatch(causeOf("put", "on n2: deadline exceeded"), /etcd/);
+  for (const text of ["on n3: deadline exceeded", "on n1, n2: deadline exceeded", "on n2: internal error"])
+    assert.doesNotMatch(causeOf("lease-keepalive", text), /etcd/, text);
 });
 
 test("a corruption alarm is no false one if the members diverged, or had keys since the compaction", () => {

@@ -84,7 +84,8 @@ export function sitesOfRun(
     const isFileCrash = kind.ranges?.crashes === true && event.sites.every(isFileSite);
     const tried = record([recordedKind(planned.fault)]);
     acted = mergeSites(acted, isFileCrash ? record([]) : tried);
-    if (isFileCrash && isAimed && hasChangedAfter(planned, plan, events)) crashed = mergeSites(crashed, tried);
+    const isTested = hasChangedAfter(planned, plan, events) || hasFailedToRestart(planned, event.atNs, events);
+    if (isFileCrash && isAimed && isTested) crashed = mergeSites(crashed, tried);
     if (isAimed && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
   }
   if (aim.kind !== "crash" || aim.crashesAtSites === undefined) return { acted, crashed };
@@ -102,6 +103,15 @@ function hasChangedAfter(
   const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
   const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
   return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));
+}
+
+/** Whether the member crashed of its own accord before the next phase. The site has then shown its damage. */
+function hasFailedToRestart({ name }: PlannedFault, stoppedNs: number, events: readonly RunEvent[]): boolean {
+  const members = events.flatMap((one) => (one.kind === "fault-injected" && one.fault === name ? one.members : []));
+  const next = events
+    .filter(({ atNs }) => atNs >= stoppedNs)
+    .find((one) => one.kind === "phase-started" || (one.kind === "member-exited" && one.crashed));
+  return next?.kind === "member-exited" && members.includes(next.member);
 }
 
 function recordedKind(fault: Fault): string {

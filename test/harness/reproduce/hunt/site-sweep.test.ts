@@ -171,6 +171,10 @@ test("a crash at a file site counts only if the data then changed, and the run w
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], GROUND), true), [site]);
   const panic = { atNs: 0, kind: "member-exited", member: "n2", crashed: true } as RunEvent;
   assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, panic], GROUND), true), [site]);
+  const own = { atNs: 0, kind: "fault-injected", fault: crash.fault, members: ["n2"], description: "" } as const;
+  const next = { atNs: 0, kind: "phase-started", phase: "changes-1" } as const;
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, panic], GROUND), true), [], "it failed to restart");
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, next, panic], GROUND), true), [site]);
   assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
 });
 
