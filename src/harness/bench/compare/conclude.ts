@@ -1,6 +1,7 @@
 /** Turns a comparison's measurements into evidence and an outcome. It has no side effects. */
 
 import { evaluateOverRuns } from "../../metrics/thresholds.ts";
+import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
@@ -119,7 +120,7 @@ function withHeadline(
     judged.filter((one) => one.decision === decision);
   const failed = having("fail");
   const undecided = having("inconclusive").map(({ figure }) => figure);
-  const passed = having("pass").map(({ figure, median }) => `${figure} ${storedPercent(median)}`);
+  const passed = passedTexts(having("pass"));
   const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`}`;
   // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
@@ -127,6 +128,15 @@ function withHeadline(
     ? `${regressionText(a, b)}: ${failed.map(storedChangeText).join(", ")}`
     : headlineOf({ ...outcome, reasons: causes }, ifPassed);
   return { outcome, headline, exitCode: outcome.exitCode };
+}
+
+/** Factors are only counted: a gate has a dozen, and a metric can have one beside its percentage. */
+function passedTexts(passed: readonly LimitResult[]): readonly string[] {
+  const percentages = passed.filter(({ limit }) => limit.factor === undefined);
+  const texts = percentages.map(({ figure, median }) => `${figure} ${storedPercent(median)}`);
+  const factors = passed.length - percentages.length;
+  if (factors === 0) return texts;
+  return [...texts, plural(factors, "metric within its factor", "metrics within their factors")];
 }
 
 function othersOf({ pairs, units, limits }: ComparisonFindings): readonly Change[] {

@@ -60,6 +60,12 @@ test("factors neither replace a default limit nor change its confidence interval
   assert.deepEqual(judged.slice(0, plain.length), plain);
 });
 
+test("the headline of a pass counts the factors instead of listing them", () => {
+  const pairs = pairsOf(TAIL, times(10, 1));
+  const { headline } = conclude(findingsOf(pairs, [`${PUT_P50} 3x`, ...LIMITS]));
+  assert.equal(headline, `${conclude(findingsOf(pairs)).headline}, 2 metrics within their factors`);
+});
+
 test("a metric can have one factor beside one percentage", () => {
   const { errors } = readLimits([`${TAIL} +50%`, `${TAIL} 3x`, `${TAIL} 4x`], PLAN, PHASE);
   assert.deepEqual(errors, [{ index: 2, message: `${TAIL} has two limits` }]);
