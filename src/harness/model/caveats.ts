@@ -39,7 +39,7 @@ export const CAVEATS: Readonly<Record<CaveatName, Omit<Caveat, "detail">>> = {
   "lower-bound": { effect: "A value is only a lower bound" },
   "before-faults": { effect: "A threshold covers only the time before the first fault" },
   "unlike-leaders": { effect: "The builds did unlike work", cause: "the leaders differed" },
-  "host-speed": { effect: "The metrics may differ from their baselines", cause: "the host's speed changed" },
+  "host-speed": { effect: "The metrics may be distorted", cause: "the host's speed changed" },
   "shared-node": { effect: "Some timings do not count", cause: "their node was shared" },
 };
 

@@ -136,7 +136,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "It lasts for the recovery time after the election. Errors that no delay can cause still fail the run, and so do the probes after the load.",
   },
   "explained-by-fault": {
-    shown: "requests that a fault allowed to fail, whether or not they did",
+    shown: "the availability of requests that a fault could affect",
     scope: "run",
     covers: ["liveness"],
     becomes: "pass",

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { capacityDocument } from "../../../src/harness/bench/capacity/report/document.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
 import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
@@ -19,6 +20,7 @@ import { suiteCaveats } from "../../../src/harness/report/text/suite-caveats.ts"
 import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
+import { queue, simulate } from "../bench/capacity/simulated.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import { generatedHistory } from "./dashboard/generated.ts";
 import { partitionedRun } from "./partitioned-run.ts";
@@ -97,6 +99,18 @@ test("a warning about the store keeps its own line, and one about the measuremen
   assert.deepEqual(head.warnings, [summary]);
   assert.equal(head.caveat, "Caveat: A disk would be slower, because the data was in memory.");
   assert.deepEqual(head.caveatDetails, environment.warnings);
+});
+
+test("a capacity that was measured in memory says so as a caveat, also in the terminal", async () => {
+  const result = await simulate(queue(5000));
+  const [search] = result.searches;
+  const environment = { ...search.environment, warnings: [STORED_CAVEATS.inMemory, "the disk is slow"] };
+  const document = capacityDocument({ ...result, searches: [{ ...search, environment }] }, ".");
+  assert.match(terminalText(document), /Caveat: A disk would be slower, because the data was in memory\./);
+  assert.deepEqual(
+    document.page.proof.filter((block) => block?.style === "warning").map(({ text }) => text),
+    ["the disk is slow"],
+  );
 });
 
 test("a suite tells a change of speed, a shared node and a stall apart", () => {

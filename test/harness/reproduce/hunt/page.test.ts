@@ -156,5 +156,8 @@ test("requests that a fault excused are not counted as errors", async () => {
   const coverage = { runs: 1, requests: 1646, checkedRequests: 0, runsWithFailover: 0, runsWithLoadAfterFaults: 0 };
   const note = waive("explained-by-fault", { subject: "liveness", kind: "liveness", summary: "", coverage }, 1646);
   const { page } = await saved(resultOf({ ...PASSED, evidence: [note] }));
-  assert.match(textOf(page), /requests that a fault allowed to fail, .*Availability was not checked\s*1,646/);
+  assert.match(
+    textOf(page),
+    /the availability of requests that a fault could affect.*Availability was not checked\s*1,646/,
+  );
 });

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
-import { CAVEATS, type Caveat } from "../../../model/caveats.ts";
+import { CAVEATS, type Caveat, environmentCaveats } from "../../../model/caveats.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
@@ -59,7 +59,7 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     outcome,
     headline,
     ...(outcome.status === "PASS" && headOfPass(result)),
-    caveats: caveatsOf(result),
+    caveats: [...searchCaveats(result), ...environmentCaveats(environmentWarnings(searches))],
     command,
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
@@ -87,7 +87,11 @@ const SEARCH_CAVEATS: ReadonlyMap<string, Omit<Caveat, "detail">> = new Map([
   ["not confirmed", { effect: IMPRECISE, cause: "--budget was too short to confirm it" }],
 ]);
 
-function caveatsOf({ outcome }: CapacityResult): readonly Caveat[] {
+function environmentWarnings(searches: readonly Capacity[]): readonly string[] {
+  return [...new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []))];
+}
+
+function searchCaveats({ outcome }: CapacityResult): readonly Caveat[] {
   return outcome.notes.flatMap((note) => {
     const caveat = note.kind === "warning" ? SEARCH_CAVEATS.get(note.subject) : undefined;
     return caveat === undefined ? [] : { ...caveat, detail: shownSummary(note) };
@@ -175,14 +179,14 @@ function pageProof(result: CapacityResult): readonly (Block | null)[] {
   const { thresholds, searches } = result;
   const hasGrid = searches.some(isGridded);
   const curves = hasGrid ? null : latencyCurves("latency", searches, targetsOf(searches));
-  const warnings = new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []));
+  const warnings = environmentWarnings(searches).filter((text) => environmentCaveats([text]).length === 0);
   return [
     { text: definitionText(thresholds), style: "soft" },
     ...failedSteps(searches).map(({ run, name }) => ({
       text: `The report of the failed step: ${name}`,
       link: `${run}/report.html`,
     })),
-    ...[...warnings].map((text) => ({ text, style: "warning" }) as const),
+    ...warnings.map((text) => ({ text, style: "warning" }) as const),
     hasGrid
       ? heatMaps(result, (search) => anchorOf(search, searches))
       : html`<div class="tiles">${searches.map(tile)}</div>`,
