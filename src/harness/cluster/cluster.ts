@@ -124,7 +124,8 @@ export interface Cluster {
   readonly tls?: TlsOptions | undefined;
   /**
    * The leader named by the member with the highest term. Resolves with null if no member knows a leader. Calls
-   * `onLeaderless` for each member that knows none, as soon as it tells its term, which may be after the result.
+   * `onLeaderless` for each member that knows none, as soon as it tells its term, which may be after the result. A
+   * caller that passes it watches elections, so the result does not wait for a minority that is slow to respond.
    */
   leader(onLeaderless?: (member: string, term: number) => void): Promise<Leader | null>;
   /** Each member's current revision; null for a member that does not respond. */

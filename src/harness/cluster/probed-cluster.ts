@@ -7,6 +7,9 @@ import type { Scrape } from "./scrape.ts";
 
 type ByMember<T> = Readonly<Record<string, T>>;
 
+/** How long a watch for the leader waits for the other members once a majority has responded. */
+const STRAGGLER_TIMEOUT_MS = 50;
+
 /** Sends each query to all current members concurrently. See `Cluster` for what the queries return. */
 export abstract class ProbedCluster {
   abstract readonly members: readonly { readonly name: string }[];
@@ -24,15 +27,17 @@ export abstract class ProbedCluster {
   async leader(
     onLeaderless?: (member: string, term: number) => void,
   ): Promise<{ readonly member: string; readonly term: number } | null> {
-    const statuses = await this.#probeAll(async (probe, name) => {
+    const requests = this.members.map(async ({ name }) => {
+      const probe = this.probeOf(name);
       const status = await this.#status(probe, name);
       // Waiting for this term would delay the news of a leader that the other members have elected.
       if (status?.leaderId === 0n && onLeaderless !== undefined)
         void probe.currentTerm().then((term) => onLeaderless(name, term ?? status.term));
       return status;
     });
+    const statuses = await (onLeaderless === undefined ? Promise.all(requests) : withoutStragglers(requests));
     let newest: MemberStatus | null = null;
-    for (const status of Object.values(statuses))
+    for (const status of statuses)
       if (status !== null && status.leaderId !== 0n && status.term > (newest?.term ?? -1)) newest = status;
     const member = newest === null ? undefined : this.nameOfId.get(newest.leaderId);
     return newest === null || member === undefined ? null : { member, term: newest.term };
@@ -88,4 +93,19 @@ export abstract class ProbedCluster {
     if (probe === undefined) throw new Error(`the cluster has no member ${member}`);
     return probe;
   }
+}
+
+/** Every majority includes a member that knows the leader, so a paused member need not delay the news of an election. */
+async function withoutStragglers(requests: readonly Promise<MemberStatus | null>[]): Promise<readonly MemberStatus[]> {
+  const statuses: MemberStatus[] = [];
+  let timer: NodeJS.Timeout | undefined;
+  await new Promise((resolve, reject) => {
+    const collected = requests.map(async (request) => {
+      const status = await request;
+      if (status !== null) statuses.push(status);
+      if (statuses.length > requests.length / 2) timer ??= setTimeout(resolve, STRAGGLER_TIMEOUT_MS);
+    });
+    Promise.all(collected).then(resolve, reject);
+  }).finally(() => clearTimeout(timer));
+  return statuses;
 }

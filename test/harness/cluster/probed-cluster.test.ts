@@ -33,3 +33,25 @@ test("the poll does not wait for a candidate's term", async (t) => {
   const cluster = new OneMember(new Map([["n1", "http://127.0.0.1:1"]]), new Prng(1), {});
   assert.equal(await Promise.race([cluster.leader(() => undefined), setImmediate("waiting")]), null);
 });
+
+class ThreeMembers extends ProbedCluster {
+  readonly members = [{ name: "n1" }, { name: "n2" }, { name: "n3" }];
+}
+
+const silent = () => new Promise(() => undefined);
+const following = (memberId: bigint) => async () => ({ memberId, leaderId: 2n, term: 3 });
+
+for (const [what, statuses, expected] of [
+  ["does not wait for a paused member", [silent, following(2n), following(3n)], { member: "n2", term: 3 }],
+  ["waits for a majority, which a failed request is no part of", [silent, following(2n), async () => null], "waiting"],
+] as const)
+  test(`a watch for the leader ${what}`, async (t) => {
+    const remaining = [...statuses];
+    t.mock.method(MemberProbe.prototype, "status", () => remaining.shift()());
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const endpoints = new Map(["n1", "n2", "n3"].map((name) => [name, "http://127.0.0.1:1"]));
+    const leader = new ThreeMembers(endpoints, new Prng(1), {}).leader(() => undefined);
+    await setImmediate();
+    t.mock.timers.tick(100);
+    assert.deepEqual(await Promise.race([leader, setImmediate("waiting")]), expected);
+  });
