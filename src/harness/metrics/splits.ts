@@ -25,7 +25,8 @@ export class SplitTracker {
       this.#faults.delete(event.fault);
     }
     if (event.kind !== "fault-injected") return;
-    const hit = [...this.#members].filter((member) => event.members.includes(member));
+    const affected = affectedBy(event);
+    const hit = [...this.#members].filter((member) => affected.includes(member));
     // A fault on all members, such as a nemesis or a compaction, must not hide the sides of a partition within it.
     if (hit.length < this.#members.size) this.#faults.set(event.fault, { hit, placedNs: event.placedNs ?? event.atNs });
   }
@@ -41,4 +42,11 @@ export class SplitTracker {
     const arrivedNs = Object.fromEntries([...this.#rejoinedNs, ...hitNs]);
     return { split: { hit: [...hitNs.keys()], others, arrivedNs } };
   }
+}
+
+/** A bridge names the one member that keeps all its links. It hits those that lose one. */
+function affectedBy({ members, consequence }: Extract<RunEvent, { kind: "fault-injected" }>): readonly string[] {
+  const ends = Object.entries(consequence?.links?.receivers ?? {}).flat(2);
+  const isBridge = members.length > 0 && ends.length > 0 && !members.some((member) => ends.includes(member));
+  return isBridge ? ends : members;
 }

@@ -8,6 +8,7 @@ import { mergeEpochs } from "../../../src/harness/checks/epochs/merge.ts";
 import { sideStalenessIn, staleness, stalenessIn } from "../../../src/harness/checks/staleness.ts";
 import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { SamplesAccumulator } from "../../../src/harness/metrics/samples.ts";
+import { SplitTracker } from "../../../src/harness/metrics/splits.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -391,4 +392,15 @@ test("the pooled staleness keeps one row for each interval and member, although 
   const membersOf = (rows) => rows.filter(({ window }) => window === "cut").map(({ member }) => member);
   assert.deepEqual(membersOf(stretchStaleness), ["n1", "n2", "n3"]);
   assert.deepEqual(membersOf(sideStaleness), ["n1", "n2", "n2", "n3", "n3"]);
+});
+
+test("a bridge hits the members that lose a link, and a partition only the isolated one", () => {
+  const hitBy = (receivers) => {
+    const tracker = new SplitTracker(MEMBERS);
+    const consequence = { links: { effect: "cut", receivers } };
+    tracker.onEvent({ atNs: 0, kind: "fault-injected", fault: "cut", members: ["n2"], consequence });
+    return tracker.state.split.hit;
+  };
+  assert.deepEqual(hitBy({ n1: ["n3"], n3: ["n1"] }), ["n1", "n3"]);
+  assert.deepEqual(hitBy({ n1: ["n2"], n3: ["n2"] }), ["n2"]);
 });
