@@ -38,10 +38,11 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(history, i);
     if (error !== undefined && check === "lists" && record?.type !== "compaction" && history.isNew(i))
       replay.exercise(check, "responses");
-    if (error === ETCD_MESSAGES.compacted && record?.type !== "compaction") replay.exercise(check, "compacted errors");
+    const isLoss = error === ETCD_MESSAGES.compacted && record?.type !== "compaction";
+    if (isLoss) replay.exercise(check, "compacted errors");
     const wrong =
       error === undefined ? servedCompacted(history, compactions, i) : wrongError(replay, compactions, i, error);
-    if (wrong === null && error === ETCD_MESSAGES.compacted) noteLoss(replay, check, i);
+    if (wrong === null && isLoss) noteLoss(replay, check, i);
     if (wrong === null) continue;
     const { isProven = true } = wrong;
     const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
@@ -49,14 +50,39 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
   }
 }
 
-/** Notes the least compaction that explains the error "compacted" of request `i`. */
-function noteLoss({ history, gaps, losses }: Replay, check: ModelCheck, i: number): void {
+/** The revision of the least compaction that explains the error "compacted" of request `i`. */
+function neededCompaction({ history, gaps }: Replay, i: number): number | null {
+  const record = history.entry(i)?.record;
+  if (record?.type === "compaction") return record.revision;
   const { call } = history.call(i);
-  if (call === null) return;
+  if (call === null) return null;
   // Only a stream fails at the current revision, if that is compacted while it is sent.
   const named = simpleCalls(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
   const read = named.length > 0 ? Math.min(...named) : gaps.clock.revisionBefore(history.startNs(i));
-  losses.push({ check, source: i, revision: read + 1, atNs: history.endNs(i) });
+  return read + 1;
+}
+
+function noteLoss(replay: Replay, check: ModelCheck, i: number): void {
+  const revision = neededCompaction(replay, i);
+  if (revision !== null) replay.losses.push({ check, source: i, revision, atNs: replay.history.endNs(i) });
+}
+
+/**
+ * A compaction cannot take effect before its revision exists. Returns null unless that rules out each one that would
+ * explain the error "compacted" of request `i`, which is not served locally.
+ */
+function refuteCompactions(replay: Replay, compactions: Compactions, i: number): ReturnType<typeof refuteError> {
+  const { history, gaps } = replay;
+  const needed = neededCompaction(replay, i);
+  if (needed === null || gaps.hasOtherWriters) return null;
+  const endNs = history.endNs(i);
+  if (!compactions.mayHaveReached(needed, endNs)) return null;
+  return refuteError(replay, i, {
+    keys: [],
+    failsAt: (current) => compactions.mayHaveReached(needed, endNs, current),
+    first: Math.max(gaps.clock.revisionBefore(history.startNs(i)), history.floor),
+    limit: gaps.clock.revisionAfter(endNs),
+  });
 }
 
 /** The error of a request that definitely failed, or null. */
@@ -98,6 +124,10 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     reason: REASONS[error] as string,
     against,
   };
+  if (error === ETCD_MESSAGES.compacted && !isLocal) {
+    const tooEarly = refuteCompactions(replay, compactions, i);
+    if (tooEarly !== null) return { ...wrong, ...tooEarly };
+  }
   if (record?.type === "compaction") {
     const isRight =
       error === ETCD_MESSAGES.futureRevision

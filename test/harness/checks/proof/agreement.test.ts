@@ -18,7 +18,7 @@ test("the checks report a violation in a random history exactly if brute force d
 });
 
 test("a compaction excuses only what it can have removed", () => {
-  for (const seed of [5353, 60881, 71559, 76812, 95460, 96954, 98672])
+  for (const seed of [5353, 60881, 71559, 76812, 95460, 96954, 98672, 926713730])
     equal(compareCases("histories", seed, 1).disagreements.length, 0, `seed ${seed}`);
 });
 
