@@ -20,7 +20,7 @@ export const METRIC = "put.run.mean";
 export const planWith = (...set: string[]): Plan => parsePlan(PLAN, "p", () => 0, BUILT_IN, { set });
 
 /** A run's mean latency in milliseconds, or what else becomes of it. */
-type End = number | "violation" | "undecided" | "timeouts" | "cold" | "SIGINT" | Error;
+type End = number | "violation" | "undecided" | "timeouts" | "no-puts" | "cold" | "SIGINT" | Error;
 
 /** Each key of `ends` is a combination, with the end of its run in each round. A run takes 10 s. */
 export async function vary(
@@ -43,7 +43,7 @@ export async function vary(
     const latency = { count: 100, meanNs: ns, maxNs: ns, p50Ns: null, p99Ns: null, p999Ns: null };
     const put = { class: "put", ok: 100, failed: 0, unknown: timeouts, timeouts, perSecond: 9, latency };
     const total = {
-      classes: [put],
+      classes: end === "no-puts" ? [] : [put],
       outagesNs: {},
       watchDelivery: { ...latency, count: 0 },
       serverCpuMicrosPerOperation: null,

@@ -31,6 +31,13 @@ test("the table tells a difference from noise, and names what meets the threshol
   assert.ok(page.includes("limit 12.0 ms") && page.includes("#3: &lt;c&gt;") && !page.includes("<c>"));
 });
 
+test("beside thresholds, an unconfirmed difference and an undecided run are named as such", async () => {
+  const single = await vary({ a: [10], b: [32] }, { rounds: 1, limit: "1s" });
+  assert.match(single.text, /\(3\.20 times\); no confirmed difference\./);
+  const mixed = await vary({ a: [10, 10], b: [32, "no-puts"] }, { rounds: 2, limit: "12ms" });
+  assert.match(mixed.text, /missed in 1 of 2 runs, and inconclusive in 1\n/);
+});
+
 test("two rounds show the runs' own values instead of intervals, and call no difference noise", async () => {
   const { text, headline, document } = await vary({ a: [10, 14], b: [20, 30] }, { rounds: 2 });
   assert.equal(headline, "All runs passed, but they are too few to compare");

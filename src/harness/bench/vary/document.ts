@@ -156,13 +156,14 @@ function extremesText(metric: MetricSummary, combinations: readonly Combination[
       const value = estimates[i]?.mean ?? null;
       return value === null
         ? []
-        : { value, text: `${formatMetric({ value, unit })} with ${variantName({ cell: settings })}` };
+        : { index: i, value, text: `${formatMetric({ value, unit })} with ${variantName({ cell: settings })}` };
     })
     .sort((one, other) => one.value - other.value);
   const highest = others.at(-1);
   if (lowest === undefined || highest === undefined) return null;
   const change = isRelative(unit) && lowest.value > 0 ? ` (${formatChange(highest.value / lowest.value)})` : "";
-  return `${capitalize(metricPhrase(metric.name))}: ${lowest.text}, and ${highest.text}${change}.`;
+  const doubt = estimates[lowest.index]?.differsFrom.includes(highest.index) ? "" : "; no confirmed difference";
+  return `${capitalize(metricPhrase(metric.name))}: ${lowest.text}, and ${highest.text}${change}${doubt}.`;
 }
 
 function stepsAfter({ outcome, combinations, metrics }: VaryResult): readonly NextStep[] {
@@ -281,10 +282,13 @@ function thresholdFacts(combination: Combination, index: number): readonly (read
   const name = `#${index + 1} ${variantName({ cell: settings })}`;
   const evaluated = runs.filter((run) => run.thresholds.length > 0);
   if (isSuitable(combination)) return [[name, { text: `met in ${plural(evaluated.length, "run")}`, style: "good" }]];
-  const results = evaluated.flatMap((run) => run.thresholds).filter(({ verdict }) => verdict === thresholds);
+  const all = evaluated.flatMap((run) => run.thresholds);
+  const results = all.filter(({ verdict }) => verdict === thresholds);
   const parts = [...new Set(results.map(({ text }) => text))].map((text) => {
     const own = results.filter((result) => result.text === text);
-    const cause = thresholds === "missed" ? "" : `: ${measuredText(own[0] as (typeof own)[number])}`;
+    const undecided = all.filter((result) => result.text === text && result.verdict === "inconclusive").length;
+    const rest = undecided === 0 ? "" : `, and inconclusive in ${undecided}`;
+    const cause = thresholds === "missed" ? rest : `: ${measuredText(own[0] as (typeof own)[number])}`;
     return `${text} ${thresholds} in ${own.length} of ${plural(evaluated.length, "run")}${cause}`;
   });
   const otherwise = evaluated.some(isInconclusive) ? "a run was inconclusive" : "too few runs";
