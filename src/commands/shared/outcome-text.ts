@@ -74,7 +74,7 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number,
       ...(text === null ? [] : hanging(`  ${statusPrefix(status)}`, text, width)),
       ...detailLines(details, width),
     ]),
-    ...[...head.proof, ...head.waivers, ...caveatLines(head, verbose)]
+    ...[...head.proof, ...head.waivers, ...caveatLines(head, !verbose && !terminal.lacksVerbose)]
       .flatMap((block) => blockLines(block, width - 2, ""))
       .map((line) => `  ${line}`.trimEnd()),
     ...head.warnings.flatMap((text) => hanging(`  ${paint("WARNING", COLOURS.WARNING)}  `, text, width)),
@@ -82,9 +82,9 @@ function headLines({ terminal = {} }: ResultDocument, head: Head, width: number,
 }
 
 /** Without a report, nothing else leads the reader to the details. */
-function caveatLines({ caveat, report }: Head, verbose: boolean): readonly string[] {
+function caveatLines({ caveat, report }: Head, offersVerbose: boolean): readonly string[] {
   if (caveat === null) return [];
-  return [report === undefined && !verbose ? `${caveat} --verbose has the details.` : caveat];
+  return [report === undefined && offersVerbose ? `${caveat} --verbose has the details.` : caveat];
 }
 
 /** The next steps, then paths and commands. Those stay on one line each, because scripts read them. */

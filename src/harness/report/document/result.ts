@@ -52,6 +52,8 @@ export interface ResultDocument {
     readonly label?: string;
     /** Begins the status line with "VERDICT" and never wraps it, because scripts read that line of a single run. */
     readonly isVerdict?: boolean;
+    /** Set if the command has no `--verbose` to refer to. */
+    readonly lacksVerbose?: true;
     /** The last lines: paths and commands, each after its name. */
     readonly footer?: readonly Fact[];
   };

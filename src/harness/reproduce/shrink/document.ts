@@ -44,7 +44,7 @@ export function shrinkDocument(
       { text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand },
       ...(stoppedBy === null ? [] : [{ text: "Shrink the new plan to continue the search." }]),
     ],
-    terminal: { footer: [["plan", file]] },
+    terminal: { lacksVerbose: true, footer: [["plan", file]] },
     json: shrunk,
     sections: [],
   };
