@@ -145,6 +145,15 @@ test("a liveness failure is said once, above a timeline that reaches to the end 
   assert.match(sectionOf(page, "details"), /index is gone/);
 });
 
+test("a threshold that one side has missed begins with the sides, not with all members pooled", async () => {
+  const figure = "put@hit.partition.outage";
+  const text = `${figure} < 1s`;
+  const { verdict } = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
+  const missed = { text, figure, comparison: "<", limit: S, verdict: "missed", value: 3 * S, unit: "ns", samples: 9 };
+  const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
+  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
+});
+
 test("a soak test begins with the chart of what grew, or of what must not", async () => {
   const figure = "member.run.memory-growth";
   const text = `${figure} < 1MB/h`;

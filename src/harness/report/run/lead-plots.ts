@@ -2,6 +2,8 @@
 import { measureOf } from "../../metrics/measures.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { sourceName } from "../../model/outcome.ts";
+import { isSide } from "../../model/sides.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { keysOf } from "../plot/draw.ts";
 import type { Plot } from "../plot/model.ts";
@@ -27,10 +29,21 @@ const PLOT_IDS: ReadonlyMap<string, string> = new Map([
   ["outage", "throughput"],
 ]);
 
-/** The one of `plots` for the threshold that is the outcome's first reason; undefined if none draws its metric. */
-export function missedPlot({ outcome, thresholds = [] }: Verdict, plots: readonly Plot[]): Plot | undefined {
+/** The threshold that is the outcome's first reason. */
+function decisiveThreshold({ outcome, thresholds = [] }: Verdict): ThresholdResult | undefined {
   const [reason] = outcome.reasons;
-  const missed = reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
+  return reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
+}
+
+/** Whether the decisive threshold is about the requests on one side of a fault, which their pooled charts hide. */
+export function isDecidedOnSide(verdict: Verdict): boolean {
+  const { what = "", place } = splitMetricName(decisiveThreshold(verdict)?.figure ?? "") ?? {};
+  return isSide(place) && !what.startsWith("watch");
+}
+
+/** The one of `plots` for the decisive threshold; undefined if none draws its metric. */
+export function missedPlot(verdict: Verdict, plots: readonly Plot[]): Plot | undefined {
+  const missed = decisiveThreshold(verdict);
   if (missed === undefined) return undefined;
   const find = (id: string | undefined): Plot | undefined =>
     plots.find((plot) => plot.id === id && keysOf(plot).length > 0);
