@@ -22,6 +22,8 @@ const NOISE_MIN = 1.1;
 const MEMORY_NOISE_MIN = 1.25;
 /** A wider margin says nothing, as when an election came a second earlier in one run. */
 const NOISE_MAX = 100;
+/** With fewer requests, most batches are empty in both runs, and their agreement would pass for a low noise. */
+const REQUESTS_MIN = 30;
 /** A difference of this factor is worth a look even if it cannot be told from noise. */
 const LARGE_FACTOR = 2;
 /**
@@ -46,7 +48,7 @@ export function differenceOf(pair: RunPair, a: Metric, b: Metric): RunDifference
   const name = splitMetricName(a.name) as MetricName;
   const ratio = b.value / a.value;
   // Nothing in the runs tells how much of a difference their methods make.
-  const noise = isMeasuredAlike(a.name, ...pair) ? noiseOf(pair, name) : null;
+  const noise = isMeasuredAlike(a.name, ...pair) && hasEnoughRequests(name, a, b) ? noiseOf(pair, name) : null;
   const floored = Math.max(b.value, floorOf(b)) / Math.max(a.value, floorOf(a));
   const factor = Math.max(floored, 1 / floored);
   const direction = floored > 1 === (a.better === "lower") ? "worse" : "better";
@@ -66,6 +68,16 @@ function hostFactor([a, b]: RunPair): number {
   return busyHost(a.samples, b.samples)?.ratio ?? 1;
 }
 
+function hasEnoughRequests({ measure }: MetricName, a: Metric, b: Metric): boolean {
+  if (measure === "memory") return true;
+  // The samples of a throughput are its successes, and a fall from many to none is a change.
+  if (measure === "throughput") return Math.max(a.samples, b.samples) >= REQUESTS_MIN;
+  if (Math.min(a.samples, b.samples) < REQUESTS_MIN) return false;
+  if (measure !== "errors") return true;
+  const failures = Math.round(Math.max(a.value * a.samples, b.value * b.samples));
+  return failures === 0 || failures >= REQUESTS_MIN;
+}
+
 function noiseOf(pair: RunPair, name: MetricName): number | null {
   const margin = Math.exp(logMarginOf(pair, name) ?? Number.POSITIVE_INFINITY);
   if (margin > NOISE_MAX) return null;
@@ -74,6 +86,7 @@ function noiseOf(pair: RunPair, name: MetricName): number | null {
 }
 
 function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
+  if (Math.min(a.samples, b.samples) < ERROR_JUMP.requests) return false;
   const share = Math.abs(b.value - a.value);
   if (share * (b.value > a.value ? b : a).samples < ERROR_JUMP.requests) return false;
   return share >= (factor >= ERROR_JUMP.factor ? ERROR_JUMP.share : ERROR_JUMP.shareAlone);

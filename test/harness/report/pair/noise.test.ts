@@ -93,6 +93,27 @@ test("a change is uncoloured if it is small, if the host was that much busier, o
     assert.deepEqual(colours(exact, doubled, measure), UNCOLOURED);
 });
 
+test("a difference that rests on a few requests is not rated, however well the batches agree", () => {
+  const { run, metric } = simulated(new Prng(1), {});
+  type Reading = readonly [value: number, samples: number];
+  const isRated = (measure: string, a: Reading, b: Reading): boolean => {
+    const metricOf = ([value, samples]: Reading): Metric => ({
+      ...metric(measure),
+      ...(measure === "throughput" && { unit: "per-second" }),
+      value,
+      samples,
+    });
+    return differenceOf([run, run], metricOf(a), metricOf(b)).kind !== "";
+  };
+  assert.equal(isRated("throughput", [0.9, 1], [0, 0]), false);
+  assert.equal(isRated("throughput", [90, 100], [0, 0]), true);
+  assert.equal(isRated("p50", [1e6, 100], [9e6, 20]), false);
+  assert.equal(isRated("p50", [1e6, 100], [9e6, 100]), true);
+  assert.equal(isRated("errors", [0, 100], [0.01, 100]), false);
+  assert.equal(isRated("errors", [0, 1], [0.5, 100]), false);
+  assert.equal(isRated("errors", [0, 20], [1, 20]), true);
+});
+
 /** The text of the summary of one measure. */
 function summaryOf(a: Shape, b: Shape, measure: string): string {
   const rng = new Prng(1);
