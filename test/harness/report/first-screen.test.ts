@@ -10,6 +10,9 @@ import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { DOUBTS } from "../../../src/harness/model/doubts.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
 import { ABOUT_RUN, about, type Evidence, failuresIn } from "../../../src/harness/model/outcome.ts";
+import type { Timeline } from "../../../src/harness/model/samples.ts";
+import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
+import { deliveryPlots } from "../../../src/harness/report/run/panels/plots.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { writeServer } from "../../../src/harness/stored/run-files.ts";
 import { folderOf, headerOf, pageOf, plotsOf, sectionOf, textOf } from "./pages.ts";
@@ -45,7 +48,7 @@ test("a pass begins with what the fault did to each read mode and to writes, on 
   assert.deepEqual(levelsOf(header, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
   assert.match(
     textOf(header),
-    /hit: n1 the others partition \(n1\) new leader .* errors 0 % 100 % [\d.]+ % Error rate/,
+    /hit: n1 the others partition \(n1\) new leader .* errors 0 % 100 % [\d.]+ % The tables leave out recovery: /,
   );
 });
 
@@ -58,6 +61,39 @@ test("if the faults hit different members, each is on the hit side until it has 
   assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit members": 0, "the others": 53 });
   assert.deepEqual(levelsOf(header, "put-rate", 2, 5), { "hit members": null, "the others": 53 });
   assert.deepEqual(levelsOf(header, "put-rate", 8, 8.75), { "hit members": 53, "the others": 53 });
+});
+
+/** The header of the partitioned run, with a further fault on all members between two of its seconds. */
+async function headerWithFaultOnAll(from: number, to: number): Promise<string> {
+  const events: readonly RunEvent[] = [
+    ...RECORDED.events,
+    { atNs: from * S, kind: "fault-injected", fault: "all", members: ["n1", "n2", "n3"], description: "" },
+    { atNs: to * S, kind: "fault-healed", fault: "all" },
+  ];
+  const sorted = events.toSorted((a, b) => a.atNs - b.atNs);
+  return headerOf(await pageOf(withSides(RECORDED, sorted)));
+}
+
+test("a fault on all members is drawn on neither side, and the tables say that they lack it", async () => {
+  const header = await headerWithFaultOnAll(9, 10);
+  assert.deepEqual(levelsOf(header, "put-rate", 9, 12), { "hit: n1": null, "the others": null, "all members": 53 });
+  assert.match(textOf(header), /The tables leave out faults on all members or none, and recovery: .* – means too few/);
+});
+
+test("a fault on all members does not hide the sides of a partition within it", async () => {
+  const header = await headerWithFaultOnAll(3, 11);
+  assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53, "all members": null });
+  assert.deepEqual(levelsOf(header, "put-rate", 8, 8.75), { "hit: n1": 53, "the others": 53, "all members": null });
+});
+
+test("a panel's line goes on into the next phase, unless the load paused", () => {
+  const buckets = [0, 1.03, 5].map((at) => ({ startNs: at * S, endNs: (at + 1) * S, watch: { n1: { ok: 7 } } }));
+  const group = { label: "all", colour: "", membersIn: () => ["n1"] };
+  const [rate] = deliveryPlots({ buckets } as unknown as Timeline, [group]);
+  assert.deepEqual(
+    rate?.series[0]?.points.map(([, value]) => value),
+    [7, 7, null, 7],
+  );
 });
 
 test("a pass without faults begins with throughput and latency, below any warning", async () => {
@@ -179,6 +215,20 @@ test("a soak test begins with the chart of what grew, or of what must not", asyn
     const [chart] = plotsOf(headerOf(readFileSync(await writeReport(folder), "utf8")));
     assert.equal(chart?.title, "Memory");
   }
+});
+
+test("a run that goes on says whether it has failed so far, and nothing of its last fault", () => {
+  const coverage = { runs: 1, requests: 9, checkedRequests: 6, runsWithFailover: 0, runsWithLoadAfterFaults: 1 };
+  const run = runWith(
+    { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: "the run has not ended" },
+    { ...ABOUT_RUN, kind: "warning", summary: "checked", coverage },
+  );
+  const textFor = (one: typeof PASSED, isRunning: boolean): string =>
+    textOf(firstScreen({ ...one, isRunning }, { figure: null }).header.markup);
+  assert.match(textFor(run, false), /last fault/);
+  assert.doesNotMatch(textFor(run, true), /last fault/);
+  assert.match(textFor(run, true), /^INCONCLUSIVE .* No failure so far/);
+  assert.doesNotMatch(textFor(VIOLATED, true), /No failure/);
 });
 
 test("an inconclusive run begins with its reason and its remedy, and a note stands beside the metrics", async () => {

@@ -11,6 +11,7 @@ import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { pathText } from "../text/method.ts";
+import { itemized } from "../text/policy.ts";
 import { briefText, inPlainTerms } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
@@ -64,6 +65,7 @@ export function firstScreen(
     page: {
       about: `${samples.run} · ${formatTarget(samples.environment.target)}, ${pathText(samples.environment)} · ${samples.startedAt}`,
     },
+    ...(run.isRunning && interimHead(verdict)),
   };
   const { reasons, rest: omitted, caveatDetails } = headOf(head);
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
@@ -87,6 +89,13 @@ export function firstScreen(
     rest: rest.length === 0 ? null : html`${rest}`,
     caveats: caveatDetails.length === 0 ? null : html`${caveatDetails.map((text) => html`<p>${text}</p>`)}`,
   };
+}
+
+/** Until a run ends, its final checks and thresholds are open as a matter of course, and no fault is its last. */
+function interimHead({ outcome }: Verdict) {
+  const soFar = { outcome: { ...outcome, notes: itemized(outcome.notes) } };
+  if (outcome.status !== "INCONCLUSIVE") return soFar;
+  return { ...soFar, headline: "No failure so far, but the run has not ended", proof: [], explainsDoubts: true };
 }
 
 /** The proof of a missed threshold has its value, so the heading leaves that out. */

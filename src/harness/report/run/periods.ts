@@ -30,6 +30,8 @@ export interface Period {
 }
 
 const DURING_FAULTS = "during faults";
+export const AFTER_FAULTS = "after faults";
+export const WITHOUT_SIDES = "all or none hit";
 export const KEEPALIVE_LABEL = "keepalive";
 export const WATCH_LABEL = "watch delivery";
 
@@ -49,7 +51,7 @@ export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples):
     const during = [...named(DURING_FAULTS, faults), ...relists];
     if (healthy !== undefined) return [...named("healthy", healthy), ...during];
     if (before !== undefined) return [...named("before faults", before), ...during];
-    return [...during, ...named("after faults", recovery)];
+    return [...during, ...named(AFTER_FAULTS, recovery)];
   }
   if (open.length <= PHASES_MAX || overview === undefined) return open;
   const phases = new Set(open.map(({ phase }) => phase));
@@ -86,7 +88,7 @@ function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | unde
       side: side.name,
       rows: requestRows(side, faults),
     })),
-    ...pooled(name, withoutSides).map((period) => ({ ...period, who: "all or none hit" })),
+    ...pooled(name, withoutSides).map((period) => ({ ...period, who: WITHOUT_SIDES })),
   ].filter(({ rows }) => rows.length > 0);
 }
 

@@ -1,6 +1,6 @@
 /** Decides which members share a line in the panels of a run's page. */
 
-import { isHitIn, type Span, splitIntoIntervals, timedPhases } from "../../../metrics/intervals.ts";
+import { type Interval, isHitIn, type Span, splitIntoIntervals, timedPhases } from "../../../metrics/intervals.ts";
 import { REJOINING_NS } from "../../../metrics/splits.ts";
 import type { Side } from "../../../model/sides.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
@@ -8,6 +8,7 @@ import type { LegendKey } from "../../plot/model.ts";
 import { sideLabel } from "../../text/sides.ts";
 
 const COLOURS: Readonly<Record<Side, string>> = { hit: "var(--fault)", others: "var(--heat)" };
+const ALL_MEMBERS = "all members";
 
 export interface MemberGroup extends LegendKey {
   readonly membersIn: (span: Span) => readonly string[];
@@ -15,24 +16,49 @@ export interface MemberGroup extends LegendKey {
 
 /**
  * The two sides, or all members if no fault had sides. If the faults hit different members in turn, a member is on the
- * hit side until it has rejoined, so that its backlog does not show among the others.
+ * hit side until it has rejoined, so that its backlog does not show among the others. During a fault without sides,
+ * a third group of all members replaces both.
  */
 export function memberGroups({ plan, events, samples, charted }: StoredRun): readonly MemberGroup[] {
   const sides = samples.overview?.sides;
-  if (sides === undefined) return [{ label: "all members", colour: COLOURS.others, membersIn: () => charted.members }];
+  if (sides === undefined) return [{ label: ALL_MEMBERS, colour: COLOURS.others, membersIn: () => charted.members }];
   const placed = sides.flatMap(({ members }) => members);
   const all = [...new Set(placed)];
   const intervals = splitIntoIntervals(timedPhases(plan.phases, events, samples.durationNs), events, all);
-  const sidesIn = ({ startNs, endNs }: Span): Readonly<Record<Side, readonly string[]>> => {
-    const recent = intervals.filter((one) => one.startNs < endNs && one.endNs + REJOINING_NS > startNs);
+  const recentIn = ({ startNs, endNs }: Span): readonly Interval[] =>
+    intervals.filter((one) => one.startNs < endNs && one.endNs + REJOINING_NS > startNs);
+  const sidesIn = (span: Span): Readonly<Record<Side, readonly string[]>> => {
+    const recent = recentIn(span);
     const hit = all.filter((member) => recent.some((interval) => isHitIn(interval, member)));
     const serving = recent.at(-1)?.split?.others ?? all;
     return { hit, others: serving.filter((member) => !hit.includes(member)) };
   };
   const areFixed = all.length === placed.length;
-  return sides.map(({ name, members }) => ({
+  const isPooled = (span: Span): boolean => lacksSides(recentIn(span));
+  const ofSides = sides.map(({ name, members }) => ({
     label: sideLabel(name, sides),
     colour: COLOURS[name],
-    membersIn: (span) => (areFixed ? members : sidesIn(span)[name]),
+    membersIn: (span: Span) => {
+      if (isPooled(span)) return [];
+      return areFixed ? members : sidesIn(span)[name];
+    },
   }));
+  const isEverPooled = intervals.some(({ phase, endNs }) => phase.measured && isPooled({ startNs: endNs, endNs }));
+  if (!isEverPooled) return ofSides;
+  // The line takes one more point at each end, because a gap between it and the sides would read as an outage.
+  const membersIn = (span: Span): readonly string[] => (withNeighbours(span).some(isPooled) ? all : []);
+  return [...ofSides, { label: ALL_MEMBERS, colour: "var(--ink)", membersIn }];
+}
+
+/** Whether the latest fault hit all members or none. One that merely outlasts a partition lets its sides rejoin. */
+function lacksSides(recent: readonly Interval[]): boolean {
+  const latest = recent.findLast(({ faults }) => faults.length > 0);
+  if (latest === undefined) return false;
+  const withSides = recent.flatMap(({ split, faults }) => (split === undefined ? [] : faults));
+  return latest.faults.some((fault) => !withSides.includes(fault));
+}
+
+function withNeighbours({ startNs, endNs }: Span): readonly Span[] {
+  const lengthNs = endNs - startNs;
+  return [-lengthNs, 0, lengthNs].map((shiftNs) => ({ startNs: startNs + shiftNs, endNs: endNs + shiftNs }));
 }

@@ -1,8 +1,8 @@
 /** The picture that a pass with faults opens on: a panel each for the read modes, the writes and the watches. */
 
-import { clip, plural } from "../../../model/format.ts";
+import { clip, NO_VALUE, plural } from "../../../model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../../model/operations.ts";
-import type { TimeBucket } from "../../../model/samples.ts";
+import type { Samples, TimeBucket } from "../../../model/samples.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import { type Html, html } from "../../document/html.ts";
@@ -10,7 +10,7 @@ import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
 import type { Axis, LinePlot } from "../../plot/model.ts";
 import { MARK, MARK_LEGEND } from "../../text/indicative.ts";
-import { classesOf, WATCH_LABEL, widePeriods } from "../periods.ts";
+import { AFTER_FAULTS, classesOf, WATCH_LABEL, WITHOUT_SIDES, widePeriods } from "../periods.ts";
 import { faultBands } from "../time-axis.ts";
 import { type MemberGroup, memberGroups } from "./groups.ts";
 import { classPlots, deliveryPlots } from "./plots.ts";
@@ -23,6 +23,8 @@ const NAME_MAX_CHARACTERS = 40;
 /** A short fault has too few samples for a p99. */
 const MEASURES: readonly string[] = ["p50", "max", "errors", "max stale"];
 
+type PeriodTable = ReturnType<typeof widePeriods>;
+
 export const PANEL_STYLE = `
 .panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(240px, 1fr)); gap: 8px; }
 .panel { background: var(--card); border: 1px solid var(--line); border-radius: 8px; min-width: 0; padding: 6px 0; }
@@ -33,6 +35,7 @@ export const PANEL_STYLE = `
 .panel table { width: calc(100% - 16px); margin: 4px 8px 0; border: 0; border-top: 1px solid var(--line); overflow-wrap: normal; }
 .panel th, .panel td { padding: 1px 2px; border: 0; font-size: 11px; } .panel th { font-weight: 400; } .panel thead th { white-space: normal; font-weight: 600; }
 .panel th:first-child { width: 44px; max-width: 44px; }
+.panel-note { font-size: 12px; max-width: none; margin: 4px 0; }
 .panel-keys .keys { margin: 8px 0 6px; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
 `;
@@ -68,7 +71,7 @@ export function faultPanels(run: StoredRun & { readonly verdict: Verdict }, whol
     groups,
     axis,
     faults.map(({ label }) => label),
-  )}<div class="panels">${panels}</div>`;
+  )}<div class="panels">${panels}</div>${footnote(samples, table)}`;
 }
 
 /** The first reads, and the last class, which is a write if there is any. */
@@ -98,12 +101,30 @@ function legend(groups: readonly MemberGroup[], axis: Axis, faults: readonly str
   return html`<div class="panel-keys of-lines"><ul class="keys">${keys.map((key) => html`<li>${key}</li>`)}</ul></div>`;
 }
 
+/** Names the time that the charts show but the tables lack, and explains the tables' signs. */
+function footnote({ overview }: Samples, { columns, periods }: PeriodTable): Html | null {
+  const shown = periods.slice(0, PERIODS_MAX);
+  const omitted = periods
+    .slice(PERIODS_MAX)
+    .filter(({ name }) => name !== AFTER_FAULTS)
+    .map(({ who }): string => (who === WITHOUT_SIDES ? "faults on all members or none" : "relists"));
+  if (overview?.conditions?.recovery !== undefined && !shown.some(({ name }) => name === AFTER_FAULTS))
+    omitted.push("recovery");
+  const rows = shown.flatMap((period) => period.rows);
+  const cells = rows.flatMap(([, ...values]) => MEASURES.flatMap((measure) => values[columns.indexOf(measure)] ?? []));
+  if (cells.length === 0) return null;
+  const notes: Html[] = [];
+  if (omitted.length > 0)
+    notes.push(
+      html`The tables leave out ${[...new Set(omitted)].join(", and ")}: see <a href="#intervals">Metrics</a>. `,
+    );
+  if (cells.some((cell) => cell.includes(MARK))) notes.push(html`${MARK} may include the load generator's delay. `);
+  if (cells.includes(NO_VALUE)) notes.push(html`${NO_VALUE} means too few samples.`);
+  return notes.length === 0 ? null : html`<p class="soft panel-note">${notes}</p>`;
+}
+
 /** The rows with this label from the table of all periods, turned so that each period is a column. */
-function valuesOf(
-  label: string,
-  { columns, periods }: ReturnType<typeof widePeriods>,
-  groups: readonly MemberGroup[],
-): Html | null {
+function valuesOf(label: string, { columns, periods }: PeriodTable, groups: readonly MemberGroup[]): Html | null {
   const shown = periods.slice(0, PERIODS_MAX).flatMap(({ name, side, who, rows }) => {
     const row = rows.find(([first]) => first === label);
     const colour = groups.find((group) => group.label === who)?.colour ?? "var(--soft)";

@@ -97,7 +97,9 @@ function linesOf(
       const members = membersIn(slice);
       const value = members.length === 0 ? null : measure(slice, members);
       const point = [middleNs, value === null ? null : rounded(value)] as const;
-      const follows = i === 0 || slices[i - 1]?.endNs === startNs;
+      // Phases are a few milliseconds apart. Only a pause with room for a point breaks the line.
+      const pauseNs = startNs - (slices[i - 1]?.endNs ?? startNs);
+      const follows = pauseNs < endNs - startNs;
       return follows ? [point] : [[startNs, null] as const, point];
     }),
   }));
