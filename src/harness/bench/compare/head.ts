@@ -20,6 +20,7 @@ import {
 } from "./text.ts";
 
 const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as const;
+const PAIRING = "A change is estimated within pairs, so it need not match the two medians.";
 
 /** Gives the command that bisects the compared builds for a limit. Absent if no history lies between them. */
 export type BisectCommand = (limit: string) => string;
@@ -32,7 +33,9 @@ export function answerText(comparison: Comparison): string {
     judged.filter((one) => one.decision === decision);
   const decisive = judged.find(({ limit }) => limitSubject(limit) === outcome.reasons[0]?.subject);
   if (outcome.status === "PASS") {
-    const within = plural(having("pass").length, "metric is within its limit", "metrics are within their limits");
+    // A metric can have both a percentage and a factor.
+    const passed = new Set(having("pass").map(({ figure }) => figure));
+    const within = plural(passed.size, "metric is within its limit", "metrics are within their limits");
     const undecided = having("inconclusive").map(({ figure }) => metricWords(figure));
     const rest = undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`;
     return `No regression in ${b} against ${a}: ${within}${rest}`;
@@ -80,7 +83,7 @@ export function comparisonHead(
   const rows = shown.map((result) => [...limitRow(result), ...(isPass ? [decisionText(result)] : [])]);
   const basis = `Medians of ${plural(pairs.length, "pair")} of runs at ${loadText(comparison)}, in ${formatDuration(tookMs * 1e6)}.`;
   return {
-    proof: [{ columns, rows }, basis],
+    proof: [{ columns, rows }, basis, PAIRING],
     caveats: pairCaveats(shown, pairs),
     explainsDoubts: true,
     ...(decisive[0] && { next: stepsFor(decisive[0], comparison, bisect) }),

@@ -56,12 +56,12 @@ export function headHtml(document: HeadSource, figure: Html | null = null): Html
   const { status, sentence, reasons, proof, waivers, caveat, warnings, next } = headOf(document);
   const { title, about } = document.page ?? {};
   const cautions = html`${caveat === null ? null : html`<p class="soft">${caveat}</p>`}${warnings.map((text) => html`<p class="warning">${text}</p>`)}`;
-  // The reader of a pass may not look beyond its picture, so what qualifies it comes first.
+  // The reader of a pass may not look beyond its table or picture, so what qualifies it comes first.
   const isPass = status === "PASS";
   return html`${statusBadge(status)} <span class="soft">${about ?? null}</span>
 <h1>${title ?? sentence}</h1>${title === undefined ? null : html`<p>${sentence}</p>`}
 ${reasons.flatMap(({ status, text }) => (text === null ? [] : html`<p>${statusBadge(status)} ${text}</p>`))}
-${proof.map(blockHtml)}${isPass ? cautions : null}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
+${isPass ? cautions : null}${proof.map(blockHtml)}${figure}${waivers.map((line) => html`<p class="soft">${line}</p>`)}
 ${isPass ? null : cautions}${next.map(stepHtml)}`;
 }
 

@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { parse } from "yaml";
-import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
+import type { Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
+import { answerText } from "../../../../src/harness/bench/compare/head.ts";
 import { readLimits } from "../../../../src/harness/bench/compare/limits.ts";
 import { comparedPhase, MEASURED_MS, measuredMs } from "../../../../src/harness/bench/compare/load.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { headHtml } from "../../../../src/harness/report/document/page.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { CAPACITY, CPU, findingsOf, PHASE, PLAN, PUT_P50, pairOf } from "./simulated.ts";
 
@@ -64,6 +66,21 @@ test("the headline of a pass counts the factors instead of listing them", () => 
   const pairs = pairsOf(TAIL, times(10, 1));
   const { headline } = conclude(findingsOf(pairs, [`${PUT_P50} 3x`, ...LIMITS]));
   assert.equal(headline, `${conclude(findingsOf(pairs)).headline}, 2 metrics within their factors`);
+});
+
+test("a pass counts a metric with two limits once", () => {
+  const answer = (limits: readonly string[]): string => {
+    const findings = findingsOf(pairsOf(TAIL, times(10, 1)), limits);
+    return answerText({ ...conclude(findings), a: { target: "old" }, b: { target: "new" } } as unknown as Comparison);
+  };
+  assert.equal(answer([`${PUT_P50} 3x`]), answer([]));
+});
+
+test("the page of a pass has its caveat above the table, which a gate's factors make longer than a screen", () => {
+  const { outcome, headline } = conclude(findingsOf(pairsOf(TAIL, times(10, 1))));
+  const proof = [{ columns: ["metric"], rows: [[TAIL]] }];
+  const caveats = [{ effect: "The differences may be distorted", detail: "" }];
+  assert.match(headHtml({ outcome, headline, proof, caveats }).markup, /Caveat: .*<table/s);
 });
 
 test("a metric can have one factor beside one percentage", () => {
