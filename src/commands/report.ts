@@ -30,10 +30,18 @@ export const REPORT: Command = defineCommand({
       const { writeCsv } = await import("../harness/report/csv.ts");
       return { text: writeCsv(folder).join("\n") };
     }
-    const page = await writePage(folder, second);
+    const stored = open && second === undefined ? await storedPage(folder) : null;
+    const page = stored ?? (await writePage(folder, second));
     return { text: page, opens: page };
   },
 });
+
+/** The page of a result that is not a run, such as a comparison. Only its own command can write it. */
+async function storedPage(folder: string): Promise<string | null> {
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  if (!has(RUN_FILES.report) || has(RUN_FILES.plan) || (await isReportsFolder(folder))) return null;
+  return requireConfined(folder, RUN_FILES.report);
+}
 
 /** Resolves with the path of the page. */
 async function writePage(folder: string, second: string | undefined): Promise<string> {

@@ -49,15 +49,23 @@ export function openerOf(platform: NodeJS.Platform, environment: NodeJS.ProcessE
   return wslDistribution !== undefined && onPath("wslview", environment) !== null ? "wslview" : "xdg-open";
 }
 
+/** A program's path may contain spaces, so its arguments begin at the first flag, as in "firefox --new-tab". */
+function wordsOf(opener: string): readonly string[] {
+  const flagsAt = opener.search(/\s+-/);
+  if (flagsAt <= 0 || existsSync(opener)) return [opener];
+  return [opener.slice(0, flagsAt), ...opener.slice(flagsAt).trim().split(/\s+/)];
+}
+
 async function launch(opener: string, url: string): Promise<void> {
+  const [program = opener, ...flags] = wordsOf(opener);
   // The browser outlives the command, and must not hold its pipes open or get its signals.
-  const child = spawn(opener, [url], { detached: true, stdio: "ignore" });
+  const child = spawn(program, [...flags, url], { detached: true, stdio: "ignore" });
   const waiting = AbortSignal.timeout(OPENER_WAIT_MS);
   try {
     const [code, signal] = await once(child, "exit", { signal: waiting });
-    if (code !== 0) throw new Error(`${opener} ended with ${signal ?? `exit code ${code}`}`);
+    if (code !== 0) throw new Error(`${program} ended with ${signal ?? `exit code ${code}`}`);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") throw new Error(`${opener} was not found`);
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") throw new Error(`${program} was not found`);
     if (!waiting.aborted) throw error;
     child.unref();
   }

@@ -39,6 +39,21 @@ test("the page goes to the browser as one URL, only with --open, and the output 
   assert.deepEqual(browser.lines(), [pathToFileURL(report).href]);
 });
 
+test("BROWSER may have flags", async (t) => {
+  const { browser, report } = setUp(t);
+  process.env["BROWSER"] = `${browser.program} -P work --new-tab`;
+  await publish({ report });
+  assert.deepEqual(browser.lines(), ["-P", "work", "--new-tab", pathToFileURL(report).href]);
+});
+
+test("report --open shows the stored page of a result that is not a run", async (t) => {
+  const { folder, browser } = setUp(t);
+  const page = join(folder, "report.html");
+  writeFileSync(page, "");
+  assert.equal((await faultlineInProcess("report", folder, "--open")).code, 0);
+  assert.deepEqual(browser.lines(), [pathToFileURL(page).href]);
+});
+
 test("a suite opens its dashboard, and repeated runs open a report even if all passed", async (t) => {
   for (const result of Object.values(RESULTS["suite"])) assert.match((await result()).opens, /index\.html$/);
   for (const result of Object.values(RESULTS["run-repeat"])) assert.match((await result()).opens, /report\.html$/);
