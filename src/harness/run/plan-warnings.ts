@@ -45,14 +45,18 @@ function triggerWarnings({ faults, target }: Plan): readonly string[] {
   ];
 }
 
-/** A fault that ends before its first flap has its `every` in the wrong place: beside `duration`, it would repeat. */
+/** A fault that ends before its first flap may have its `every` in the wrong place: beside `duration`, it repeats. */
 function flapWarnings({ faults }: Plan, registry: Registry): readonly string[] {
-  return faults.flatMap(({ name, fault: { kind, everyMs }, durationMs, until }) => {
+  return faults.flatMap(({ name, fault: { kind, everyMs }, durationMs, until, after, everyMs: repeatMs }) => {
     const flaps = registry.faults.some((one) => one.name === kind && one.flaps);
     const mayLastLonger = until === NEEDS_SNAPSHOT || until === LEASE_EXPIRED;
     if (!flaps || mayLastLonger || typeof everyMs !== "number" || everyMs < durationMs) return [];
+    const couldRepeat = everyMs > durationMs && repeatMs === undefined && after === undefined;
+    const advice = couldRepeat
+      ? `to repeat it, move \`every\` out of \`${kind}\`, beside \`duration\``
+      : `shorten or remove the \`every\` in \`${kind}\``;
     return [
-      `fault ${name} lasts ${formatDuration(durationMs * 1e6)}, so it cannot flap every ${formatDuration(everyMs * 1e6)}: to repeat it, move \`every\` out of \`${kind}\`, beside \`duration\``,
+      `fault ${name} lasts ${formatDuration(durationMs * 1e6)}, so it cannot flap every ${formatDuration(everyMs * 1e6)}: ${advice}`,
     ];
   });
 }

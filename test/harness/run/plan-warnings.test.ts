@@ -99,7 +99,8 @@ test("a fault that ends before its first flap is told how to repeat", async () =
     "fault partition-leader lasts 3.00 s, so it cannot flap every 4.00 s: " +
       "to repeat it, move `every` out of `partition`, beside `duration`",
   );
-  assert.match(await said("faults.0.partition.every=3s"), /cannot flap/);
+  assert.match(await said("faults.0.partition.every=3s"), /cannot flap .*: shorten or remove/);
+  assert.match(await said("faults.0.partition.every=4s", "faults.0.every=5s"), /: shorten or remove/);
   assert.equal(await said("faults.0.every=4s"), "");
   assert.equal(await said("faults.0.partition.every=1s"), "");
   assert.equal(await said("faults.0.partition.every=4s", "faults.0.until=needs-snapshot"), "");
