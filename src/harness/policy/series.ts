@@ -89,7 +89,7 @@ export function withRunCount(summary: string, count: number, total: number): str
   return `In ${count} of ${plural(total, "run")}${count > 1 ? ", for example" : ""}: ${summary}`;
 }
 
-/** Undoes `withRunCount`, for a line that has a count of its own. */
+/** Undoes `withRunCount`, for a line that has a count of its own. A suite puts the name of its entry before that. */
 export function withoutRunCount(summary: string): string {
-  return summary.replace(/^In \d+ of [\d,]+ runs?(?:, for example)?: /, "");
+  return summary.replace(/(?<=^|: )In \d+ of [\d,]+ runs?(?:, for example)?: /, "");
 }

@@ -29,7 +29,7 @@ const verdict = verdictOf({
 });
 const { outcome } = verdict;
 const WAIVED = [
-  "Waived: a known defect of Go etcd: Deviation own: a late expiry (140 times)",
+  "Waived: a known defect of Go etcd: Deviation own: a late expiry (140 in all)",
   "Waived: unavailability while the host stalled: liveness",
 ];
 

@@ -154,7 +154,9 @@ test("several waivers of a series keep to the first clauses of what they name", 
   ];
   const series = summarizeSeries(evaluateSeries("generated-plans", [{ evidence }, { evidence }]));
   assert.deepEqual(waivedLines(decideOutcome([], series)), [
-    "Waived: a fault or a check that a run did not exercise: kill had no effect (2 times)",
-    "Waived: errors that the plan provokes or allows: 198 of 201 put requests failed in steady (2 times)",
+    "Waived: a fault or a check that a run did not exercise: kill had no effect (2 in all)",
+    "Waived: errors that the plan provokes or allows: 198 of 201 put requests failed in steady (2 in all)",
   ]);
+  const inSuite = series.map((one) => ({ ...one, summary: `hunt: ${one.summary}` }));
+  assert.match(waivedLines(decideOutcome([], inSuite))[1], /allows: hunt: 198 of 201 put requests failed/);
 });

@@ -18,7 +18,7 @@ const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to
 /** The characters for what a waiver names. A hunt has many waivers, which must leave the screen to its findings. */
 const NAMES_ROOM = { alone: 160, amongOthers: 75 } as const;
 
-/** A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 times)". */
+/** A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 in all)". */
 export function waivedLines(outcome: Outcome): readonly string[] {
   // What faults explain is shown as a share.
   const counted = (outcome.waived ?? []).filter(({ by }) => by !== "explained-by-fault");
@@ -29,7 +29,7 @@ export function waivedLines(outcome: Outcome): readonly string[] {
     const names = [...new Set(evidence.map((one) => firstClauses(waivedName(one, waiver), room)))];
     const remarks = [
       ...(evidence.every(({ cause }) => cause === "too-few-samples") ? ["too few samples"] : []),
-      ...(count > names.length ? [`${formatCount(count)} times`] : []),
+      ...(count > names.length ? [`${formatCount(count)} in all`] : []),
     ];
     const end = remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
     return `Waived: ${waiver.shown}: ${namesText(names, room)}${end}`;
