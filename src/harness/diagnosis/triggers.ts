@@ -7,7 +7,7 @@ import { adminFailureText } from "../model/admin.ts";
 import { classifyError, ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { loggedFailures } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
-import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
+import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
 import { loggedWith } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
@@ -416,7 +416,8 @@ function refusedUpdateReplayed({ symptom, text, atNs }: Onset, facts: RunFacts):
   // The wrong URL is only in the memory of the process that replayed it, and a leader forwards nothing.
   const named = text.split(/\W+/);
   const leader = leadersOf(facts).findLast((one) => one.atNs <= atNs);
-  if (leader === undefined || named.includes(leader.member) || classifyError(text) !== "timeout") return undefined;
+  const timedOut = classifyError(text) === "timeout" || text.includes(DEADLINE_REASON);
+  if (leader === undefined || named.includes(leader.member) || !timedOut) return undefined;
   const replay = replays.findLast(
     (one) => named.includes(one.member) && one.atNs >= processStartNs(facts, one.member, atNs),
   );

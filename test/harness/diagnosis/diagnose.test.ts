@@ -144,6 +144,7 @@ test("a refused peer URL that was replayed explains forwarded lease requests, an
   const causeOf = (what: string, text: string): string =>
     causesOf([...replayed, { outage: outageOf(what, text) }], "3.7.5").join();
   assert.equal(causeOf("lease-keepalive", "on n2: deadline exceeded"), "etcd refused-url");
+  assert.equal(causeOf("lease-keepalive", "on n2: no answer by the deadline"), "etcd refused-url");
   assert.doesNotMatch(causeOf("put", "on n2: deadline exceeded"), /etcd/);
   for (const text of ["on n3: deadline exceeded", "on n1, n2: deadline exceeded", "on n2: internal error"])
     assert.doesNotMatch(causeOf("lease-keepalive", text), /etcd/, text);
