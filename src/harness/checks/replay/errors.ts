@@ -76,7 +76,6 @@ function refuteCompactions(replay: Replay, compactions: Compactions, i: number):
   const needed = neededCompaction(replay, i);
   if (needed === null || gaps.hasOtherWriters) return null;
   const endNs = history.endNs(i);
-  if (!compactions.mayHaveReached(needed, endNs)) return null;
   return refuteError(replay, i, {
     keys: [],
     failsAt: (current) => compactions.mayHaveReached(needed, endNs, current),
@@ -124,16 +123,16 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     reason: REASONS[error] as string,
     against,
   };
-  if (error === ETCD_MESSAGES.compacted && !isLocal) {
-    const tooEarly = refuteCompactions(replay, compactions, i);
-    if (tooEarly !== null) return { ...wrong, ...tooEarly };
-  }
+  const ifTooEarly = (): Wrong | null => {
+    const refutation = error === ETCD_MESSAGES.compacted && !isLocal ? refuteCompactions(replay, compactions, i) : null;
+    return refutation && { ...wrong, ...refutation };
+  };
   if (record?.type === "compaction") {
     const isRight =
       error === ETCD_MESSAGES.futureRevision
         ? record.revision > first
         : compactions.mayHaveReached(record.revision, endNs);
-    return isRight ? null : wrong;
+    return isRight ? ifTooEarly() : wrong;
   }
   if (record?.type === "lease") {
     const lease = gaps.leases.get(record.lease);
@@ -165,7 +164,7 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
   if ((error === ETCD_MESSAGES.compacted || error === ETCD_MESSAGES.futureRevision) && comparisons(call).length === 0)
-    return failsAt(first) ? null : wrong;
+    return failsAt(first) ? ifTooEarly() : wrong;
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   const refutation = refuteError(replay, i, { keys, failsAt, first: Math.max(first, history.floor), limit });
   if (refutation === null) return null;
