@@ -95,7 +95,7 @@ export abstract class ProbedCluster {
   }
 }
 
-/** Every majority includes a member that knows the leader, so a paused member need not delay the news of an election. */
+/** A majority soon learns of each leader, so a paused member need not delay the news of an election. */
 async function withoutStragglers(requests: readonly Promise<MemberStatus | null>[]): Promise<readonly MemberStatus[]> {
   const statuses: MemberStatus[] = [];
   let timer: NodeJS.Timeout | undefined;

@@ -187,6 +187,7 @@ test("a threshold that one side has missed begins with the sides, not with all m
   const { verdict } = runWith({ ...about("threshold", text), kind: "threshold", summary: "missed" });
   const missed = { text, figure, comparison: "<", limit: S, verdict: "missed", value: 3 * S, unit: "ns", samples: 9 };
   const header = headerOf(await pageOf({ ...withSides(RECORDED), verdict: { ...verdict, thresholds: [missed] } }));
+  assert.equal(header.match(/(?<=<h2>)[^<]+/)?.[0], "put");
   assert.deepEqual(levelsOf(header, "put-rate", 6.5, 8), { "hit: n1": 0, "the others": 53 });
 });
 

@@ -6,7 +6,7 @@ import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { statusBadge } from "../document/badge.ts";
-import { evidenceText, headOf, nextStepsOf } from "../document/head.ts";
+import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
@@ -92,7 +92,7 @@ export function firstScreen(
 }
 
 /** Until a run ends, its final checks and thresholds are open as a matter of course, and no fault is its last. */
-function interimHead({ outcome }: Verdict) {
+function interimHead({ outcome }: Verdict): Pick<HeadSource, "outcome"> & Partial<HeadSource> {
   const soFar = { outcome: { ...outcome, notes: itemized(outcome.notes) } };
   if (outcome.status !== "INCONCLUSIVE") return soFar;
   return { ...soFar, headline: "No failure so far, but the run has not ended", proof: [], explainsDoubts: true };

@@ -35,10 +35,10 @@ function decisiveThreshold({ outcome, thresholds = [] }: Verdict): ThresholdResu
   return reason && thresholds.find(({ text }) => text === sourceName(reason, "threshold"));
 }
 
-/** Whether the decisive threshold is about the requests on one side of a fault, which their pooled charts hide. */
-export function isDecidedOnSide(verdict: Verdict): boolean {
+/** The requests of the decisive threshold, if that is about one side of a fault, which their pooled charts hide. */
+export function decisiveOnSide(verdict: Verdict): string | null {
   const { what = "", place } = splitMetricName(decisiveThreshold(verdict)?.figure ?? "") ?? {};
-  return isSide(place) && !what.startsWith("watch");
+  return isSide(place) && !what.startsWith("watch") ? what : null;
 }
 
 /** The one of `plots` for the decisive threshold; undefined if none draws its metric. */

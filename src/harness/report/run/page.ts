@@ -19,7 +19,7 @@ import type { Incidents } from "./incidents/details.ts";
 import { incidentParts, livenessLogs, shrinkCommand } from "./incidents/section.ts";
 import { INCIDENT_STYLE } from "./incidents/style.ts";
 import { intervalsTable } from "./intervals.ts";
-import { isDecidedOnSide, limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
+import { decisiveOnSide, limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
 import { conditionsTable, overview, readModes, tileRow } from "./overview.ts";
@@ -69,7 +69,8 @@ export function page(run: RunFiles): string {
   const { lead, section: violations } = incidentParts(run, incidents);
   // A folded section may have the chart too, so this copy needs an id of its own.
   const chart = missed === undefined ? timelineChart : plotGroup(axis, [{ ...missed, id: "missed" }]);
-  const sides = isDecidedOnSide(verdict) ? faultPanels(run, axis) : null;
+  const onSide = decisiveOnSide(verdict);
+  const sides = onSide === null ? null : faultPanels(run, axis, onSide);
   const answer =
     lead ?? (isGoingWell ? { figure: summaryOf(run, axis, plots) ?? chart, tiles } : answerOf(run, sides ?? chart));
   const { header, rest, caveats } = firstScreen(run, answer);

@@ -1,7 +1,7 @@
 /** The picture that a pass with faults opens on: a panel each for the read modes, the writes and the watches. */
 
 import { clip, NO_VALUE, plural } from "../../../model/format.ts";
-import { OPERATIONS, type OperationClass } from "../../../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../../model/operations.ts";
 import type { Samples, TimeBucket } from "../../../model/samples.ts";
 import type { StoredRun } from "../../../model/stored-run.ts";
 import type { Verdict } from "../../../model/verdict.ts";
@@ -40,8 +40,15 @@ export const PANEL_STYLE = `
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
 `;
 
-/** Null if no fault met the measured load, and for runs of releases up to 0.4.0, which lack the data. */
-export function faultPanels(run: StoredRun & { readonly verdict: Verdict }, whole: Axis): Html | null {
+/**
+ * Null if no fault met the measured load, and for runs of releases up to 0.4.0, which lack the data. The class that
+ * `featured` names gets the first panel.
+ */
+export function faultPanels(
+  run: StoredRun & { readonly verdict: Verdict },
+  whole: Axis,
+  featured?: string,
+): Html | null {
   const { samples, charted, events, verdict } = run;
   const { overview } = samples;
   const buckets = charted.buckets.filter(({ loop }) => loop === overview?.loop);
@@ -51,7 +58,11 @@ export function faultPanels(run: StoredRun & { readonly verdict: Verdict }, whol
   const axis = { ...whole, id: "panels", from: first.startNs, to: (buckets.at(-1) as TimeBucket).endNs };
   const groups = memberGroups(run);
   const table = widePeriods(samples, verdict);
-  const requests = shownClasses(classesOf([overview.conditions.faults])).map((name) => ({
+  const classes = new Set([
+    ...OPERATION_CLASSES.filter((name) => name === featured),
+    ...classesOf([overview.conditions.faults]),
+  ]);
+  const requests = shownClasses([...classes]).map((name) => ({
     label: OPERATIONS[name].label,
     plots: classPlots(name, timeline, groups),
   }));
@@ -74,7 +85,7 @@ export function faultPanels(run: StoredRun & { readonly verdict: Verdict }, whol
   )}<div class="panels">${panels}</div>${footnote(samples, table)}`;
 }
 
-/** The first reads, and the last class, which is a write if there is any. */
+/** The first classes, and the last, which is usually a write. */
 function shownClasses(all: readonly OperationClass[]): readonly OperationClass[] {
   return all.filter((_, i) => i < CLASSES_MAX - 1 || i === all.length - 1);
 }
