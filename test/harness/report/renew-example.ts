@@ -1,7 +1,8 @@
 /**
  * `npm run generate:example` re-checks reports/example and rewrites its verdict, report and screenshot after an
  * intended change. The run's own files (plan, events, history, samples, logs) are kept, unless `-- --run` repeats the
- * run first. `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run.
+ * run first. `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run, and
+ * `-- --read-modes PAGE` that of `bench read-modes`.
  */
 
 import { spawnSync } from "node:child_process";
@@ -55,7 +56,7 @@ async function takeScreenshot(report: string, picture: string, first: string, la
     await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
     await page.until("document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
-    await page.evaluate("document.querySelector('nav').style.position = 'static'");
+    await page.evaluate("document.querySelector('nav')?.style.setProperty('position', 'static')");
     await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
     await page.showOnly(first, last);
     writeFileSync(picture, await page.screenshot("window", "webp"));
@@ -65,7 +66,9 @@ async function takeScreenshot(report: string, picture: string, first: string, la
 }
 
 if (process.argv[1] === import.meta.filename) {
-  const { values } = parseArgs({ options: { run: { type: "boolean" }, counterexample: { type: "string" } } });
+  const { values } = parseArgs({
+    options: { run: { type: "boolean" }, counterexample: { type: "string" }, "read-modes": { type: "string" } },
+  });
   if (values.counterexample !== undefined)
     await takeScreenshot(
       await writeReport(values.counterexample),
@@ -73,6 +76,8 @@ if (process.argv[1] === import.meta.filename) {
       "#incident-1",
       "#incident-1 :is(.surroundings, .proof:not(:has(+ .surroundings)))",
     );
+  else if (values["read-modes"] !== undefined)
+    await takeScreenshot(values["read-modes"], "docs/read-modes.webp", "header", "header .answer");
   else {
     if (values.run) runAgain(EXAMPLE);
     await renew(EXAMPLE);
