@@ -54,7 +54,7 @@ async function takeScreenshot(report: string, picture: string, first: string, la
   const page = new Page(browser);
   try {
     await page.open(pathToFileURL(report).href, { width: 1100, height: 900, dark: false });
-    await page.until("document.documentElement.classList.contains('scripted')");
+    await page.until("document.scripts.length === 0 || document.documentElement.classList.contains('scripted')");
     await page.evaluate("document.documentElement.style.scrollbarWidth = 'none'");
     await page.evaluate("document.querySelector('nav')?.style.setProperty('position', 'static')");
     await page.evaluate("document.querySelector('.surroundings')?.setAttribute('open', '')");
