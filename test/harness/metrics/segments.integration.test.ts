@@ -100,9 +100,9 @@ test("the faults of a long nemesis share their intervals' names, and a later fau
   const names = [...Array.from({ length: 1000 }, (_, i) => `nemesis-${i + 1}-kill`), "pause"];
   const events = [
     { atNs: 0, kind: "phase-started", phase: "steady" },
-    { atNs: 0, kind: "fault-injected", fault: "nemesis" },
+    { atNs: 0, kind: "fault-injected", fault: "nemesis", members: [] },
     ...names.flatMap((fault, i) => [
-      { atNs: 2 * i + 1, kind: "fault-injected", fault },
+      { atNs: 2 * i + 1, kind: "fault-injected", fault, members: [] },
       { atNs: 2 * i + 2, kind: "fault-healed", fault },
     ]),
   ];
