@@ -5,10 +5,9 @@ import { shellLine } from "../base/shell-word.ts";
 import { formatTarget, readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { loadBasePlan } from "../harness/reproduce/hunt/base-plan.ts";
-import { huntDocument } from "../harness/reproduce/hunt/document.ts";
 import { huntInPods } from "../harness/reproduce/hunt/fan-out.ts";
-import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/findings.ts";
-import type { CauseGroup } from "../harness/reproduce/hunt/groups.ts";
+import { readFindings, type StoredFindings, writeFindings } from "../harness/reproduce/hunt/feedback/findings.ts";
+import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/feedback/next-plan.ts";
 import type { FailureGroup } from "../harness/reproduce/hunt/hunt.ts";
 import {
   huntTarget,
@@ -17,9 +16,10 @@ import {
   type TargetHuntResult,
   typicalPlans,
 } from "../harness/reproduce/hunt/hunt-target.ts";
-import { PLAN_NAME_PREFIX } from "../harness/reproduce/hunt/next-plan.ts";
-import { outcomeOfHunt } from "../harness/reproduce/hunt/outcome.ts";
-import { HuntPage } from "../harness/reproduce/hunt/page/page.ts";
+import { huntDocument } from "../harness/reproduce/hunt/report/document.ts";
+import { outcomeOfHunt } from "../harness/reproduce/hunt/report/outcome.ts";
+import { HuntPage } from "../harness/reproduce/hunt/report/page.ts";
+import type { CauseGroup } from "../harness/reproduce/hunt/triage/groups.ts";
 import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { dropsPackets } from "../harness/run/launch/private-network.ts";

@@ -16,7 +16,7 @@ import { writeCsv } from "../../src/harness/report/csv.ts";
 import { writeDashboard } from "../../src/harness/report/dashboard/write.ts";
 import { writePair } from "../../src/harness/report/pair/write.ts";
 import { writeReport } from "../../src/harness/report/run/write.ts";
-import { readFindings, writeFindings } from "../../src/harness/reproduce/hunt/findings.ts";
+import { readFindings, writeFindings } from "../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { packRun } from "../../src/harness/reproduce/pack/pack.ts";
 import { exitCodeOfError } from "../../src/harness/run/error.ts";
 import { checkRunFolder, concludeIfKilled } from "../../src/harness/run/layouts.ts";

@@ -8,7 +8,7 @@ import { join, relative } from "node:path";
 import { replaceFile } from "../../env/node/replace-file.ts";
 import { findOtherRuns } from "../report/dashboard/other-runs.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
-import { holdsFindings } from "../reproduce/hunt/findings.ts";
+import { holdsFindings } from "../reproduce/hunt/feedback/findings.ts";
 import { filesIn, findConfined } from "../stored/confined-path.ts";
 import { HUNT_FILES } from "../stored/hunt-files.ts";
 import { RUN_FILES } from "../stored/run-files.ts";

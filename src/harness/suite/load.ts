@@ -13,7 +13,7 @@ import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
 import { readLaunchedTarget, readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
-import { EMPTY_PLAN } from "../reproduce/hunt/ground.ts";
+import { EMPTY_PLAN } from "../reproduce/hunt/generate/search-space.ts";
 import { exitCodeOfError } from "../run/error.ts";
 import { loadFitted, orRefusal } from "../run/fit/load.ts";
 import type { Purpose } from "../run/fit/purpose.ts";

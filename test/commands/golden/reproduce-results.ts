@@ -14,11 +14,11 @@ import type { ResultDocument } from "../../../src/harness/report/document/result
 import type { Bisection } from "../../../src/harness/reproduce/bisect/bisect.ts";
 import { bisectionDocument } from "../../../src/harness/reproduce/bisect/document.ts";
 import { FailureSymptom } from "../../../src/harness/reproduce/bisect/failure.ts";
-import { huntDocument } from "../../../src/harness/reproduce/hunt/document.ts";
-import { HuntMemory } from "../../../src/harness/reproduce/hunt/findings.ts";
-import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/groups.ts";
+import { HuntMemory } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { HuntTally } from "../../../src/harness/reproduce/hunt/hunt.ts";
-import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
+import { huntDocument } from "../../../src/harness/reproduce/hunt/report/document.ts";
+import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
+import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { shrinkDocument } from "../../../src/harness/reproduce/shrink/document.ts";
 import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
 import type { Revision } from "../../../src/harness/targets/revision.ts";

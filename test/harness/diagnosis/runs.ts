@@ -5,8 +5,8 @@ import { RequestFacts } from "../../../src/harness/diagnosis/facts.ts";
 import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/ground.ts";
-import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/groups.ts";
+import { EMPTY_PLAN } from "../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { trialOf } from "../../../src/harness/reproduce/trials/trial.ts";
 import { VALID, verdictOf } from "../reproduce/failures.ts";
 

@@ -10,10 +10,10 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { randomPlan } from "../../../src/harness/reproduce/hunt/random-plan.ts";
+import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
 import fc from "../../support/fast-check.ts";
-import { groundFor } from "../reproduce/hunt/grounds.ts";
+import { groundFor } from "../reproduce/hunt/generate/search-spaces.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
 

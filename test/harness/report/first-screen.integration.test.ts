@@ -13,7 +13,7 @@ import { SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts
 import { RESULTS } from "../../commands/golden/results.ts";
 import { VERDICTS } from "../../commands/golden/screens.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
-import { CRASH, documentOf, failed, PASSED, pageIn, resultOf } from "../reproduce/hunt/pages.ts";
+import { CRASH, documentOf, failed, PASSED, pageIn, resultOf } from "../reproduce/hunt/report/pages.ts";
 import { generatedHistory } from "./dashboard/generated.ts";
 import { fitsItsWindow, NO_BROWSER } from "./in-browser.ts";
 import { folderOf } from "./pages.ts";

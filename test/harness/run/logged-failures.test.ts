@@ -29,7 +29,7 @@ import { withKnown } from "../../../src/harness/suite/known.ts";
 import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
-import { documentOf, failed, resultOf } from "../reproduce/hunt/pages.ts";
+import { documentOf, failed, resultOf } from "../reproduce/hunt/report/pages.ts";
 
 const RACE = "data race between mvcc.(*store).Put and mvcc.(*store).Range";
 const OVERFLOW = "AddressSanitizer: heap-buffer-overflow in copy_key";

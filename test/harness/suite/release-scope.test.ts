@@ -4,11 +4,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { randomPlan } from "../../../src/harness/reproduce/hunt/random-plan.ts";
+import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import * as services from "../../../src/proto/gen/rpc.ts";
 import { slowTest } from "../../support/effort.ts";
-import { groundFor } from "../reproduce/hunt/grounds.ts";
+import { groundFor } from "../reproduce/hunt/generate/search-spaces.ts";
 
 /** What no entry lists, by the reason. */
 type Reasons = Readonly<Record<string, readonly string[]>>;

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { uncaughtFailure } from "../../../src/commands/bug-text.ts";
 import { EXIT } from "../../../src/harness/model/exit.ts";
-import { writeFindings } from "../../../src/harness/reproduce/hunt/findings.ts";
+import { writeFindings } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";

@@ -13,7 +13,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
 import { baselineBlocks, baselineRows, shownStandings } from "../../../src/harness/report/text/baselines.ts";
 import { type HuntInput, huntInPods } from "../../../src/harness/reproduce/hunt/fan-out.ts";
-import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/outcome.ts";
+import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { type RunInput, runSuiteInPods } from "../../../src/harness/suite/fan-out.ts";

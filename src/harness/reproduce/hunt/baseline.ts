@@ -8,7 +8,7 @@ import { defaultChecks } from "../../plan/checks.ts";
 import type { SeenTraffic } from "../../plan/ranges.ts";
 import type { Registry } from "../../registry.ts";
 import { hasVerify } from "../trials/controls.ts";
-import { FAULT_PHASE, PHASE_MS } from "./ground.ts";
+import { FAULT_PHASE, PHASE_MS } from "./generate/search-space.ts";
 
 /** Null if `base` runs no application. */
 export function baselinePlan(base: Plan, registry: Registry): Plan | null {

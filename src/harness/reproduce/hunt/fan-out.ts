@@ -22,11 +22,11 @@ import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
 import type { TrialOptions } from "../trials/runner.ts";
-import { HuntMemory } from "./findings.ts";
-import type { DiagnosedRun } from "./groups.ts";
+import { HuntMemory } from "./feedback/findings.ts";
 import { HuntTally } from "./hunt.ts";
 import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
-import { KeptData } from "./kept-data.ts";
+import type { DiagnosedRun } from "./triage/groups.ts";
+import { KeptData } from "./triage/kept-data.ts";
 
 /** Stands for "unlimited", which JSON cannot express. No budget is long enough to reach it. */
 const PLANS_MAX = 1e12;

@@ -32,18 +32,18 @@ import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import type { RunRecords } from "./activity-spans.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
-import { HuntMemory, type StoredFindings } from "./findings.ts";
-import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./ground.ts";
-import type { DiagnosedRun } from "./groups.ts";
+import type { RunRecords } from "./feedback/activity-spans.ts";
+import { HuntMemory, type StoredFindings } from "./feedback/findings.ts";
+import { loggedIn } from "./feedback/logged-activities.ts";
+import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./feedback/next-plan.ts";
+import { sitesOfRun } from "./feedback/site-sweep.ts";
+import { statesOf } from "./feedback/states.ts";
+import { metPairs, possiblePairs, type RunPairs } from "./generate/directed/pairs.ts";
+import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./generate/search-space.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
-import { KeptData } from "./kept-data.ts";
-import { loggedIn } from "./logged-activities.ts";
-import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./next-plan.ts";
-import { metPairs, possiblePairs, type RunPairs } from "./pairs.ts";
-import { sitesOfRun } from "./site-sweep.ts";
-import { statesOf } from "./states.ts";
+import type { DiagnosedRun } from "./triage/groups.ts";
+import { KeptData } from "./triage/kept-data.ts";
 
 const SHRINK_RUNS_MAX = 200;
 

@@ -10,10 +10,10 @@ import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
 import { isDoubt, problemKey, problemText, type TrialDoubt, type TrialProblem } from "../trials/problems.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import type { HuntMemory } from "./findings.ts";
-import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./groups.ts";
-import type { Pair } from "./pairs.ts";
-import type { SweepProgress } from "./site-sweep.ts";
+import type { HuntMemory } from "./feedback/findings.ts";
+import type { SweepProgress } from "./feedback/site-sweep.ts";
+import type { Pair } from "./generate/directed/pairs.ts";
+import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./triage/groups.ts";
 
 interface HuntOptions {
   readonly plansMax: number;

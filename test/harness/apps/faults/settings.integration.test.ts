@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { Plan } from "../../../../src/harness/model/plan.ts";
 import { parsePlan, planText } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { plansFor } from "../../reproduce/hunt/grounds.ts";
+import { plansFor } from "../../reproduce/hunt/generate/search-spaces.ts";
 
 function planWith(...faults: readonly object[]): Plan {
   const apps = [{ name: "worker", command: ["work"], count: 2 }, { name: "client" }];

@@ -9,13 +9,13 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { SeenTraffic } from "../../../../src/harness/plan/ranges.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { baselinePlan, trafficIn } from "../../../../src/harness/reproduce/hunt/baseline.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 import { VALID, verdictOf } from "../failures.ts";
-import { plansFor } from "./grounds.ts";
+import { plansFor } from "./generate/search-spaces.ts";
 
 function planWith(settings: string): Plan {
   const text = `name: p

@@ -6,7 +6,7 @@ import type { Plan } from "../../../../src/harness/model/plan.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/findings.ts";
+import { HuntMemory } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { Controls } from "../../../../src/harness/reproduce/trials/controls.ts";
 import { problemName } from "../../../../src/harness/reproduce/trials/problems.ts";

@@ -10,7 +10,7 @@ import { evidenceOf } from "../../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/ground.ts";
+import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { type ShrinkRequest, shrinkRun } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { recordedFailures, type TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
 import { readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";

@@ -1,0 +1,287 @@
+/**
+ * Sweeps the sites of an instrumented build: each fault that acts at one site is steered to those that it has not
+ * tried yet. A site becomes known when any fault acts at it, as short sleeps do at hundreds in each run. Most file
+ * sites are reached by one activity only, so the sweep also asks for crash scenarios of the activities that have some
+ * left.
+ */
+import { SITES_MAX } from "../../../../base/control-file.ts";
+import { groupBy } from "../../../../base/group-by.ts";
+import type { Prng } from "../../../../base/prng.ts";
+import { sum } from "../../../../base/sum.ts";
+import { POWER_LOSS } from "../../../faults/kinds/power-loss.ts";
+import { KILL_AT_LOCK } from "../../../faults/kinds/stop-at-lock.ts";
+import { shuffled } from "../../../faults/members/choose.ts";
+import { isFileSite } from "../../../faults/members/instrumented.ts";
+import { type RunEvent, wasCutShort } from "../../../model/events.ts";
+import type { Fault, Plan, PlannedFault } from "../../../model/plan.ts";
+import type { Registry } from "../../../registry.ts";
+import { activitiesOf, repertoireOf } from "../generate/directed/activities.ts";
+import type { CrashAim } from "../generate/directed/crash-scenario.ts";
+import { activityOf } from "../generate/directed/scenario.ts";
+import type { Aim } from "../generate/goal.ts";
+import type { Ground } from "../generate/search-space.ts";
+import { type Crash, orderedCrashes, shareCrashes } from "./crash-order.ts";
+import { NO_SURVEYS, reachOf, type Survey, type Surveys, typicalityOf, withSurvey } from "./site-surveys.ts";
+
+/** The most characters in the names that one injection waits for, since the size of a plan's file is limited. */
+const PREFERRED_MAX_LENGTH = 5000;
+/** How many of an activity's most typical sites an injection waits for. */
+const TYPICAL_MAX = 6;
+/** The most plans that the file sites take. These are long, so that is about half of the time. */
+const FILE_SHARE = 0.3;
+/** With fewer crashes left than this, the share falls in proportion. An activity without a survey counts as many. */
+const FULL_SHARE_CRASHES = 10;
+/** An activity without a survey is as urgent as this many crashes of the highest priority. */
+const SURVEY_PRIORITY = 10;
+/** The name under which a kill at a site is recorded if it was a power loss. */
+const WITH_POWER_LOSS = `${KILL_AT_LOCK.name} with power loss`;
+
+/** By site: the kinds of fault that have acted at it. The site that was seen last comes last. */
+export type SiteRecord = Readonly<Record<string, readonly string[]>>;
+
+/** What the hunts so far know of the sites. */
+interface Sweep {
+  readonly lockSites?: SiteRecord | undefined;
+  readonly surveys?: Surveys | undefined;
+}
+
+/** What one run adds to that. */
+export interface RunSites {
+  /** A file site at which a member crashed is listed here without that kind. */
+  readonly acted: SiteRecord;
+  /** The crashes at file sites after which the data changed. They count once the run has been found conclusive. */
+  readonly crashed: SiteRecord;
+  /** Absent unless the sweep asked for the plan. Another may owe its sites to flags that the sweep does not set. */
+  readonly survey?: Survey | undefined;
+}
+
+/** How far one kind of fault has come through the lock sites, or through the file sites. */
+export interface SweepProgress {
+  readonly kind: string;
+  readonly tried: number;
+  readonly untried: readonly string[];
+}
+
+export function sitesOfRun(
+  { plan, aim }: { readonly plan: Pick<Plan, "faults" | "phases">; readonly aim: Aim },
+  events: readonly RunEvent[],
+  ground: Ground,
+): RunSites {
+  let acted: SiteRecord = {};
+  let crashed: SiteRecord = {};
+  const surveyed = new Set<string>();
+  for (const event of events) {
+    if (event.kind !== "lock-sites") continue;
+    const planned = plan.faults.find(({ name }) => name === event.fault);
+    const kind = ground.registry.faults.find(({ name }) => name === planned?.fault.kind);
+    const record = (kinds: readonly string[]): SiteRecord =>
+      Object.fromEntries(event.sites.map((site) => [site, kinds]));
+    if (planned === undefined || kind === undefined) {
+      acted = mergeSites(acted, record([]));
+      continue;
+    }
+    const isAimed = activityOf(planned, ground) !== null;
+    const isFileCrash = kind.ranges?.crashes === true && event.sites.every(isFileSite);
+    const tried = record([recordedKind(planned.fault)]);
+    acted = mergeSites(acted, isFileCrash ? record([]) : tried);
+    const isTested = hasChangedAfter(planned, plan, events) || hasFailedToRestart(planned, event.atNs, events);
+    if (isFileCrash && isAimed && isTested) crashed = mergeSites(crashed, tried);
+    if (isAimed && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
+  }
+  if (aim.kind !== "crash" || aim.crashesAtSites === undefined) return { acted, crashed };
+  return { acted, crashed, survey: { activity: aim.activity, sites: [...surveyed] } };
+}
+
+/** Whether the run reached its end, and the faults that change the data in the phase after this crash took effect. */
+function hasChangedAfter(
+  crash: PlannedFault,
+  plan: Pick<Plan, "faults" | "phases">,
+  events: readonly RunEvent[],
+): boolean {
+  // A trial ends before its final checks if a member crashes of its own accord.
+  if (wasCutShort(events) || events.some((event) => event.kind === "member-exited" && event.crashed)) return false;
+  const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
+  const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
+  return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));
+}
+
+/** Whether the member crashed of its own accord before the next phase. The site has then shown its damage. */
+function hasFailedToRestart({ name }: PlannedFault, stoppedNs: number, events: readonly RunEvent[]): boolean {
+  const members = events.flatMap((one) => (one.kind === "fault-injected" && one.fault === name ? one.members : []));
+  const next = events
+    .filter(({ atNs }) => atNs >= stoppedNs)
+    .find((one) => one.kind === "phase-started" || (one.kind === "member-exited" && one.crashed));
+  return next?.kind === "member-exited" && members.includes(next.member);
+}
+
+function recordedKind(fault: Fault): string {
+  return fault.kind === KILL_AT_LOCK.name && fault["powerLoss"] === true ? WITH_POWER_LOSS : fault.kind;
+}
+
+function hasSites(ground: Ground): boolean {
+  return ground.start.apps === undefined && repertoireOf(ground).crashes.some(({ name }) => name === KILL_AT_LOCK.name);
+}
+
+/** The fields of the sweep that the run changes. */
+export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sweep {
+  const { lockSites: earlier = {}, surveys = NO_SURVEYS } = sweep;
+  const { acted, survey } = run;
+  const crashed = isConclusive ? run.crashed : {};
+  const lockSites = mergeSites(mergeSites(earlier, acted), crashed);
+  const changed = Object.keys(acted).length > 0 ? { lockSites } : {};
+  if (survey === undefined) return changed;
+  const hasTried = Object.entries(crashed).some(([site, kinds]) =>
+    kinds.some((kind) => !earlier[site]?.includes(kind)),
+  );
+  const files = survey.sites.filter(isFileSite);
+  // The first survey of a build begins the activity's sweep anew. A few sites are new in many surveys.
+  const isNewBuild = files.filter((site) => reachOf(surveys, site, survey.activity) === 0).length > files.length / 2;
+  const misses = hasTried || isNewBuild ? 0 : (surveys.activities[survey.activity]?.misses ?? 0) + 1;
+  return { ...changed, surveys: withSurvey(surveys, survey, misses, (site) => Object.hasOwn(lockSites, site)) };
+}
+
+/** A site's name has a line number, so each new build brings new sites. Those not seen for longest are forgotten. */
+export function mergeSites(earlier: SiteRecord, later: SiteRecord): SiteRecord {
+  const merged = new Map(Object.entries(earlier));
+  for (const [site, kinds] of Object.entries(later)) {
+    const all = new Set([...(merged.get(site) ?? []), ...kinds]);
+    merged.delete(site);
+    // Releases up to 0.4.0 had one site for all callers of a lock's wrapper, which no fault acts at any more.
+    merged.delete(site.replace(/ < .*/, ""));
+    merged.set(site, [...all]);
+  }
+  return Object.fromEntries([...merged].slice(-SITES_MAX));
+}
+
+/** One entry for each kind that sweeps, unless no lock site is known. */
+export function sweepProgress({ lockSites = {} }: Sweep, kinds: Registry["faults"]): readonly SweepProgress[] {
+  const sites = Object.keys(lockSites).filter((site) => !isFileSite(site));
+  return progressOf(sweepingKinds(kinds), sites, lockSites);
+}
+
+/** The same for the file sites. Not every host allows a power loss, so that has an entry only after the first. */
+export function fileSweepProgress({ lockSites = {} }: Sweep, kinds: Registry["faults"]): readonly SweepProgress[] {
+  const sites = Object.keys(lockSites).filter(isFileSite);
+  const all = progressOf([...sweepingKinds(kinds), WITH_POWER_LOSS], sites, lockSites);
+  return all.filter(({ kind, tried }) => kind !== WITH_POWER_LOSS || tried > 0);
+}
+
+function sweepingKinds(kinds: Registry["faults"]): readonly string[] {
+  return kinds.flatMap(({ name, ranges }) => (ranges?.sweep === undefined ? [] : name));
+}
+
+function progressOf(kinds: readonly string[], names: readonly string[], sites: SiteRecord): readonly SweepProgress[] {
+  if (names.length === 0) return [];
+  return kinds.map((kind) => {
+    const untried = untriedBy(kind, names.toSorted(), sites);
+    return { kind, tried: names.length - untried.length, untried };
+  });
+}
+
+function untriedBy(kind: string, names: readonly string[], sites: SiteRecord): readonly string[] {
+  return names.filter((site) => !sites[site]?.includes(kind));
+}
+
+function crashesLeft(sweep: Sweep, activity: string, ground: Ground): readonly Crash[] {
+  const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
+  // Among equals the latest come first, since the others may be those of another build.
+  const sites = Object.keys(lockSites).filter(isFileSite).reverse();
+  const canLosePower = repertoireOf(ground).crashes.some(({ name }) => name === POWER_LOSS.name);
+  return orderedCrashes(sites, surveys, activity)
+    .filter(({ powerLoss }) => canLosePower || !powerLoss)
+    .filter(({ site, powerLoss }) => !lockSites[site]?.includes(powerLoss ? WITH_POWER_LOSS : KILL_AT_LOCK.name));
+}
+
+/**
+ * The aim of a plan that the file sites take, or null. The number of the remaining crashes decides whether they take
+ * it, and their priorities decide for which activity.
+ */
+export function sweepAim(sweep: Sweep, ground: Ground, prng: Prng): CrashAim | null {
+  if (!hasSites(ground)) return null;
+  const { surveys = NO_SURVEYS } = sweep;
+  const candidates = activitiesOf(ground).map((activity) => {
+    const { surveys: count = 0, misses = 0 } = surveys.activities[activity] ?? {};
+    const crashes = crashesLeft(sweep, activity, ground);
+    const likely = sum(crashes.map(({ site }) => reachOf(surveys, site, activity)));
+    const priority = count === 0 ? SURVEY_PRIORITY : sum(crashes.map((crash) => crash.priority));
+    // Some sites are seen once, by chance, and no plan reaches them again.
+    const confidence = 1 / 4 ** misses;
+    return {
+      aim: { kind: "crash", activity, crashesAtSites: Math.max(1, Math.ceil(likely)) } as const,
+      left: (count === 0 ? FULL_SHARE_CRASHES : likely) * confidence,
+      weight: priority * confidence,
+    };
+  });
+  const left = sum(candidates.map((candidate) => candidate.left));
+  if (prng.float() >= FILE_SHARE * Math.min(1, left / FULL_SHARE_CRASHES)) return null;
+  let position = prng.float() * sum(candidates.map(({ weight }) => weight));
+  for (const { aim, weight } of candidates) {
+    position -= weight;
+    if (position < 0) return aim;
+  }
+  return null;
+}
+
+/** `aim`, or the sweep's first plan for its activity, without which a crash knows no site to wait for. */
+export function surveyedFirst(aim: CrashAim, { surveys = NO_SURVEYS }: Sweep, ground: Ground): CrashAim {
+  return hasSites(ground) && !Object.hasOwn(surveys.activities, aim.activity) ? { ...aim, crashesAtSites: 1 } : aim;
+}
+
+/** The plan's faults, with sites shared out among the injections of each kind that sweeps. Null if none got any. */
+export function sweptFaults(
+  { faults }: Pick<Plan, "faults">,
+  sweep: Sweep,
+  ground: Ground,
+  prng: Prng,
+): Plan["faults"] | null {
+  const { lockSites = {} } = sweep;
+  const added = new Map<PlannedFault, object>();
+  for (const { name: kind, ranges } of ground.registry.faults) {
+    if (ranges?.sweep === undefined) continue;
+    const ofKind = faults.filter(({ fault }) => fault.kind === kind);
+    const steer = (alike: readonly PlannedFault[], sites: readonly string[], settings: object = {}): void => {
+      for (const [turn, planned] of alike.entries()) {
+        const share = firstThatFit(sites.filter((_, i) => i % alike.length === turn));
+        if (share.length > 0) added.set(planned, { ...ranges.sweep?.(share), ...settings });
+      }
+    };
+    for (const [activity, alike] of groupBy(ofKind, (planned) => activityOf(planned, ground))) {
+      if (activity === null) {
+        const untried = shuffled(untriedBy(kind, Object.keys(lockSites).sort(), lockSites), prng);
+        // The long names of file sites get the room that is left. Only a crash scenario can try a crash at one.
+        const files = ranges.crashes === true ? [] : untried.filter(isFileSite);
+        steer(alike, [...untried.filter((site) => !isFileSite(site)), ...files]);
+        continue;
+      }
+      steer(alike, typicalSites(sweep, activity, kind, prng).slice(0, TYPICAL_MAX * alike.length));
+      if (kind !== KILL_AT_LOCK.name) continue;
+      const { misses = 0 } = sweep.surveys?.activities[activity] ?? {};
+      const choices = shareCrashes(crashesLeft(sweep, activity, ground), alike.length, misses);
+      for (const [turn, { sites, powerLoss }] of choices.entries())
+        steer(alike.slice(turn, turn + 1), sites, powerLoss ? { powerLoss } : {});
+    }
+  }
+  if (added.size === 0) return null;
+  return faults.map((planned) => ({ ...planned, fault: { ...planned.fault, ...added.get(planned) } }));
+}
+
+function firstThatFit(sites: readonly string[]): readonly string[] {
+  const fitting: string[] = [];
+  let length = 0;
+  for (const site of sites) {
+    length += site.length;
+    if (length > PREFERRED_MAX_LENGTH) break;
+    fitting.push(site);
+  }
+  return fitting;
+}
+
+/** The sites that set the activity apart, most typical first. One that the kind has tried counts half. */
+function typicalSites(sweep: Sweep, activity: string, kind: string, prng: Prng): readonly string[] {
+  const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
+  return shuffled(Object.keys(surveys.sites), prng)
+    .map((site) => ({ site, score: typicalityOf(surveys, site, activity) / (lockSites[site]?.includes(kind) ? 2 : 1) }))
+    .filter(({ score }) => score > 0)
+    .sort((a, b) => b.score - a.score)
+    .map(({ site }) => site);
+}

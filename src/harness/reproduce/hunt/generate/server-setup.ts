@@ -1,0 +1,72 @@
+/** Draws how the members of a random plan are started: their assertions, flags and peer TLS, and a second version. */
+
+import { isDeepStrictEqual } from "node:util";
+import { UPGRADE } from "../../../faults/kinds/upgrade.ts";
+import { whyNoUpgrade } from "../../../faults/members/upgrades.ts";
+import type { PlanFlags } from "../../../model/plan.ts";
+import type { Draw } from "../../../plan/ranges.ts";
+import type { ServerBuild } from "../../../targets/target.ts";
+import { FAULT_PHASE, type Ground, type Written } from "./search-space.ts";
+
+/** The time for each restart of an upgrade. Go etcd takes up to 7 s to shut down while clients are watching. */
+const RESTART_MS = 8000;
+/** The share of plans that draw from each group of a build's variations. */
+const SHARES = { flags: 0.8, features: 0.2 } as const;
+
+/** A rolling upgrade that lasts for the whole phase of the faults. */
+export interface Upgrade extends NonNullable<Ground["other"]> {
+  readonly fault: Written;
+  readonly durationMs: number;
+  /** When the cluster runs both versions. */
+  readonly mixedFromMs: number;
+}
+
+/** The upgrade of most swarm plans, if the hunt has a second build. */
+export function upgradeOf(draw: Draw, { builds, other }: Ground): Upgrade | undefined {
+  if (other === undefined || draw.members === 1 || !draw.chance(0.7)) return undefined;
+  const rollback = draw.chance(0.3) && whyNoUpgrade(builds.initial, other.build, true) === null;
+  return {
+    ...other,
+    fault: { [UPGRADE.name]: { to: other.target, rollback }, phase: FAULT_PHASE },
+    durationMs: RESTART_MS * draw.members * (rollback ? 2 : 1),
+    mixedFromMs: RESTART_MS,
+  };
+}
+
+/** A setup that all of `builds` support, in plan-file syntax. */
+export function randomSetup(
+  draw: Draw,
+  builds: readonly ServerBuild[],
+  seed: number,
+): { readonly flags: PlanFlags; readonly env?: PlanFlags; readonly peerTls: boolean } {
+  const flags = joined([...drawnFlags(draw, builds, "flags"), ...drawnFlags(draw, builds, "features")]);
+  const variables = builds.flatMap(({ variations }) => [
+    variations?.assertions,
+    variations?.seedVariable === undefined ? {} : { [variations.seedVariable]: seed },
+  ]);
+  const env = Object.assign({}, ...variables);
+  const hasTls = draw.members > 1 && builds.every(({ capabilities }) => capabilities.includes("peer-tls"));
+  return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
+}
+
+/** Those of `wanted` that the build's variations have, under the names that they have there. */
+export function variedOnly(wanted: PlanFlags, { variations }: ServerBuild): PlanFlags {
+  const varied = (variations?.flags ?? []).flat().flatMap((flags) => Object.keys(flags));
+  return Object.fromEntries(
+    Object.entries(wanted).flatMap(([name, value]) =>
+      [name, `experimental-${name}`].filter((own) => varied.includes(own)).map((own) => [own, value]),
+    ),
+  );
+}
+
+function drawnFlags(draw: Draw, builds: readonly ServerBuild[], part: keyof typeof SHARES): readonly PlanFlags[] {
+  const groups = (builds[0]?.variations?.[part] ?? []).filter((group) =>
+    builds.every(({ variations }) => variations?.[part]?.some((each) => isDeepStrictEqual(each, group))),
+  );
+  return groups.flatMap((group) => (draw.chance(SHARES[part]) ? [draw.scaledPick(group)] : []));
+}
+
+function joined(drawn: readonly PlanFlags[]): PlanFlags {
+  const gates = drawn.flatMap((flags) => flags["feature-gates"] ?? []);
+  return Object.assign({}, ...drawn, gates.length > 0 && { "feature-gates": gates.join(",") });
+}

@@ -1,0 +1,143 @@
+/** A hunt's groups of diagnosed runs: what they waive, what is new, and whose data is kept. */
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { METADATA_CLASSES } from "../../../../../src/harness/policy/anomaly-classes.ts";
+import { BUILT_IN } from "../../../../../src/harness/registry.ts";
+import { HuntMemory } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntTally } from "../../../../../src/harness/reproduce/hunt/hunt.ts";
+import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
+import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
+import { KeptData } from "../../../../../src/harness/reproduce/hunt/triage/kept-data.ts";
+import { crash, diagnosedRun, event, found, logLine, pause, put, step } from "../../../diagnosis/runs.ts";
+
+const EXPIRED = found(6, "lease/premature expiry/Expiry");
+const PAUSED = [...pause(1), EXPIRED];
+const KNOWN = diagnosedRun(PAUSED, "3.7.5");
+const UNKNOWN = diagnosedRun([EXPIRED], "3.7.5");
+const PASSED = { ...KNOWN, status: "PASS", failures: [], doubts: [], evidence: [], diagnoses: [] };
+
+function huntOf(runs: readonly DiagnosedRun[], { includeKnownBugs = false, findings = new HuntMemory(BUILT_IN) } = {}) {
+  const tally = new HuntTally(findings, () => undefined, includeKnownBugs);
+  // A pod sends its runs as JSON.
+  const kept = runs.map((run) => tally.add(JSON.parse(JSON.stringify(run)), 0));
+  const outcome = outcomeOfHunt(tally.result, { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
+  return { ...tally.result, outcome, kept };
+}
+
+test("a frequent known bug is listed and waived by name, with its evidence", () => {
+  const { status, waived, notes } = huntOf([KNOWN, KNOWN, PASSED]).outcome;
+  assert.deepEqual([status, waived], ["PASS", [{ by: "known-bug", count: 2 }]]);
+  assert.match(notes[0].summary, /^matches etcd 15247, not fixed in any release: in 2 of 3 runs/);
+  assert.ok(notes[0].details.includes("evidence the leader n1 was paused from 1.000 s to 4.000 s"));
+});
+
+test("a hunt whose runs all had a waived bug is inconclusive", () => {
+  const { status, reasons } = huntOf([KNOWN, KNOWN]).outcome;
+  assert.deepEqual([status, reasons[0].summary], ["INCONCLUSIVE", "None of 2 runs passed"]);
+});
+
+test("runs with a waived bug do not make up for inconclusive ones", () => {
+  const doubt = { subject: "run", kind: "inconclusive", cause: "host-stall", summary: "The host stalled" };
+  const stalled = { ...PASSED, status: "INCONCLUSIVE", evidence: [doubt] };
+  const outcomeWith = (count: number) =>
+    huntOf([PASSED, ...Array(count).fill(stalled), ...Array(10).fill(KNOWN)]).outcome;
+  assert.deepEqual(
+    [1, 2, 9].map((count) => outcomeWith(count).status),
+    ["PASS", "INCONCLUSIVE", "INCONCLUSIVE"],
+  );
+  assert.equal(outcomeWith(9).reasons[0].summary, "9 of 20 runs were inconclusive, and 10 more had a waived bug");
+});
+
+test("waiver known-bug stops at a missing trigger, an unlisted symptom, a checkout, a rare bug and the flag", () => {
+  const skipped = [
+    found(6, "watch/missed event/Reliable", step(1, { revision: 8 })),
+    logLine(2, "compact tree index", { revision: 9 }),
+  ];
+  const cases = [
+    [UNKNOWN, /^premature expiry: in 1 of 2 runs/],
+    [diagnosedRun([...PAUSED, found(7, "lock/holder out of turn")], "3.7.5"), /out of turn: followed etcd 15247/],
+    [diagnosedRun(PAUSED, "3.7.5", false), /^resembles etcd 15247/],
+    [diagnosedRun(skipped, "3.5.4"), /^matches etcd 17529, fixed in 3.5.13/],
+  ];
+  for (const [run, summary] of cases) {
+    const { exitCode, reasons } = huntOf([KNOWN, run]).outcome;
+    assert.deepEqual([exitCode, reasons.length], [2, 1]);
+    assert.match(reasons[0].summary, summary);
+  }
+  assert.equal(huntOf([KNOWN], { includeKnownBugs: true }).outcome.exitCode, 2);
+});
+
+test("a known bug with an unlisted symptom comes before other known bugs, with the run that had it", () => {
+  const removal = diagnosedRun([crash(6, "failed to find local ID"), logLine(5, "removed member")], "3.7.5");
+  const unlisted = { ...diagnosedRun([...PAUSED, found(7, "lock/holder out of turn")], "3.7.5"), folder: "unlisted" };
+  assert.equal(huntOf([removal, unlisted], { includeKnownBugs: true }).groups[0].cause, "etcd 15247");
+  assert.equal(huntOf([KNOWN, unlisted, KNOWN]).groups[0].first.folder, "unlisted");
+});
+
+test("an unknown crash is listed before a known violation", () => {
+  const { outcome } = huntOf([KNOWN, diagnosedRun([crash(1, "oops")], "3.7.5")], { includeKnownBugs: true });
+  assert.deepEqual(
+    outcome.reasons.map(({ subject }) => subject),
+    ["crash (oops)", "etcd 15247"],
+  );
+});
+
+test("a known symptom with another cause is new, except after a release that recorded no causes", () => {
+  const earlier = new HuntMemory(BUILT_IN);
+  huntOf([KNOWN], { findings: earlier });
+  const newIn = (findings: HuntMemory) =>
+    huntOf([KNOWN, UNKNOWN], { findings }).groups.flatMap(({ cause, isNew }) => (isNew ? cause : []));
+  assert.deepEqual(newIn(new HuntMemory(BUILT_IN, earlier.stored)), ["premature expiry"]);
+  const { format, runs, ingredients, failures } = earlier.stored;
+  const continued = new HuntMemory(BUILT_IN, { format, runs, ingredients, failures });
+  huntOf([diagnosedRun([crash(1, "oops")])], { findings: continued });
+  assert.deepEqual(newIn(new HuntMemory(BUILT_IN, continued.stored)), []);
+});
+
+test("a group keeps the folders of three runs, and of the first with each further symptom", () => {
+  const further = diagnosedRun([...PAUSED, found(7, "lock/two lock holders")], "3.7.5");
+  assert.deepEqual(huntOf([KNOWN, KNOWN, KNOWN, KNOWN, further, further]).kept, [true, true, true, false, true, false]);
+});
+
+test("members' data is kept once for each unknown cause, while it fits", (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "kept-data-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const data = new KeptData(250_000);
+  const crashes = ["first", "second"].map((reason) => diagnosedRun([crash(1, reason)]));
+  const kept = [KNOWN, UNKNOWN, UNKNOWN, ...crashes].map((run) => {
+    mkdirSync(join(folder, "data"), { recursive: true });
+    writeFileSync(join(folder, "data", "db"), randomBytes(100_000));
+    data.trim({ ...run, folder });
+    return existsSync(join(folder, "data"));
+  });
+  assert.deepEqual(kept, [false, true, false, true, false]);
+});
+
+function statusOnOldEtcd(...parts: Parameters<typeof diagnosedRun>[0]): string {
+  return huntOf([diagnosedRun(parts, "3.6.4"), PASSED]).outcome.status;
+}
+
+test("a known bug that damages keys waives no wrong members, alarms, leases or users", () => {
+  const rejected = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
+  const diverged = found(20, "converged/diverged members");
+  assert.equal(statusOnOldEtcd(rejected, diverged), "PASS");
+  for (const name of METADATA_CLASSES) {
+    const mismatch = found(21, `converged/${name}`);
+    assert.equal(statusOnOldEtcd(rejected, mismatch), "FAIL", name);
+    assert.equal(statusOnOldEtcd(rejected, diverged, mismatch), "FAIL", name);
+  }
+});
+
+test("the known bug that promotes a learner waives the wrong member list that follows, and no other mismatch", () => {
+  const request = "MemberUpdate of a learner";
+  const promoted = [
+    { finding: { ...found(6, "admin/changed member/Unchanged").finding, shape: request } },
+    event(6, "admin-violation", { rule: "Unchanged", request }),
+  ];
+  assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/wrong member list")), "PASS");
+  assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/diverged member list")), "FAIL");
+});
