@@ -1,6 +1,6 @@
 /**
  * Reads TLS files and CA bundles strictly. Node treats an empty bundle as "use the public CAs" and skips what it cannot
- * parse.
+ * parse. Also writes PEM.
  */
 import { X509Certificate } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
@@ -95,4 +95,9 @@ export function readClientFiles(
     ...(certFile !== "" && { cert: readPemFile(certFile) }),
     ...(keyFile !== "" && { key: readPemFile(keyFile) }),
   };
+}
+
+export function writePem(label: string, der: Uint8Array): string {
+  const base64 = Buffer.from(der).toString("base64");
+  return `-----BEGIN ${label}-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END ${label}-----\n`;
 }

@@ -9,14 +9,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import tls from "node:tls";
+import { writePem } from "../../../src/env/node/pem.ts";
 import { PendingHandshakes } from "../../../src/env/node/pending-handshakes.ts";
+import { type Issued, issue, revocationList } from "../../../src/env/node/pki.ts";
 import { tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import type { ByteStream, StreamAddress } from "../../../src/env/streams.ts";
 import { SILENT, type TraceFields } from "../../../src/env/trace.ts";
 import { networkOf } from "../../../src/etcd/boot/network.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { type Issued, issue, pem, revocationList } from "../../support/pki.ts";
 
 type Pair = Pick<Issued, "cert" | "key">;
 type Files = Readonly<Record<string, string | Uint8Array>>;
@@ -116,9 +117,9 @@ const BAD_BUNDLES = [
   "",
   "\n# to be filled in\n",
   own.key,
-  pem("CERTIFICATE", Buffer.from("garbage")),
+  writePem("CERTIFICATE", Buffer.from("garbage")),
   ca.cert + sibling.cert.slice(0, 200),
-  ca.cert + pem("CERTIFICATE", sibling.der.subarray(0, 100)),
+  ca.cert + writePem("CERTIFICATE", sibling.der.subarray(0, 100)),
 ];
 
 test("a CA bundle without a certificate, or with a damaged one, is refused at the start and by clients", async (context) => {
@@ -144,7 +145,7 @@ test("a CA bundle that becomes unusable leaves the previous one in force; a vali
 test("an intermediate CA alone is trusted, but neither its siblings nor its root's other children", async (context) => {
   const member = await start(context, "peer");
   const below = issue("below", { by: ca, isCa: true });
-  const impostor = issue("issuing", { by: root, isCa: true });
+  const impostor = issue("issuing", { by: root, keyId: ca.keyId, isCa: true });
   const leaf = (by: Issued): Issued => issue("leaf", { by, hosts: HERE });
   const cases: readonly (readonly [string, Pair, boolean])[] = [
     ["its leaf", good, true],
@@ -173,7 +174,7 @@ test("a revocation takes effect whatever other file is broken, in DER and in PEM
     assert.equal(await member.admits(victim), true);
     breakFile();
     const list = revocationList(ca, victim);
-    member.write({ crl: index === 0 ? list : pem("X509 CRL", revocationList(root)) + pem("X509 CRL", list) });
+    member.write({ crl: index === 0 ? list : writePem("X509 CRL", revocationList(root)) + writePem("X509 CRL", list) });
     assert.deepEqual([await member.admits(victim), await member.dials(victim)], [false, false]);
     assert.equal(await member.admits(good), true);
   }
@@ -183,7 +184,7 @@ test("an unreadable CRL rejects every certificate until it is replaced", async (
   const list = revocationList(ca, own);
   await assert.rejects(start(context, "client", { crl: "" }), /crl: not a certificate revocation list/);
   const member = await start(context, "client", { crl: list });
-  for (const crl of ["", "garbage", list.subarray(0, -1), ca.der, pem("X509 CRL", list).slice(0, -30), null]) {
+  for (const crl of ["", "garbage", list.subarray(0, -1), ca.der, writePem("X509 CRL", list).slice(0, -30), null]) {
     if (crl === null) member.remove("crl");
     else member.write({ crl });
     assert.deepEqual([await member.admits(good), await member.admits(good)], [false, false]);
@@ -199,7 +200,7 @@ test("a decoy certificate with the name of a revoked intermediate CA does not hi
   assert.equal(await member.admits(chained(leaf, root, sibling)), true, "in any order");
   member.write({ crl: revocationList(root, sibling) });
   // An expired certificate with the revoked CA's name. OpenSSL skips it and verifies the real chain.
-  const decoy = issue("sibling", { expiresMs: Date.now() - 60_000 });
+  const decoy = issue("sibling", { keyId: sibling.keyId, expiresMs: Date.now() - 60_000 });
   for (const pair of [chained(leaf, sibling), chained(leaf, decoy, sibling)])
     assert.deepEqual([await member.admits(pair), await member.dials(pair)], [false, false]);
   assert.equal(member.logged(/rejected connection.*revocation cannot be checked/), 1);

@@ -5,12 +5,12 @@ import { CodecError } from "../../../src/base/codec.ts";
 import { DerTag, readDer, writeDer } from "../../../src/base/der.ts";
 import { altNamesOf, coversHost } from "../../../src/env/node/certificate-names.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
-import { pemBlocks, readTlsFile, trustOnly } from "../../../src/env/node/pem.ts";
+import { pemBlocks, readTlsFile, trustOnly, writePem } from "../../../src/env/node/pem.ts";
+import { issue, revocationList } from "../../../src/env/node/pki.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { peerAddressCheck } from "../../../src/etcd/boot/peer-address.ts";
 import { revokedSerials } from "../../../src/etcd/boot/revocations.ts";
 import fc from "../../support/fast-check.ts";
-import { issue, pem, revocationList } from "../../support/pki.ts";
 
 const ca = issue("ca");
 const certificateFor = (...hosts: readonly string[]): Uint8Array => issue("x", { by: ca, hosts }).der;
@@ -90,7 +90,12 @@ const SERIALS = [Buffer.of(5), Buffer.of(0, 0x80), Buffer.of(1, 2, 3)].map((seri
 const LIST = revocationList(ca, ...SERIALS);
 
 test("damaged certificates and CRLs are parsed or refused, and never crash a parser", () => {
-  const samples = [LIST, certificateFor("a.test", "::1"), Buffer.from(pem("X509 CRL", LIST)), Buffer.from(ca.cert)];
+  const samples = [
+    LIST,
+    certificateFor("a.test", "::1"),
+    Buffer.from(writePem("X509 CRL", LIST)),
+    Buffer.from(ca.cert),
+  ];
   const parsers = [revokedSerials, altNamesOf, (bytes: Uint8Array) => trustOnly(Buffer.from(bytes).toString())];
   fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 40 }), ...samples.map(damaged)), (bytes) => {

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import type { MemberId } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
+import { issue } from "../../../src/env/node/pki.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import type { StreamAddress, StreamNetwork } from "../../../src/env/streams.ts";
@@ -11,7 +12,6 @@ import { SILENT } from "../../../src/env/trace.ts";
 import { ipOf, isNamed } from "../../../src/etcd/peer/sightings.ts";
 import { PeerTransport } from "../../../src/etcd/peer/transport.ts";
 import { eventually, freePorts } from "../../support/etcd-server.ts";
-import { issue } from "../../support/pki.ts";
 import { A, B, CLUSTER } from "./peers.ts";
 
 const C = 3n as MemberId;

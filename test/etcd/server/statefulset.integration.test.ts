@@ -6,10 +6,10 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
 import { replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
 import { freePorts } from "../../support/etcd-server.ts";
-import { issue } from "../../support/pki.ts";
 import { Pods, temporaryFolder, urlOf } from "./pods.ts";
 
 test("new pods create a cluster, and a pod leaves it when it is scaled away but not when it restarts", async (t) => {

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { EtcdClient } from "../../../src/client/node.ts";
+import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT } from "../../../src/env/trace.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { resolveInitialCluster } from "../../../src/etcd/server/discovery.ts";
@@ -17,7 +18,6 @@ import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { targetOf } from "../../../src/harness/run/launch/access.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, ServerProcess } from "../../support/etcd-server.ts";
-import { issue } from "../../support/pki.ts";
 
 const ca = issue("issuing", { by: issue("root CA"), isCa: true });
 const own = issue("member", { by: ca, hosts: ["127.0.0.1"] });

@@ -5,9 +5,9 @@ import { createServer, type RequestListener } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { type TestContext, test } from "node:test";
+import { type Issued, issue } from "../../../../src/env/node/pki.ts";
 import { evidenceOfTarget } from "../../../../src/harness/bench/http/benchmark.ts";
 import { Reads, type RoundOptions, runRound } from "../../../../src/harness/bench/http/round.ts";
-import { type Issued, issue } from "../../../support/pki.ts";
 
 const GOOD = JSON.stringify({ header: { revision: "2" }, kvs: [{ key: "aw==", value: "dg==" }], count: "1" });
 
