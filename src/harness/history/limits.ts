@@ -15,6 +15,7 @@ export type Resource =
   | "watcherRecords"
   | "leaseRecords"
   | "lockRecords"
+  | "timings"
   | "oddResponses"
   | "texts"
   | "customRecords"
@@ -34,6 +35,7 @@ export const HISTORY_LIMITS: Amounts = {
   watcherRecords: 2_000_000,
   leaseRecords: 1_000_000,
   lockRecords: 500_000,
+  timings: 4_000_000,
   oddResponses: 2_000_000,
   texts: 200_000,
   customRecords: 1_000_000,
@@ -56,6 +58,7 @@ const NOUNS: Readonly<Record<Resource, string>> = {
   watcherRecords: "records of watchers",
   leaseRecords: "lease requests",
   lockRecords: "lock requests",
+  timings: "timed lists, lease requests and lock handovers",
   oddResponses: "responses with unexpected fields, other ids or another term",
   texts: "distinct errors and unknown values",
   customRecords: "custom entries",

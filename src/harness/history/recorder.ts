@@ -16,6 +16,7 @@ import type {
   WatcherRecord,
 } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import type { Timing } from "../model/timings.ts";
 import { Account } from "./account.ts";
 import { type EpochEnd, HistoryCursor, type OtherRecord, type Reservation, type WriteRecord } from "./cursor.ts";
 import { type LimitOptions, OPERATION_IDS_MAX, Usage } from "./limits.ts";
@@ -106,6 +107,8 @@ export class Recorder {
   readonly reserved: Reservation[] = [];
   /** How the requests ended that are not among `operations`. It is not part of the history. */
   readonly account: Account = new Account();
+  /** @internal Like the account, they are not part of the history. A run in epochs takes them out with each epoch. */
+  readonly timings: Timing[] = [];
   readonly usage: Usage;
   /** During a handover, returns the number of operations that have started, on any thread. */
   #started: (() => number) | null = null;
@@ -404,6 +407,12 @@ export class Recorder {
   lease(record: LeaseRecord): boolean {
     this.leases.push(record);
     return this.usage.add("leaseRecords");
+  }
+
+  /** @internal Records a finished list, grant, revocation or handover for the metrics. */
+  timing(timing: Timing): void {
+    this.timings.push(timing);
+    this.usage.add("timings");
   }
 
   /** Records a finished list, compaction or lock request. */

@@ -1,8 +1,10 @@
 /** Classifies a gRPC error as a definite failure or an unknown outcome (Jepsen's :fail and :info). */
+
 import { hadNoEffect } from "../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { ETCD_MESSAGES, isRefusal } from "../model/etcd-errors.ts";
-import { CANCELLED_REASON } from "../model/history.ts";
+import { CANCELLED_REASON, NOT_CONNECTED_REASON } from "../model/history.ts";
+import type { Timing } from "../model/timings.ts";
 
 /**
  * The error of a request that `clients.cancel` cancelled. Its sender did not ask for that, so it has the code of a lost
@@ -24,6 +26,12 @@ export function outcomeOf(error: GrpcError): "failed" | "unknown" {
   // The response to a call that requires a leader, before it is handled. Losing the leader later gives a timeout.
   const lacksLeader = error.code === StatusCode.UNAVAILABLE && error.message === ETCD_MESSAGES.noLeader;
   return lacksLeader || hadNoEffect(error) ? "failed" : "unknown";
+}
+
+/** The outcome of a call for the metrics. `result` is its response or its error, or null without a connection. */
+export function timedOutcome(result: object | null): Timing["outcome"] {
+  if (result === null) return { kind: "failed", reason: NOT_CONNECTED_REASON };
+  return result instanceof GrpcError ? { kind: outcomeOf(result), reason: reasonOf(result) } : { kind: "ok" };
 }
 
 /** Whether the store responded to a call with an error that no delay can cause. */

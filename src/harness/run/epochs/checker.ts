@@ -9,6 +9,7 @@ import type { HistoryHeader } from "../../model/history.ts";
 import { isFailure, isOfLogs } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { Timing } from "../../model/timings.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { appendToEpochResults, archiveFolder, deleteEpoch, epochBytes } from "../../stored/epochs/files.ts";
@@ -38,6 +39,8 @@ export interface CheckerSetup {
 
 export interface EpochJob extends EpochInput {
   readonly measurements: Measurements;
+  /** Those that have ended since the previous epoch was completed. */
+  readonly timings: readonly Timing[];
   /** What the report must redact. Each thread has its own list. */
   readonly secrets: readonly string[];
 }

@@ -11,6 +11,7 @@ import { formatCount } from "../../model/format.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import { isOfLogs, statusOf } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
+import type { Timing } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { knownSecrets } from "../../secrets/known.ts";
 import { appendToEpochResults, completeEpoch } from "../../stored/epochs/files.ts";
@@ -139,13 +140,14 @@ export class LiveEpochs {
       this.#endEarly("limit", `the host stalled more than ${formatCount(STALLS_MAX)} times`);
     const facts = factsOf(span, measurements);
     completeEpoch(folder, facts, recorder.account.take());
+    const timings = recorder.timings.splice(0);
     this.#backlog.push(facts);
     this.#checking = this.#checking
-      .then(() => this.#check(facts, measurements))
+      .then(() => this.#check(facts, measurements, timings))
       .catch((error: Error) => this.#fail(`cannot check epoch ${span.epoch}: ${error.message}`));
   }
 
-  async #check(facts: EpochFacts, measurements: Measurements): Promise<void> {
+  async #check(facts: EpochFacts, measurements: Measurements, timings: readonly Timing[]): Promise<void> {
     const { plan, registry, journal, checker, onProgress } = this.#options;
     // An epoch whose check has failed stays in the backlog, and the later ones lack its carry.
     if (this.#backlog[0] !== facts) return;
@@ -154,7 +156,7 @@ export class LiveEpochs {
         `checking epoch ${formatCount(facts.epoch)} of ${formatCount(facts.epoch + this.#backlog.length - 1)}`,
       );
     const input = epochInputOf(plan, registry, facts, journal.events);
-    this.#soFar = await checker.check({ ...input, measurements, secrets: knownSecrets() });
+    this.#soFar = await checker.check({ ...input, measurements, timings, secrets: knownSecrets() });
     this.#backlog.shift();
     if (!this.#isLoadOver) this.#actOn(facts.epoch, this.#soFar);
     if (this.#soFar.hasLongLogs) await this.#trimLogs();

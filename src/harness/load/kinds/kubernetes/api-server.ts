@@ -14,11 +14,13 @@ import type { Recorder } from "../../../history/recorder.ts";
 import { isCompacted } from "../../../model/etcd-errors.ts";
 import type { ListRecord } from "../../../model/history.ts";
 import type { Profile } from "../../../model/store-traits.ts";
+import type { Timing } from "../../../model/timings.ts";
 import { compact } from "../../compact.ts";
 import type { Keys } from "../../keys.ts";
 import { type KvWorkload, UPDATE } from "../../kv.ts";
 import { type Connection, Link, type LinkOptions } from "../../link.ts";
-import { CancelledInFlight, outcomeOf, reasonOf } from "../../outcomes.ts";
+import { MissedTurns } from "../../missed-turns.ts";
+import { CancelledInFlight, outcomeOf, reasonOf, timedOutcome } from "../../outcomes.ts";
 import { leaseName } from "../../values.ts";
 import type { Watcher } from "../../watch.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
@@ -29,6 +31,7 @@ import {
   UNDECODED_RANGE,
   UNDECODED_RANGE_STREAM,
 } from "./list-decoder.ts";
+import { ListTimer } from "./list-timer.ts";
 import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
 import type { RelistResult } from "./relists.ts";
 
@@ -118,12 +121,15 @@ export class ApiServer {
   #compacted = 0;
   /** Set while a relist waits for the next phase. */
   #pausedRelist: Page | undefined;
+  #relistTimer = new ListTimer();
+  readonly #missedLists: MissedTurns;
   #phase = 0;
   #running = false;
 
   constructor(options: ApiServerOptions) {
     this.#options = options;
     this.#link = new Link(options.link);
+    this.#missedLists = new MissedTurns(options.plan.listEveryMs ?? 0);
     this.#compactKey = options.profile === "kubernetes" ? new CompactKey(options) : null;
   }
 
@@ -140,7 +146,11 @@ export class ApiServer {
     await Promise.all([
       listEveryMs === undefined
         ? this.#listAtStart()
-        : this.#repeat(listEveryMs, (connection) => this.#list(connection)),
+        : this.#repeat(
+            listEveryMs,
+            (connection) => this.#list(connection),
+            () => this.#countMissedList(),
+          ),
       this.#repeat(plan.compactEveryMs, (connection) => this.#compact(connection)),
       ...(index === 0 ? [this.#repeat(leaseCheckEveryMs, (connection) => this.#renewLease(connection))] : []),
     ]);
@@ -151,16 +161,23 @@ export class ApiServer {
    * The end of a phase pauses it between two pages, and the next call continues there.
    */
   async relist(): Promise<RelistResult> {
+    if (this.#link.connection === null) this.#relistTimer.add(this.#unsent());
+    const result = await this.#relist(this.#relistTimer);
+    if (result !== "paused") this.#relistTimer.end("list", this.#options.recorder);
+    return result;
+  }
+
+  async #relist(timer: ListTimer): Promise<RelistResult> {
     const { connection } = this.#link;
     const start = this.#pausedRelist;
     this.#pausedRelist = undefined;
     if (connection === null) return "failed";
-    const listed = await this.#pages(connection, () => this.#running, start);
+    const listed = await this.#pages(connection, () => this.#running, timer, start);
     if (listed.kind === "paused") this.#pausedRelist = listed.next;
     if (listed.kind !== "compacted") return listed.kind;
     if (!this.#running) return "paused";
     const whole = { from: this.#options.keys.text(0), limit: 0, revision: 0, countOnly: false, stream: false };
-    return (await this.#range(connection, whole)).kind === "ok" ? "completed" : "failed";
+    return (await this.#range(connection, whole, timer)).kind === "ok" ? "completed" : "failed";
   }
 
   /** Stands for the restart that an API server needs after a restore. */
@@ -168,6 +185,7 @@ export class ApiServer {
     this.#nextCompaction = 0;
     this.#newest = 0;
     this.#compacted = 0;
+    this.#relistTimer = new ListTimer();
     this.#pausedRelist = undefined;
   }
 
@@ -176,13 +194,28 @@ export class ApiServer {
     this.#link.close();
   }
 
-  async #repeat(everyMs: number, work: (connection: Connection) => Promise<void>): Promise<void> {
+  async #repeat(everyMs: number, work: (connection: Connection) => Promise<void>, onTurn?: () => void): Promise<void> {
     while (this.#running) {
+      onTurn?.();
       const { connection } = this.#link;
       if (connection !== null) await work(connection);
       // If there is no connection yet, retry soon: the first iteration runs before the dial completes.
       await this.#pause(connection === null ? POLL_MS : everyMs);
     }
+  }
+
+  #countMissedList(): void {
+    const { nowNs, recorder } = this.#options;
+    if (!this.#missedLists.isMissed(this.#link.connection !== null, nowNs())) return;
+    recorder.timing({ subject: "list", ...this.#unsent() });
+    recorder.timing({ subject: "list-unpaged", ...this.#unsent() });
+  }
+
+  /** A request that is due now, and has no connection. */
+  #unsent(): Omit<Timing, "subject"> {
+    const { member, nowNs } = this.#options;
+    const atNs = nowNs();
+    return { member, startNs: atNs, endNs: atNs, outcome: timedOutcome(null) };
   }
 
   /** Sleeps for `ms`, or until the phase ends. */
@@ -208,17 +241,16 @@ export class ApiServer {
   }
 
   async #list(connection: Connection): Promise<void> {
-    const { plan, keys, watcher } = this.#options;
+    const { plan, keys, watcher, recorder } = this.#options;
     const first = keys.text(0);
-    const listed = await this.#pages(connection, () => this.#running);
+    const paged = new ListTimer();
+    const listed = await this.#pages(connection, () => this.#running, paged);
+    if (listed.kind !== "paused") paged.end("list", recorder);
     if (listed.kind === "completed" && watcher !== null) await this.#catchUp(watcher, listed.revision);
-    await this.#range(connection, {
-      from: first,
-      limit: 0,
-      revision: 0,
-      countOnly: false,
-      stream: !this.#lacksRangeStream,
-    });
+    const unpaged = new ListTimer();
+    const whole = { from: first, limit: 0, revision: 0, countOnly: false, stream: !this.#lacksRangeStream };
+    await this.#range(connection, whole, unpaged);
+    unpaged.end("list-unpaged", recorder);
     await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: true, stream: false });
     const outOfRange = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#lacksRangeStream };
     if (this.#compacted > 1) await this.#range(connection, { ...outOfRange, revision: this.#compacted - 1 });
@@ -227,13 +259,13 @@ export class ApiServer {
   }
 
   /** Lists the keys in pages at the first page's revision, for as long as `goesOn` is true. */
-  async #pages(connection: Connection, goesOn: () => boolean, start?: Page): Promise<PagesResult> {
+  async #pages(connection: Connection, goesOn: () => boolean, timer?: ListTimer, start?: Page): Promise<PagesResult> {
     const limit = this.#options.plan.pageKeys;
     let page = start ?? { from: this.#options.keys.text(0), revision: 0 };
     for (;;) {
       const { from } = page;
       const query = { from, limit, revision: page.revision, countOnly: false, stream: false };
-      const outcome = await this.#range(connection, query);
+      const outcome = await this.#range(connection, query, timer);
       if (outcome.kind !== "ok") return { kind: isCompacted(outcome.reason) ? "compacted" : "failed" };
       const revision = page.revision === 0 ? outcome.revision : page.revision;
       const last = outcome.kvs.at(-1);
@@ -256,7 +288,11 @@ export class ApiServer {
     }
   }
 
-  async #range(connection: Connection, query: Omit<ListRecord["request"], "to">): Promise<ListRecord["outcome"]> {
+  async #range(
+    connection: Connection,
+    query: Omit<ListRecord["request"], "to">,
+    timer?: ListTimer,
+  ): Promise<ListRecord["outcome"]> {
     const { keys, nowNs, recorder, member, listDecoder, listedKeys } = this.#options;
     const rangeEnd = keys.rangeEnd();
     const request = { ...query, to: decoder.decode(rangeEnd) };
@@ -274,7 +310,7 @@ export class ApiServer {
       if (!this.#lacksRangeStream)
         this.#options.note(`${member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
       this.#lacksRangeStream = true;
-      return await this.#range(connection, { ...query, stream: false });
+      return await this.#range(connection, { ...query, stream: false }, timer);
     }
     if (query.limit === 0 && !query.countOnly && isUnanswered(encoded)) this.#options.onUnanswered(member);
     const outcome = await recorder.list({ type: "list", member, request, startNs, endNs }, async () => {
@@ -285,6 +321,7 @@ export class ApiServer {
         recorder.identity(member, result.header, startNs, nowNs());
       return { outcome: listOutcome(result, listed), sharedKeys: listed.sharedKeys };
     });
+    timer?.add({ member, startNs, endNs, outcome });
     if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
     return outcome;
   }
@@ -355,10 +392,13 @@ export class ApiServer {
     if (kv.lease !== 0n && kv.leased < plan.keysPerLease) return;
     const request = LeaseGrantRequest.create({ ttl: Math.floor(plannedMs / 1000) + LEASE_MARGIN_SECONDS });
     const startNs = nowNs();
-    const granted = await new Promise<LeaseGrantResponse | null>((resolve) => {
-      connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (_, response) => resolve(response));
+    const granted = await new Promise<LeaseGrantResponse | GrpcError>((resolve) => {
+      connection.unary(Lease.LeaseGrant, request, { timeoutMs: deadlineMs }, (error, response) =>
+        resolve(error ?? (response as LeaseGrantResponse)),
+      );
     });
-    if (granted === null) return;
+    recorder.timing({ subject: "grant", member, startNs, endNs: nowNs(), outcome: timedOutcome(granted) });
+    if (granted instanceof GrpcError) return;
     // kube-apiserver does not read the granted TTL, and relies on the one that it asked for.
     const ttlSeconds = this.#options.profile === "kubernetes" ? Math.max(granted.ttl, request.ttl) : granted.ttl;
     const lease = leaseName(granted.id);
