@@ -2,6 +2,7 @@
 
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
+import type { HttpEndpoint, HttpResponse } from "../host/member-http.ts";
 import type { ProcessUsage } from "../host/pid.ts";
 import { isInPrivateNetwork } from "../host/private-network.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
@@ -12,7 +13,7 @@ import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { MemberInstruments } from "./instruments.ts";
-import type { HttpEndpoint, HttpResponse } from "./member-http.ts";
+import type { ClusterKeys } from "./keys.ts";
 import type { MetadataLedger } from "./metadata/ledger.ts";
 import type { Scrape } from "./scrape.ts";
 
@@ -224,6 +225,8 @@ export interface LaunchedCluster extends Cluster {
   /** Absent unless one of the plan's faults has `usesInstruments`. */
   readonly instruments?: MemberInstruments | undefined;
   readonly spares: readonly SpareMember[];
+  /** @internal Absent unless the plan has `clientTls` or JSON Web Tokens. */
+  readonly keys?: ClusterKeys | undefined;
   /** @internal Absent if the members are fixed. */
   readonly reconfiguration?: Reconfiguration;
   /** @internal Absent unless faultline has launched the members. */

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { LaunchedCluster } from "./cluster.ts";
 import { type Host, throwIfExited } from "./host.ts";
+import { ClusterKeys } from "./keys.ts";
 import { type ClusterOwner, RoleCluster } from "./launched-cluster.ts";
 import type { ClusterOptions } from "./options.ts";
 
@@ -25,16 +26,22 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
   proxyVersion = "";
   readonly #clusters: readonly RoleCluster<H>[];
   readonly #signal: AbortSignal | undefined;
+  readonly #keys: ClusterKeys | undefined;
   #stopping: Promise<void> | null = null;
 
   constructor(host: H, options: ClusterOptions) {
     this.host = host;
     this.#signal = options.signal;
-    this.#clusters = [...new Set(host.instances.map(({ role }) => role))].map((role) => {
-      // The plan's flags and users are meant for the processes that its clients talk to.
-      const own = role.namePrefix === "" ? options : { ...options, flags: {}, logins: undefined };
-      return new RoleCluster(role, own, this);
-    });
+    const { security = [] } = options;
+    const addresses = host.instances.flatMap((instance) => [instance.host, instance.proxyHost]);
+    this.#keys = security.length === 0 ? undefined : new ClusterKeys(security, addresses);
+    const serving = { ...options, clusterKeys: this.#keys };
+    // The plan's flags, users and TLS are meant for the processes that its clients talk to. Tokens may be issued by a
+    // store behind those.
+    const behind = { ...serving, flags: {}, logins: undefined, security: security.filter((each) => each === "jwt") };
+    this.#clusters = [...new Set(host.instances.map(({ role }) => role))].map(
+      (role) => new RoleCluster(role, role.namePrefix === "" ? serving : behind, this),
+    );
     this.roles = new Map(this.#clusters.map((cluster) => [cluster.roleName, cluster]));
     this.serving = this.#clusters.find(({ namePrefix }) => namePrefix === "") as RoleCluster<H>;
   }
@@ -61,7 +68,7 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
   }
 
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
+    this.#stopping ??= this.#stop().finally(() => this.#keys?.close());
     return this.#stopping;
   }
 
@@ -82,6 +89,7 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
   #abandon(): void {
     this.host.events.isStopping = true;
     for (const cluster of this.#clusters) cluster.abandonMembers();
+    this.#keys?.close();
   }
 
   /** On a host that can discard requests in flight, rejects as soon as the signal aborts or a process exits. */

@@ -16,12 +16,12 @@ const ALL_KEYS = new Uint8Array(1);
  * authentication. Rejects with `LaunchError`.
  */
 export async function enableAuth(
-  { members, ledger }: Pick<Cluster, "members"> & { readonly ledger?: MetadataLedger },
+  { members, tls, ledger }: Pick<Cluster, "members" | "tls"> & { readonly ledger?: MetadataLedger },
   { clients }: Logins,
   prng: Prng,
 ): Promise<void> {
   const endpoints = members.map(({ directClientEndpoint }) => directClientEndpoint);
-  const client = clientOf(endpoints, { prng: prng.fork(), interceptors: ledger ? [ledger.interceptor] : [] });
+  const client = clientOf(endpoints, { tls, prng: prng.fork(), interceptors: ledger ? [ledger.interceptor] : [] });
   const { auth } = client;
   try {
     await auth.addRole(CLIENTS);

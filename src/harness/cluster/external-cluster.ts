@@ -13,6 +13,7 @@ import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
+import { MemberHttp } from "../host/member-http.ts";
 import { classifyError, ETCD_MESSAGES, isDenied } from "../model/etcd-errors.ts";
 import { declares, type HasTraits, offers } from "../model/store-traits.ts";
 import { formatEndpoints, normalizedEndpoint } from "../targets/endpoints.ts";
@@ -20,7 +21,6 @@ import { TargetError } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
 import type { Cluster, ClusterMember, LaunchedCluster } from "./cluster.ts";
 import type { Logins } from "./credentials.ts";
-import { MemberHttp } from "./member-http.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { Rights } from "./rights.ts";
 

@@ -1,4 +1,6 @@
 /** What a runtime implements to host a cluster. A host knows where processes run, and a role what they run. */
+
+import type { KeyFiles } from "../host/key-folder.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { refusedFlag } from "../targets/crash-signature.ts";
 import type { RestoreTool } from "../targets/target.ts";
@@ -53,6 +55,8 @@ export interface Slot extends ProcessHandle {
   readonly dataDir: string;
   /** Readies the ports and the data directory, before anything runs. Rejects with `LaunchError`. */
   prepare?(): Promise<void>;
+  /** Gives every later command the files, and returns their folder as it sees it. Default: it sees this machine's. */
+  copyKeys?(files: KeyFiles): string;
   /** Gives the stopped process an empty data directory. */
   clearData(): Promise<void>;
   /** Runs the restore tool to fill the cleared data directory. Default: the runtime cannot. */

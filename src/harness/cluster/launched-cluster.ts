@@ -1,8 +1,8 @@
 /** The processes of one role as a cluster of their own, so that every fault works on every role unchanged. */
 
 import { assert } from "../../base/assert.ts";
-import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
+import type { HttpEndpoint } from "../host/member-http.ts";
 import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
@@ -21,9 +21,8 @@ import { enableAuth } from "./enable-auth.ts";
 import { type Host, throwIfExited } from "./host.ts";
 import { type Claims, LeaderPoll } from "./leader-poll.ts";
 import { Member } from "./member.ts";
-import { type HttpEndpoint, requestOnce } from "./member-http.ts";
 import { MetadataLedger } from "./metadata/ledger.ts";
-import type { ClusterOptions } from "./options.ts";
+import { type ClusterOptions, clientTlsOf } from "./options.ts";
 import { memberDataDir, memberLogFile } from "./paths.ts";
 import { ProbedCluster } from "./probed-cluster.ts";
 import { waitUntilReady } from "./ready.ts";
@@ -56,6 +55,8 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly proxyUrl: string;
   readonly builds: ClusterBuilds;
   readonly logins: Logins | undefined;
+  readonly tls: LaunchedCluster["tls"];
+  readonly keys: ClusterOptions["clusterKeys"];
   readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly instruments: LaunchedCluster["instruments"];
@@ -77,7 +78,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const prng = new Prng(options.seed);
     const all = host.instances.filter((each) => each.role === role).map((each) => new Member(each, host, options));
     const endpoints = all.map(({ name, directClientEndpoint }) => [name, directClientEndpoint] as const);
-    super(new Map(endpoints), prng, { login: options.logins?.operator });
+    super(new Map(endpoints), prng, { login: options.logins?.operator, tls: clientTlsOf(options) });
     const { target, others = new Map() } = options;
     const initial = role.described === undefined ? target : { ...target, role: role.described };
     this.host = host;
@@ -87,6 +88,8 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.proxyUrl = host.proxyUrl;
     this.builds = { initial, others, whyNoDiskFault: (fault) => host.whyNoDiskFault(fault) };
     this.logins = options.logins;
+    this.tls = clientTlsOf(options);
+    this.keys = options.clusterKeys;
     this.disks = host.disks;
     this.failpoints = host.failpoints;
     this.instruments = host.instruments;
@@ -254,8 +257,13 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const { instance } = this.member(member);
     const metrics = this.#role.metricsAt?.(instance);
     if (metrics === undefined) return await super.scrape(member, timeoutMs, signal);
-    const address = authority(instance.host, metrics.port);
-    const response = await requestOnce(address, metrics.path, timeoutMs, signal).catch(() => null);
+    // The probe keeps its connection to the client port, which spares the member a handshake for each scrape.
+    const response =
+      metrics.port === instance.clientPort
+        ? await this.httpGet(member, metrics.path, timeoutMs, signal)
+        : await this.member(member)
+            .httpRequest(metrics, timeoutMs, signal)
+            .catch(() => null);
     return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
   }
 
@@ -263,8 +271,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const member = this.member(name);
     const endpoint = this.#role.healthAt?.(member) ?? null;
     if (endpoint === null) return null;
-    const { port, path } = endpoint;
-    return { path, request: (timeoutMs) => requestOnce(authority(member.instance.host, port), path, timeoutMs) };
+    return { path: endpoint.path, request: (timeoutMs) => member.httpRequest(endpoint, timeoutMs) };
   }
 
   processUsage(member: string): ProcessUsage | null {

@@ -4,14 +4,16 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
+import { type HttpResponse, MemberHttp } from "../host/member-http.ts";
+import { clientSchemeOf } from "../model/security.ts";
 import { formatFlags } from "../targets/command-line.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
 import type { Program } from "../targets/target.ts";
 import type { SpareMember } from "./cluster.ts";
 import { type Host, type RestoreJob, type Slot, throwIfExited } from "./host.ts";
-import type { ClusterOptions } from "./options.ts";
+import { type ClusterOptions, clientTlsOf } from "./options.ts";
 import { peerUrlOf } from "./roles/layout.ts";
-import type { Instance, RoleMember } from "./roles/role.ts";
+import type { HttpLocation, Instance, RoleMember } from "./roles/role.ts";
 import { type Command, Supervisor } from "./supervisor.ts";
 
 export class Member implements RoleMember, SpareMember {
@@ -26,6 +28,7 @@ export class Member implements RoleMember, SpareMember {
   readonly supervisor: Supervisor;
   server: Program;
   upgradedRole: FoundRole | undefined;
+  keyFolder = "";
   joins: readonly string[] | null = null;
   /** While true, a start makes the member a cluster of its own. */
   forcesNewCluster = false;
@@ -38,8 +41,9 @@ export class Member implements RoleMember, SpareMember {
     this.instance = instance;
     this.instances = host.instances;
     this.options = options;
-    this.clientEndpoint = `http://${authority(instance.proxyHost, instance.proxiedClientPort)}`;
-    this.directClientEndpoint = `http://${authority(instance.host, instance.clientPort)}`;
+    const scheme = clientSchemeOf(options.security);
+    this.clientEndpoint = `${scheme}://${authority(instance.proxyHost, instance.proxiedClientPort)}`;
+    this.directClientEndpoint = `${scheme}://${authority(instance.host, instance.clientPort)}`;
     this.peerUrl = peerUrlOf(instance);
     this.environment = Object.fromEntries(Object.entries(options.env ?? {}).map(([key, value]) => [key, `${value}`]));
     this.server = options.target;
@@ -75,6 +79,9 @@ export class Member implements RoleMember, SpareMember {
 
   /** Call once, during the launch. Rejects with `LaunchError`, or with the reason of the launch's signal. */
   async prepare(): Promise<void> {
+    const keys = this.options.clusterKeys;
+    if (keys !== undefined)
+      this.keyFolder = this.#slot.copyKeys?.(keys.files) ?? keys.folderFor(this.instance.role.user);
     await this.#slot.prepare?.();
     await this.instance.role.prepare?.(this);
   }
@@ -103,6 +110,14 @@ export class Member implements RoleMember, SpareMember {
 
   run(command: Command, signal: AbortSignal, isLogged: boolean, logFile?: string): Promise<ProcessExit> {
     return this.#slot.run(command, signal, isLogged, logFile);
+  }
+
+  /** Only the client port has TLS: a port for metrics stays plain, as kubeadm sets it up. */
+  httpRequest({ port, path }: HttpLocation, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse> {
+    const { host, clientPort } = this.instance;
+    const origin = port === clientPort ? this.directClientEndpoint : `http://${authority(host, port)}`;
+    const http = new MemberHttp(origin, clientTlsOf(this.options));
+    return http.request(path, timeoutMs, signal).finally(() => http.close());
   }
 
   logTail(): Promise<string> {

@@ -1,9 +1,11 @@
 /** What a cluster is launched with. */
 import type { LogLevel, Plan } from "../model/plan.ts";
+import type { SecurityFeature } from "../model/security.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
 import type { MemberFlags, Program } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskNeeds } from "./disk-faults.ts";
+import type { ClusterKeys } from "./keys.ts";
 
 /** The launch options that all runtimes share. */
 export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
@@ -32,6 +34,10 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
   readonly instruments?: boolean;
   /** If given, authentication is enabled with these users. */
   readonly logins?: Logins | undefined;
+  /** Default: clients connect in plain text, and get simple tokens. */
+  readonly security?: readonly SecurityFeature[] | undefined;
+  /** The keys for `security`, which `launchOn` makes and adds. */
+  readonly clusterKeys?: ClusterKeys | undefined;
   /** The client URL that each member of a built-in target advertises. Default: that of its client proxy. */
   readonly advertised?: ReadonlyMap<string, string> | undefined;
   /** The client port of n1's proxy; the other members get the next ones. Default: free ports. */
@@ -40,4 +46,9 @@ export interface ClusterOptions extends Pick<Plan, "env" | "peerTls"> {
   readonly keepData: boolean;
   /** Aborts the launch. It has no effect once the cluster is up. */
   readonly signal?: AbortSignal;
+}
+
+/** What the clients of members with these options connect with. Undefined for plain text. */
+export function clientTlsOf({ security = [], clusterKeys }: ClusterOptions): ClusterKeys["tls"] {
+  return security.includes("tls") ? clusterKeys?.tls : undefined;
 }

@@ -6,11 +6,11 @@ import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import type { HashKVResponse, ResponseHeader, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
+import { MemberHttp } from "../host/member-http.ts";
 import { classifyError, isCompacted } from "../model/etcd-errors.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
-import { MemberHttp } from "./member-http.ts";
 import { parseScrape, SCRAPE_PATH, type Scrape } from "./scrape.ts";
 import { type Space, spaceInMetrics, spaceInStatus } from "./space.ts";
 
@@ -49,7 +49,7 @@ interface RaftStatus {
 
 export interface ProbeOptions {
   /** The TLS settings for an https endpoint. */
-  readonly tls?: TlsOptions | undefined;
+  readonly tls: TlsOptions | undefined;
   /** The user to log in as. Required if authentication is enabled. */
   readonly login?: Login | undefined;
   /** The prefix of the key that is read, on which the user must have rights. Default: "faultline/". */
@@ -69,7 +69,7 @@ export class MemberProbe {
   readonly #client: EtcdClient;
   #isStatusDenied = false;
 
-  constructor(endpoint: string, prng: Prng, { tls = {}, login, keyPrefix }: ProbeOptions = {}) {
+  constructor(endpoint: string, prng: Prng, { tls = {}, login, keyPrefix }: ProbeOptions) {
     this.#endpoint = endpoint;
     this.#tls = tls;
     this.#prng = prng;
@@ -129,7 +129,11 @@ export class MemberProbe {
       await anonymous.kv.range({ key: this.#key }, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
       return true;
     } catch (error) {
-      return classifyError((error as Error).message) === "no-user" ? false : null;
+      const errorClass = classifyError((error as Error).message);
+      // etcd takes a client certificate without a common name for a user without a name, who has no rights.
+      const isRefused =
+        errorClass === "no-user" || (errorClass === "permission-denied" && this.#tls.cert !== undefined);
+      return isRefused ? false : null;
     } finally {
       anonymous.close();
     }

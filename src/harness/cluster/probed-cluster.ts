@@ -1,7 +1,7 @@
 /** The queries of `Cluster`, which are the same for launched and external clusters. */
 import type { Prng } from "../../base/prng.ts";
+import type { HttpResponse } from "../host/member-http.ts";
 import type { MemberStatus } from "../targets/target.ts";
-import type { HttpResponse } from "./member-http.ts";
 import { MemberProbe, type ProbeOptions } from "./probe.ts";
 import type { Scrape } from "./scrape.ts";
 

@@ -10,7 +10,7 @@ const READY_TIMEOUT_MS = 30_000;
 const NOT_READY = `was not ready within ${READY_TIMEOUT_MS / 1000} s`;
 
 interface ReadyOptions {
-  readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader">;
+  readonly cluster: Pick<LaunchedCluster, "members" | "builds" | "leader" | "tls">;
   readonly prng: Prng;
   readonly signal: AbortSignal | undefined;
   /** Returns the path and the last lines of a member's or a helper's log, for an error message. */
@@ -26,7 +26,7 @@ interface ReadyOptions {
 export async function waitUntilReady({ cluster, prng, signal, logTail, throwIfExited }: ReadyOptions): Promise<void> {
   const probes = cluster.members.map(({ name, clientEndpoint }) => ({
     name,
-    probe: new MemberProbe(clientEndpoint, prng.fork()),
+    probe: new MemberProbe(clientEndpoint, prng.fork(), { tls: cluster.tls }),
   }));
   let unready = "";
   const isReady = async (): Promise<boolean> => {

@@ -1,6 +1,7 @@
 /** Launches or connects to the store that a conformance run tests. */
 import { randomBytes } from "node:crypto";
 import { assert } from "../../base/assert.ts";
+import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
@@ -92,12 +93,12 @@ export async function withSubject<Result>(
   const { reportsDir, timeoutMs, onLogEvent } = options;
   const log = (text: string): void => progress.log(text);
   const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
-  const storeAt = (endpoints: readonly string[], isDisposable: boolean): Store =>
-    new Store({ channels: endpoints.map((one) => channelTo(one, access.tls)), scope, isDisposable, timeoutMs });
+  const storeAt = (endpoints: readonly string[], tls: TlsOptions, isDisposable: boolean): Store =>
+    new Store({ channels: endpoints.map((one) => channelTo(one, tls)), scope, isDisposable, timeoutMs });
   const { deviations, lacks } = traitsOf(plan.target);
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;
-    const store = storeAt(endpoints, access.disposable === true);
+    const store = storeAt(endpoints, access.tls, access.disposable === true);
     const abandon = (error: unknown): never => {
       store.close();
       throw error;
@@ -133,7 +134,7 @@ export async function withSubject<Result>(
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, sparesLinks: true };
   return await withManagedCluster({ ...launch, onLogEvent }, async (managed) => {
     const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
-    const store = storeAt(endpoints, true);
+    const store = storeAt(endpoints, managed.cluster.tls ?? {}, true);
     const kills = faultsOf(plan, NO_QUORUM);
     try {
       return await body({

@@ -1,5 +1,6 @@
 /** Carries out the last orders of a faultline process that has died (watchdog.ts). */
 import { spawn } from "node:child_process";
+import { rm } from "node:fs/promises";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
@@ -20,11 +21,14 @@ for (const cleanup of cleanups) {
     case "process":
       if (isRunning(cleanup)) signalEach([cleanup], "SIGKILL");
       break;
+    case "folder":
+      rm(cleanup.path, { recursive: true, force: true }).catch(() => undefined);
+      break;
     case "script":
       spawn(process.execPath, cleanup.args, { stdio: "ignore" }).on("error", () => undefined);
   }
 }
 // A cgroup cannot be removed while a process in it is still exiting.
-const dying = [harness, ...cleanups.filter((cleanup) => cleanup.kind !== "script")];
+const dying = [harness, ...cleanups.filter((cleanup) => "pid" in cleanup)];
 await pollUntil(() => !dying.some(isRunning), { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS });
 sweepThrottles();

@@ -17,6 +17,8 @@ type Cleanup =
   | ({ readonly kind: "tree"; readonly family?: string | undefined } & ProcessIdentity)
   /** Kills only the process. For a child faultline, whose own watchdog must survive to do the rest. */
   | ({ readonly kind: "process" } & ProcessIdentity)
+  /** Removes a temporary folder. */
+  | { readonly kind: "folder"; readonly path: string }
   /** Runs Node with these arguments. */
   | { readonly kind: "script"; readonly args: readonly string[] };
 

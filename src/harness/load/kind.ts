@@ -4,6 +4,7 @@ import type { Prng } from "../../base/prng.ts";
 import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import type { Clock } from "../../env/clock.ts";
+import type { TlsSecrets } from "../../env/node/streams-tls.ts";
 import type { StreamAddress, StreamNetwork } from "../../env/streams.ts";
 import type { Amounts } from "../history/limits.ts";
 import type { Recorder } from "../history/recorder.ts";
@@ -96,6 +97,8 @@ export interface WorkloadContext {
   readonly login?: Login | undefined;
   readonly operator?: Login | undefined;
   readonly network: StreamNetwork;
+  /** The certificates for https members, which only a client that does not use `network` needs. */
+  readonly tls?: TlsSecrets | undefined;
   readonly clock: Clock;
   /** `clock.monotonicMs()` when the run began. */
   readonly originMs: number;

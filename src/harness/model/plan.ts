@@ -40,6 +40,8 @@ export interface Plan {
   readonly failOnLog?: readonly string[] | undefined;
   /** Whether members use TLS between each other. Default: false. */
   readonly peerTls?: boolean | undefined;
+  /** Whether members serve their clients over TLS, and with "mutual" require their certificates. Default: false. */
+  readonly clientTls?: boolean | "mutual" | undefined;
   /** Absolute paths of the plugin files that the plan was loaded with. Absent if there are none. */
   readonly plugins?: readonly string[] | undefined;
   readonly seed: number;
@@ -275,6 +277,8 @@ interface ClientPlan {
    * off.
    */
   readonly users?: number;
+  /** The kind of token that a login gets. Default: simple. */
+  readonly tokens?: "simple" | "jwt" | undefined;
   /**
    * Number of threads that send the operation mix. Each has at least one connection to every member. Default: 1, the
    * main thread.

@@ -228,6 +228,12 @@ const clientFields = z.strictObject({
   users: count(100, 0)
     .default(0)
     .describe("Enables authentication with this many read-write users, assigned to the connections round-robin."),
+  tokens: z
+    .enum(["simple", "jwt"])
+    .describe(
+      "The users' tokens. `jwt` signs them with RS256 and a key that faultline makes. Not on Kubernetes. Default: `simple`.",
+    )
+    .optional(),
   workers: count(WORKERS_MAX)
     .describe("Threads that send the operation mix, each with a connection to every member. Default: 1.")
     .optional(),
@@ -274,6 +280,19 @@ const epochsSchema = z
 
 export const pluginPaths: z.ZodType<string[]> = z.array(z.string().min(1).max(4096)).max(20);
 
+const tlsFields = {
+  peerTls: z
+    .boolean()
+    .describe("Members use TLS between each other, with self-signed certificates. Processes only. Default: false.")
+    .optional(),
+  clientTls: z
+    .union([z.boolean(), z.enum(["mutual"])])
+    .describe(
+      "Members serve their clients over TLS. With `mutual`, they also require a client certificate. faultline makes the certificates. Not on Kubernetes. Default: false.",
+    )
+    .optional(),
+};
+
 const planSchema = (kinds: PlanKinds) =>
   z.strictObject({
     name: z
@@ -310,10 +329,7 @@ const planSchema = (kinds: PlanKinds) =>
         "Environment variables for every member, such as `ETCD_VERIFY: all`. Most need `--trust`. A flag of the plan or of a fault overrides the variable of the same setting.",
       )
       .optional(),
-    peerTls: z
-      .boolean()
-      .describe("Members use TLS between each other, with self-signed certificates. Processes only. Default: false.")
-      .optional(),
+    ...tlsFields,
     plugins: pluginPaths
       .describe("Plugin files, relative to the plan. They run only with `--trust`, or if `--plugin` names them too.")
       .optional(),

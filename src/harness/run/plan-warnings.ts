@@ -23,6 +23,7 @@ export function planWarnings(plan: Plan, registry: Registry): readonly string[] 
     ...triggerWarnings(plan),
     ...flapWarnings(plan, registry),
     ...startWarnings(plan),
+    ...tokenWarnings(plan),
     ...segmentWarnings(plan, registry),
     ...lengthWarnings(plan, registry),
     ...nemesisWarnings(plan, registry.faults),
@@ -62,14 +63,25 @@ function flapWarnings({ faults }: Plan, registry: Registry): readonly string[] {
 }
 
 /** The keys that need members that faultline starts. */
-function startWarnings({ target, flags = {}, env = {}, peerTls = false, failOnLog = [] }: Plan): readonly string[] {
+function startWarnings(plan: Plan): readonly string[] {
+  const { target, flags = {}, env = {}, peerTls = false, clientTls = false, failOnLog = [] } = plan;
   if (!isExternal(target)) return [];
-  const isSet = { flags: Object.keys(flags).length > 0, env: Object.keys(env).length > 0, peerTls };
+  const isSet = {
+    flags: Object.keys(flags).length > 0,
+    env: Object.keys(env).length > 0,
+    peerTls,
+    clientTls: clientTls !== false,
+  };
   const ignored = Object.entries(isSet).flatMap(([key, set]) =>
     set ? [`\`${key}\` does not change a cluster that is already running`] : [],
   );
   const unread = "`failOnLog` has no effect: faultline has no logs of a cluster that is already running";
   return failOnLog.length === 0 ? ignored : [...ignored, unread];
+}
+
+/** This is no error, because `up` has no users of its own, and a variation or a shrink may take a plan's away. */
+function tokenWarnings({ clients: { tokens, users = 0 } }: Plan): readonly string[] {
+  return tokens === "jwt" && users === 0 ? ["`clients.tokens` has no effect on the load: set `clients.users`"] : [];
 }
 
 function segmentWarnings(plan: Plan, { targets }: Registry): readonly string[] {

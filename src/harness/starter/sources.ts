@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Exposition } from "../../base/exposition.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
-import { BODY_MAX_BYTES, MemberHttp } from "../cluster/member-http.ts";
+import { BODY_MAX_BYTES, MemberHttp } from "../host/member-http.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
 import { readingsByMember } from "./federation.ts";

@@ -42,13 +42,18 @@ export function isRevisedSinceRelease(file: string): boolean {
 
 /** Gives one form to plans that differ only in the order of faults, or in defaults that the schema does not hold. */
 function normalized(plan: Plan): Plan {
-  const { keys, clients, phases, faults, peerTls, env = {} } = plan;
+  const { keys, clients, phases, faults, peerTls, clientTls, env = {} } = plan;
   return {
     ...plan,
     peerTls: peerTls === true ? true : undefined,
+    clientTls: clientTls === false ? undefined : clientTls,
     env: Object.keys(env).length > 0 ? env : undefined,
     keys: { ...keys, preload: keys.preload === true ? true : undefined },
-    clients: { ...clients, workers: clients.workers === 1 ? undefined : clients.workers },
+    clients: {
+      ...clients,
+      workers: clients.workers === 1 ? undefined : clients.workers,
+      tokens: clients.tokens === "simple" ? undefined : clients.tokens,
+    },
     phases: phases.map(normalizedPhase),
     // `stopEarly` counts because it implies epochs. Listing these two as well measures nothing else.
     stopEarly: plan.stopEarly?.filter((cause) => cause !== "crash" && cause !== "liveness"),

@@ -51,7 +51,16 @@ type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
   dataFormat: "etcd-ts",
-  capabilities: ["membership", "disk-faults", "cpu-profiles", "force-new-cluster", "revision-bump", "health"],
+  capabilities: [
+    "membership",
+    "disk-faults",
+    "cpu-profiles",
+    "force-new-cluster",
+    "revision-bump",
+    "health",
+    "client-tls",
+    "jwt",
+  ],
   peerDialing: "routes",
   // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.
   profilerOptions: ["--no-turbo-inlining"],

@@ -116,6 +116,8 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       "disk-throttling",
       "cpu-profiles",
       "peer-tls",
+      "client-tls",
+      "jwt",
       "force-new-cluster",
       "health",
     ];

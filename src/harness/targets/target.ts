@@ -106,6 +106,10 @@ export type ServerCapability =
   | "health"
   /** The server accepts `--peer-auto-tls`. */
   | "peer-tls"
+  /** The server accepts `--cert-file`, `--key-file`, `--client-cert-auth` and `--trusted-ca-file`. */
+  | "client-tls"
+  /** The server accepts `--auth-token=jwt,...` with RS256. */
+  | "jwt"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
   | "cpu-profiles";
 
@@ -233,7 +237,7 @@ export interface MemberSettings {
   /** The proxy to dial for each peer, including spares. Empty if the network itself routes through the proxies. */
   readonly peerRoutes: readonly { readonly name: string; readonly peerUrl: string; readonly proxyUrl: string }[];
   readonly logLevel: LogLevel;
-  /** The plan's `flags` and those that its faults need, as `--name=value`. */
+  /** The plan's `flags` and those that its faults, TLS and tokens need, as `--name=value`. */
   readonly extraFlags: readonly string[];
   /** The plan's variables, which the member is started with. */
   readonly environment?: Readonly<Record<string, string>>;

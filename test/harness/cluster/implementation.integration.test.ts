@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import type { Cluster } from "../../../src/harness/cluster/cluster.ts";
 import { whyMustHaveCallsOf } from "../../../src/harness/cluster/implementation.ts";
-import { MemberHttp } from "../../../src/harness/cluster/member-http.ts";
+import { MemberHttp } from "../../../src/harness/host/member-http.ts";
 
 async function objectionTo(serve: RequestListener): Promise<string | null> {
   const server = createServer(serve);

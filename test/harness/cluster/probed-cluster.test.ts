@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { Prng } from "../../../src/base/prng.ts";
-import { MemberHttp } from "../../../src/harness/cluster/member-http.ts";
 import { MemberProbe } from "../../../src/harness/cluster/probe.ts";
 import { ProbedCluster } from "../../../src/harness/cluster/probed-cluster.ts";
+import { MemberHttp } from "../../../src/harness/host/member-http.ts";
 
 class OneMember extends ProbedCluster {
   readonly members = [{ name: "n1" }];

@@ -56,7 +56,7 @@ test("the profile kubernetes", async (t) => {
   await t.test(
     "probes learn the revision, prove a write and measure round trips without changing the store",
     async () => {
-      const probe = new MemberProbe(`http://${endpoint}`, new Prng(1));
+      const probe = new MemberProbe(`http://${endpoint}`, new Prng(1), {});
       t.after(() => probe.close());
       const revision = async (): Promise<number> => {
         let seen = 0;

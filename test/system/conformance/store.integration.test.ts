@@ -113,7 +113,7 @@ test("HashKV at the revision of a compaction keeps its result until a restart, a
     );
   const [compacted, future, stored] = ["has been compacted", "is a future revision", [1_325_241_649, 5, 5]];
   assert.deepEqual(await results(client), [[2_764_878_541, -1, 3], compacted, [1_325_241_649, 3, 5], stored, future]);
-  const probe = new MemberProbe(server.endpoint, new Prng(1));
+  const probe = new MemberProbe(server.endpoint, new Prng(1), {});
   context.after(() => probe.close());
   assert.match((await probe.hash(5)) ?? "", /^[0-9a-f]{8}, compacted at 5$/, "the harness compares the stored data");
   await server.kill("SIGKILL");
@@ -121,7 +121,7 @@ test("HashKV at the revision of a compaction keeps its result until a restart, a
   await server.ready();
   assert.deepEqual(await results(clientOf(context, server)), [compacted, compacted, stored, stored, future]);
   await clientOf(context, server).kv.deleteRange({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
-  const again = new MemberProbe(server.endpoint, new Prng(1));
+  const again = new MemberProbe(server.endpoint, new Prng(1), {});
   context.after(() => again.close());
   assert.equal(await again.hash(6), "no keys, compacted at 5", "Go etcd's hash of an empty store is not comparable");
 });

@@ -22,6 +22,7 @@ export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Pro
   // A slow server gets fewer puts: the probe takes no longer than the load.
   const untilMs = performance.now() + loadDurationMs(plan);
   const client = clientOf([member.directClientEndpoint], {
+    tls: cluster.tls,
     prng: new Prng(plan.seed),
     pinned: true,
     user: cluster.logins?.operator,

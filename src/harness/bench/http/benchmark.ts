@@ -96,11 +96,11 @@ async function measureModes(
 ): Promise<readonly HttpMeasurement[]> {
   const { cluster, waits } = open;
   const value = randomBytes(valueBytes);
-  await writeKey(open, value, target);
+  await writeKey(open, value);
   const rounds = Math.ceil(durationMs / ROUND_MS);
   const settings = {
     endpoints: cluster.members.map(({ directClientEndpoint }) => directClientEndpoint),
-    tls: target.access.tls,
+    tls: cluster.tls ?? {},
     key: open.key.toString("base64"),
     value: value.toString("base64"),
     connections,

@@ -61,10 +61,10 @@ export function withOpenCluster<Result>(
  * Writes the key, and waits until every member has applied the write, so that a serializable read must find it too.
  * Rejects with `RunError`.
  */
-export async function writeKey({ cluster, key }: OpenCluster, value: Buffer, { access }: BenchTarget): Promise<void> {
+export async function writeKey({ cluster, key }: OpenCluster, value: Buffer): Promise<void> {
   for (const [index, { name, directClientEndpoint: endpoint }] of cluster.members.entries()) {
     const client = clientOf([endpoint], {
-      tls: access.tls,
+      tls: cluster.tls,
       prng: new Prng(index),
       timeoutMs: SETUP_TIMEOUT_MS,
       user: cluster.logins?.operator,

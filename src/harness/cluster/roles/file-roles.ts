@@ -9,13 +9,15 @@ import { uses } from "../../targets/file/parse.ts";
 import { expand } from "../../targets/file/placeholders.ts";
 import type { FoundRole } from "../../targets/file/programs.ts";
 import type { CommandTemplate } from "../../targets/file/schema.ts";
+import { argumentsFor } from "../../targets/security.ts";
 import { LaunchError } from "../cluster.ts";
-import { requestOnce } from "../member-http.ts";
+import { clientTlsOf } from "../options.ts";
 import { MemberProbe } from "../probe.ts";
 import { exitText, pollStartup } from "../ready.ts";
 import type { Command } from "../supervisor.ts";
 import { peerUrlOf } from "./layout.ts";
-import type { Instance, LaunchRole, RoleMember } from "./role.ts";
+import type { HttpLocation, Instance, LaunchRole, RoleMember } from "./role.ts";
+import { securityValues } from "./security.ts";
 
 const PROBE_TIMEOUT_MS = 5000;
 const LEADER_TIMEOUT_MS = 2000;
@@ -48,11 +50,11 @@ export function fileRoles(roles: readonly FoundRole[], members: number): readonl
   }));
 }
 
-function healthAt(found: FoundRole, instance: Instance): { port: number; path: string } | null {
+function healthAt(found: FoundRole, instance: Instance): HttpLocation | null {
   return found.health === undefined ? null : { ...metricsAt(found, instance), path: found.health };
 }
 
-function metricsAt(found: FoundRole, { metricsPort, clientPort }: Instance): { port: number; path: string } {
+function metricsAt(found: FoundRole, { metricsPort, clientPort }: Instance): HttpLocation {
   return { port: uses(found, "metrics") ? metricsPort : clientPort, path: found.metrics };
 }
 
@@ -72,7 +74,7 @@ async function askLeader(found: FoundRole, member: RoleMember, isLogged: boolean
     return exit === null || late.aborted ? silent : { leads: exit.code === 0, text: `${leader[0]} ${exitText(exit)}` };
   }
   const { port, path } = metricsAt(found, member.instance);
-  const response = await requestOnce(authority(member.instance.host, port), path, LEADER_TIMEOUT_MS).catch(() => null);
+  const response = await member.httpRequest({ port, path }, LEADER_TIMEOUT_MS).catch(() => null);
   if (response?.status !== 200) return { leads: null, text: `${path} could not be read` };
   const metrics = new Exposition(response.body.toString("latin1"), [leader.metric]);
   const values = metrics.series(leader.metric, leader.labels).map(({ value }) => value);
@@ -107,12 +109,13 @@ async function waitForOneLeader(found: FoundRole, members: readonly RoleMember[]
 }
 
 function startCommandOf(found: FoundRole, member: RoleMember): Command {
-  const command = commandOf(found, member, [...found.command, ...member.extraFlags]);
+  const security = argumentsFor(member.options.security ?? [], found.argumentsFor);
+  const command = commandOf(found, member, [...found.command, ...security, ...member.extraFlags]);
   return { ...command, environment: withoutOverridden(command.environment, member.extraFlags) };
 }
 
 function commandOf(found: FoundRole, member: RoleMember, [program = "", ...args]: CommandTemplate): Command {
-  const values = new Map([...found.values, ...valuesOf(member)]);
+  const values = new Map([...found.values, ...valuesOf(member), ...securityValues(member)]);
   const own = Object.entries(found.environment).map(([name, value]) => [name, expand(value, values)]);
   return {
     argv: [found.programs.get(program) ?? program, ...args.map((argument) => expand(argument, values))],
@@ -164,7 +167,8 @@ async function prepare(found: FoundRole, member: RoleMember): Promise<void> {
 
 async function waitUntilUp(found: FoundRole, member: RoleMember): Promise<void> {
   const { seed, signal } = member.options;
-  const probe = found.role.hasApi ? new MemberProbe(member.clientEndpoint, new Prng(seed)) : null;
+  const tls = clientTlsOf(member.options);
+  const probe = found.role.hasApi ? new MemberProbe(member.clientEndpoint, new Prng(seed), { tls }) : null;
   const whyNotReady = async (isLogged: boolean): Promise<string | null> => {
     // A client that dials too early backs off, so the port is tried first.
     let reason = await whyNotUp(found, member, isLogged);

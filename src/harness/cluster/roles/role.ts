@@ -1,5 +1,6 @@
 /** Every target is a list of roles, and each role a group of identical processes, its instances. */
 import type { ProcessExit } from "../../host/managed-process.ts";
+import type { HttpResponse } from "../../host/member-http.ts";
 import type { Role } from "../../model/roles.ts";
 import type { FoundRole, UnixUser } from "../../targets/file/programs.ts";
 import type { Program } from "../../targets/target.ts";
@@ -52,9 +53,14 @@ export interface LaunchRole extends Role {
   /** Called once all roles are up. Waits until `leads` holds for exactly one process, and rejects like `prepare`. */
   waitForOneLeader?(members: readonly RoleMember[]): Promise<void>;
   /** Where a process serves its metrics. Default: /metrics on its client port. */
-  metricsAt?(instance: Instance): { readonly port: number; readonly path: string };
+  metricsAt?(instance: Instance): HttpLocation;
   /** Where a process serves its health endpoint. Null, the default, if that is not to be checked. */
-  healthAt?(member: RoleMember): { readonly port: number; readonly path: string } | null;
+  healthAt?(member: RoleMember): HttpLocation | null;
+}
+
+export interface HttpLocation {
+  readonly port: number;
+  readonly path: string;
 }
 
 /** The addresses of one process of a role. */
@@ -101,10 +107,14 @@ export interface RoleMember {
   readonly joins: readonly string[] | null;
   /** The data directory's path as the process sees it. */
   readonly dataDir: string;
+  /** Likewise the folder of the cluster's keys. Empty if it has none. */
+  readonly keyFolder: string;
   /** The plan's `flags` and those that its faults need, as `--name=value`. */
   readonly extraFlags: readonly string[];
   /** The plan's `env`. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Sends one request to a port of the process, past its proxy. Rejects if no response arrives. */
+  httpRequest(at: HttpLocation, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse>;
   /** See `Slot.run`. */
   run(command: Command, signal: AbortSignal, isLogged: boolean): Promise<ProcessExit>;
   /** The end of the member's log, for an error message. */

@@ -5,7 +5,7 @@ import { FAST_CLOCK } from "../../model/activities.ts";
 import { CLOCK_RATE_ENTRY, type ClockRate, RATE_MAX, RATE_MIN } from "../../model/clock.ts";
 import type { StatedConsequence } from "../../model/consequence.ts";
 import { formatRoughDuration } from "../../model/format.ts";
-import type { PlannedFault } from "../../model/plan.ts";
+import type { Plan, PlannedFault } from "../../model/plan.ts";
 import { duration } from "../../plan/duration.ts";
 import type { BuiltInFault, FaultKind } from "../fault.ts";
 import { type MembersChoice, someMembers, validateMember } from "../members/choose.ts";
@@ -73,12 +73,11 @@ export const CLOCK: BuiltInFault<Settings> = {
   },
   usesInstruments: () => true,
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),
-  validate: (fault, plan) => [
-    ...validateMember(fault, plan),
-    ...(fault.jump !== undefined && plan.peerTls === true
-      ? [{ path: ["jump"], message: "would invalidate the certificates of `peerTls`" }]
-      : []),
-  ],
+  validate(fault, plan) {
+    const expiring = fault.jump === undefined ? null : whatExpires(plan);
+    const jumpErrors = expiring === null ? [] : [{ path: ["jump"], message: `would invalidate ${expiring}` }];
+    return [...validateMember(fault, plan), ...jumpErrors];
+  },
   refuse: (_, builds) => whyNotInstrumented("clock", builds),
   async inject({ member: choice, rate = 1, jump = 0, direction = "forward" }, context) {
     const { members, who, files } = await chooseInstrumented(choice, context);
@@ -116,4 +115,11 @@ export function clockRatesOf(
 ): ReadonlyMap<string, number> {
   const own = kinds.includes(CLOCK) ? faults.filter(({ fault }) => fault.kind === CLOCK.name) : [];
   return new Map(own.map(({ name, fault }) => [name, Number(fault["rate"] ?? 1)]));
+}
+
+/** What the members check against their wall clocks, or null. */
+function whatExpires({ peerTls, clientTls = false, clients }: Plan): string | null {
+  if (peerTls === true) return "the certificates of `peerTls`";
+  if (clientTls !== false) return "the certificates of `clientTls`";
+  return clients.tokens === "jwt" ? "the tokens of `clients.tokens: jwt`" : null;
 }

@@ -3,10 +3,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 import { sum } from "../../../base/sum.ts";
-import { readMetrics } from "../../../client/metrics.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
+import { readMetrics } from "../../host/member-http.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
@@ -190,7 +190,7 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
 
 const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, syncMs) => {
   const readAll = (): Promise<readonly (Syncs | null)[]> =>
-    Promise.all(members.map((member) => readSyncs(endpointOf(cluster, member))));
+    Promise.all(members.map((member) => readSyncs(cluster, member)));
   const pidsNow = (): readonly unknown[] => members.map((member) => memberOf(cluster, member)?.pid);
   const [pids, atStart] = [pidsNow(), await readAll()];
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
@@ -253,14 +253,11 @@ const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) =
   };
 };
 
-async function readSyncs(endpoint: string): Promise<Syncs | null> {
-  const found = await readMetrics(endpoint, [`${SYNCS}_count`, `${SYNCS}_sum`]);
+async function readSyncs(cluster: FaultContext["cluster"], member: string): Promise<Syncs | null> {
+  const endpoint = memberOf(cluster, member)?.directClientEndpoint ?? "";
+  const found = await readMetrics(endpoint, [`${SYNCS}_count`, `${SYNCS}_sum`], cluster.tls);
   const [count, seconds] = [found?.get(`${SYNCS}_count`), found?.get(`${SYNCS}_sum`)];
   return count === undefined || seconds === undefined ? null : { count, seconds };
-}
-
-function endpointOf(cluster: FaultContext["cluster"], member: string): string {
-  return memberOf(cluster, member)?.directClientEndpoint ?? "";
 }
 
 function sinceNs(startMs: number): number {

@@ -276,7 +276,14 @@ async function roundTripMeter(
   const timeoutMs = PROBE_TIMEOUT_MS + 10 * delayMs;
   const user = cluster.logins?.operator;
   const { profile } = traitsOf(cluster.builds.initial);
-  const probe: RoundTripProbe = { confirmedBy: isClients ? "member" : "quorum", bytes, timeoutMs, user, profile };
+  const probe: RoundTripProbe = {
+    confirmedBy: isClients ? "member" : "quorum",
+    bytes,
+    timeoutMs,
+    user,
+    tls: cluster.tls,
+    profile,
+  };
   const probePrng = prng.fork();
   return (ended) => measureRoundTrips(new Map(urls), probe, probePrng, ended);
 }

@@ -118,7 +118,10 @@ async function switchBuild(
 /** The version that the member reports, bypassing its proxy. */
 async function versionOf(member: string, { cluster, prng }: FaultContext): Promise<string | null> {
   const { directClientEndpoint = "" } = memberOf(cluster, member) ?? {};
-  const probe = new MemberProbe(directClientEndpoint, prng.fork(), { login: cluster.logins?.operator });
+  const probe = new MemberProbe(directClientEndpoint, prng.fork(), {
+    login: cluster.logins?.operator,
+    tls: cluster.tls,
+  });
   const status = await probe.status().finally(() => probe.close());
   return status?.version ?? null;
 }

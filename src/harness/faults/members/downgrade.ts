@@ -21,7 +21,12 @@ export async function enableDowngrade(
   { cluster, prng, interrupted }: Pick<FaultContext, "cluster" | "prng" | "interrupted">,
 ): Promise<void> {
   const clients = cluster.members.map(({ directClientEndpoint }) =>
-    clientOf([directClientEndpoint], { prng: prng.fork(), pinned: true, user: cluster.logins?.operator }),
+    clientOf([directClientEndpoint], {
+      tls: cluster.tls,
+      prng: prng.fork(),
+      pinned: true,
+      user: cluster.logins?.operator,
+    }),
   );
   const [first] = clients as [EtcdClient];
   const untilMs = performance.now() + READY_TIMEOUT_MS;

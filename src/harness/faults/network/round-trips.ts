@@ -5,6 +5,7 @@ import { mean } from "../../../base/sum.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { Login } from "../../../client/login.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
+import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import { clientOf } from "../../cluster/client.ts";
 import { noOpTxn } from "../../cluster/probe.ts";
 import type { Profile } from "../../model/store-traits.ts";
@@ -27,6 +28,7 @@ export interface RoundTripProbe {
   readonly profile?: Profile;
   /** The credentials, if authentication is on. */
   readonly user?: Login | undefined;
+  readonly tls: TlsOptions | undefined;
 }
 
 /** Round-trip times by member, in nanoseconds. Null if the member did not respond in time. */
@@ -40,7 +42,7 @@ export async function measureRoundTrips(
   signal: AbortSignal,
 ): Promise<RoundTrips> {
   const trips = [...endpoints].map(async ([name, url]) => {
-    const client = clientOf([url], { prng: prng.fork(), pinned: true, user: probe.user });
+    const client = clientOf([url], { prng: prng.fork(), pinned: true, user: probe.user, tls: probe.tls });
     const close = (): void => client.close();
     signal.addEventListener("abort", close, { once: true });
     try {

@@ -46,7 +46,7 @@ async function moveLeaderTo(
   topology: Topology,
   signal: AbortSignal,
 ): Promise<void> {
-  const options = { prng: new Prng(0), pinned: true, user: cluster.logins?.operator };
+  const options = { tls: cluster.tls, prng: new Prng(0), pinned: true, user: cluster.logins?.operator };
   const clients = new Map(cluster.members.map((one) => [one.name, clientOf([one.directClientEndpoint], options)]));
   const [successor = ""] = membersAt(site, [...clients.keys()], topology);
   let reason = "there is no leader";

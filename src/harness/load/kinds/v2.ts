@@ -1,8 +1,10 @@
 /** The workload `v2`: Jepsen's register test over etcd's v2 API, with reads, writes and compare-and-swap. */
 
 import { Agent, request as httpRequest, type IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import { z } from "zod";
+import { httpsAgentOf } from "../../host/member-http.ts";
 import { CANCELLED_REASON } from "../../model/history.ts";
 import {
   V2_OPERATION,
@@ -67,7 +69,7 @@ export const V2_REGISTERS: WorkloadKind<V2Settings> = {
 class V2Registers implements Workload {
   readonly #settings: V2Settings;
   readonly #context: WorkloadContext;
-  readonly #agent = new Agent({ keepAlive: true });
+  readonly #agent: Agent;
   /** The value that each key was last seen with, which the next compare-and-swap expects. */
   readonly #lastSeen = new Map<string, string>();
   #lastValue = 0;
@@ -75,6 +77,8 @@ class V2Registers implements Workload {
   constructor(settings: V2Settings, context: WorkloadContext) {
     this.#settings = settings;
     this.#context = context;
+    const isSecure = context.members.some(({ scheme }) => scheme === "https");
+    this.#agent = isSecure ? httpsAgentOf(context.tls ?? {}) : new Agent({ keepAlive: true });
   }
 
   /** Rejects with `LoadError`, and closes the workload, unless every member serves the v2 API. */
@@ -145,14 +149,15 @@ class V2Registers implements Workload {
   }
 
   /** Sends one request, without retries. Never rejects. */
-  async #send({ address }: LoadMember, key: string, request: V2Request, timeoutMs: number): Promise<V2Outcome> {
+  async #send({ address, scheme }: LoadMember, key: string, request: V2Request, timeoutMs: number): Promise<V2Outcome> {
     const query =
       request.kind === "read"
         ? `quorum=${request.mode === "quorum"}`
         : `value=${request.value}${request.kind === "cas" ? `&prevValue=${encodeURIComponent(request.expected)}` : ""}`;
     const method = request.kind === "read" ? "GET" : "PUT";
     const { host, port } = address;
-    const call = httpRequest({ host, port, method, path: `${DIRECTORY}/${key}?${query}`, agent: this.#agent });
+    const send = scheme === "https" ? httpsRequest : httpRequest;
+    const call = send({ host, port, method, path: `${DIRECTORY}/${key}?${query}`, agent: this.#agent });
     const timer = this.#context.clock.after(timeoutMs, () => call.destroy(new Error("deadline exceeded")));
     const cancellation = this.#context.canceller?.schedule(() => call.destroy(new Error(CANCELLED_REASON)));
     try {

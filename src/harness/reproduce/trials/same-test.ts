@@ -11,7 +11,18 @@ import { concessionsOf } from "../../plan/concessions.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 
 /** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
-const FREE_IN_PLAN = ["target", "flags", "env", "resources", "peerTls", "logLevel", "name", "description", "seed"];
+const FREE_IN_PLAN = [
+  "target",
+  "flags",
+  "env",
+  "resources",
+  "peerTls",
+  "clientTls",
+  "logLevel",
+  "name",
+  "description",
+  "seed",
+];
 /** An application's program and its settings. */
 const FREE_IN_APP: readonly (keyof App)[] = [
   "command",

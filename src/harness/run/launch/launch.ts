@@ -3,10 +3,10 @@
 import { assert } from "../../../base/assert.ts";
 import type { Prng } from "../../../base/prng.ts";
 import type { Credentials } from "../../../client/credentials.ts";
-import { nodeStreams } from "../../../env/node/streams.ts";
 import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../../env/streams.ts";
 import type { AppDeployment } from "../../apps/runtimes/applications.ts";
+import { networkOf } from "../../cluster/client.ts";
 import { allProcessNames, type Cluster, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { connectDisposable } from "../../cluster/commanded-cluster.ts";
 import { connectEndpoints } from "../../cluster/external-cluster.ts";
@@ -52,7 +52,7 @@ export interface SystemUnderTest {
   /** The network for connections to the members' `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
-  readonly tls?: TlsOptions;
+  readonly tls: TlsOptions | undefined;
   /** The plan, with the key prefix that the load uses. */
   readonly plan: Plan;
   /** Describes the cluster for the report. */
@@ -91,7 +91,8 @@ export async function launchMembers(
     cluster,
     apps,
     logs: logRecorder && watchLogs(cluster, plan, folder, logRecorder),
-    network: nodeStreams,
+    network: networkOf(cluster.tls),
+    tls: cluster.tls,
     plan,
     description,
     build: runtime.identity,

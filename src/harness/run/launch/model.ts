@@ -35,6 +35,7 @@ export interface RuntimeOptions
   readonly spares?: number;
   /** The users that the harness logs in as. Absent if authentication is disabled. */
   readonly logins?: Logins | undefined;
+  readonly security?: ClusterOptions["security"];
   readonly port?: ClusterOptions["port"];
   /** Keeps the members' data after the run. */
   readonly keep: boolean;

@@ -36,6 +36,7 @@ import type { LoadedPlan } from "../plan-file.ts";
 import { kindOf, otherTargets } from "./extra-targets.ts";
 import { networkNeedOf, whyNotInPrivateNetwork } from "./private-network.ts";
 import { loadParts } from "./requirements.ts";
+import { whyEndpointsInsecure, whyNotSecured } from "./security.ts";
 
 /** A plan, and how it is to be used. */
 interface PlanUse extends LoadedPlan {
@@ -68,7 +69,7 @@ export function refuseImpossible(use: PlanUse): void {
 export function refusalOf(use: PlanUse): PlanError | RunError | null {
   const { plan } = use;
   const { target } = plan;
-  const invalid = whyMisplaced(plan) ?? whyNotOnExternal(use);
+  const invalid = whyMisplaced(plan) ?? whyNotOnExternal(use) ?? whyEndpointsInsecure(plan);
   if (invalid !== null) return new PlanError(invalid);
   const unfitLoad = use.withoutLoad ? null : (whyOutsideProfile(use) ?? whyTooLong(plan, use.registry));
   if (unfitLoad !== null) return new RunError(unfitLoad, "usage");
@@ -78,7 +79,7 @@ export function refusalOf(use: PlanUse): PlanError | RunError | null {
     whyNotOnRoles(plan, use.registry.faults) ??
     whyNoFault(target, use) ??
     firstReason(targets.slice(1), (other) => whyNoUpgradeTo(other, use)) ??
-    firstReason(targets, (launched) => whyNoCapability(launched, use));
+    firstReason(targets, (launched) => whyNoCapability(launched, use) ?? whyNotSecured(launched, use));
   if (unsupported !== null) return new RunError(unsupported, "usage");
   const need = networkNeedOf([use]);
   const conflict = need === null ? null : whyNotInPrivateNetwork(plan, need);

@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import { makeLogins } from "../../cluster/credentials.ts";
 import { isExternal, isFileTarget } from "../../model/plan.ts";
 import { hasProxies } from "../../model/proxies.ts";
+import { securityOf } from "../../model/security.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import { TargetError } from "../../targets/target.ts";
 import type { LoadedPlan } from "../plan-file.ts";
@@ -95,6 +96,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     restoresBackup: restoresBackup(plan, registry),
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
+    security: securityOf(plan),
     port: options.port,
     keep,
     measuresSyncs: options.measuresSyncs,

@@ -8,11 +8,11 @@ const KEY = "faultline/filler";
 const VALUE_BYTES = 512 * 1024;
 
 export class Filler {
-  readonly #cluster: Pick<Cluster, "members">;
+  readonly #cluster: Pick<Cluster, "members" | "tls">;
   #client: EtcdClient | null = null;
   #isBusy = false;
 
-  constructor(cluster: Pick<Cluster, "members">) {
+  constructor(cluster: Pick<Cluster, "members" | "tls">) {
     this.#cluster = cluster;
   }
 
@@ -24,7 +24,7 @@ export class Filler {
     this.#isBusy = true;
     const endpoints = this.#cluster.members.map((member) => member.directClientEndpoint);
     // Probes would add requests to the measured load.
-    this.#client ??= clientOf(endpoints, { prng: new Prng(0), healthChecks: false });
+    this.#client ??= clientOf(endpoints, { tls: this.#cluster.tls, prng: new Prng(0), healthChecks: false });
     void this.#client.kv
       .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
       // Errors are expected: the goal is to fill the store.

@@ -2,7 +2,7 @@
 import { setMaxListeners } from "node:events";
 import type { Clock, Timer } from "../../../env/clock.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
-import type { HttpResponse } from "../../cluster/member-http.ts";
+import type { HttpResponse } from "../../host/member-http.ts";
 import { profileFolders } from "../../metrics/profiles.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Phase } from "../../model/plan.ts";

@@ -9,6 +9,7 @@ import type { ProxyControl } from "../../cluster/proxies.ts";
 import type { Instance } from "../../cluster/roles/role.ts";
 import type { Command } from "../../cluster/supervisor.ts";
 import type { Resources } from "../../model/plan.ts";
+import { clientSchemeOf } from "../../model/security.ts";
 import type { ContainerSpec } from "./container.ts";
 import { HOOKS_DIR, proxyMountPoint } from "./disks.ts";
 import type { Engine } from "./engine/engine.ts";
@@ -71,7 +72,7 @@ export class ClusterLayout {
       proxyHost: address,
       routedPeerUrl: peerUrl(node),
       listenUrls: {
-        listenClientUrl: `http://0.0.0.0:${CLIENT_PORT}`,
+        listenClientUrl: `${clientSchemeOf(options.security)}://0.0.0.0:${CLIENT_PORT}`,
         listenPeerUrl: `http://0.0.0.0:${node.peerPort}`,
       },
     }));

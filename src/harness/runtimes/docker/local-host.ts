@@ -229,7 +229,7 @@ class ContainerSlot extends MemberContainer implements Slot {
       await this.#dataMount(dataFolder),
       ...(folder !== undefined ? [{ Type: "bind", Source: folder, Target: folder, ReadOnly: true } as const] : []),
     ];
-    return await engine.dockerode
+    const container = await engine.dockerode
       .createContainer({
         // Podman stops a container gracefully before it removes it, which an abandoned command must not delay.
         ...(name === undefined ? { StopTimeout: 0 } : { name }),
@@ -248,6 +248,8 @@ class ContainerSlot extends MemberContainer implements Slot {
         ...withTimeout(),
       })
       .catch(this.#cannotStart(command));
+    await this.sendKeys(container).catch(this.#cannotStart(command));
+    return container;
   }
 
   /** Returns a handler that rethrows the engine's error as a `LaunchError`. */

@@ -1,9 +1,13 @@
 /** The handle of a member that runs as a container. */
 import type { Command, ProcessHandle, Supervisor } from "../../cluster/supervisor.ts";
+import type { KeyFiles } from "../../host/key-folder.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
+import { packTar } from "./images/tar.ts";
 import { type ContainerOutput, flushed } from "./output.ts";
+
+const KEY_FOLDER = "faultline-keys";
 
 const SIGNAL_NAMES: Readonly<Record<number, NodeJS.Signals>> = {
   1: "SIGHUP",
@@ -33,6 +37,7 @@ export abstract class MemberContainer implements ProcessHandle {
   readonly #log: ContainerOutput;
   #containerId = "";
   #paused = false;
+  #keys: Buffer | null = null;
 
   /** `container` is a handle by name, which works before the container exists and after it is replaced. */
   constructor(container: EngineContainer, log: ContainerOutput) {
@@ -48,6 +53,23 @@ export abstract class MemberContainer implements ProcessHandle {
 
   attach(supervisor: Supervisor): void {
     this.supervisor = supervisor;
+  }
+
+  /** Implements `Slot.copyKeys`. The engine may be on another machine, so the keys are sent rather than mounted. */
+  copyKeys(files: KeyFiles): string {
+    this.#keys = packTar(
+      [...files].map(([name, content]) => ({
+        name: `${KEY_FOLDER}/${name}`,
+        bytes: Buffer.from(content),
+        executable: false,
+      })),
+    );
+    return `/${KEY_FOLDER}`;
+  }
+
+  /** Call for each new container, before it starts. The keys are outside its volume, which `--keep` saves. */
+  protected async sendKeys(container: EngineContainer = this.#container): Promise<void> {
+    if (this.#keys !== null) await container.putArchive(this.#keys, { path: "/", ...withTimeout() });
   }
 
   async start(command: Command): Promise<void> {

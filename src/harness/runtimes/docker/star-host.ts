@@ -94,8 +94,8 @@ class StarHost implements Host {
 
   createSlot({ name }: Instance): Slot {
     const node = this.#nodeOf(name);
-    const create = async (command: Command): Promise<void> => {
-      await this.#startContainer(this.#layout.memberContainer(node, command));
+    const create: SlotActions["create"] = async (command, onCreated) => {
+      await this.#startContainer(this.#layout.memberContainer(node, command), onCreated);
       this.#created.add(node);
     };
     const restore: Restore = (dataDir, job) =>
@@ -191,13 +191,14 @@ class StarHost implements Host {
     return `${proxy.name} ${version}${IN_CONTAINER}`;
   }
 
-  async #startContainer(spec: ContainerSpec): Promise<void> {
-    // The ports stay reserved until just before the engine binds them.
-    const releasePorts = async (): Promise<void> => {
+  async #startContainer(spec: ContainerSpec, onCreated?: () => Promise<void>): Promise<void> {
+    const beforeStart = async (): Promise<void> => {
+      await onCreated?.();
       if (this.#isClosing || this.#options.signal.aborted) throw new Error(SHUTTING_DOWN);
+      // The ports stay reserved until just before the engine binds them.
       for (const port of spec.ports.values()) await this.#ports.release(port);
     };
-    await this.#create(() => startContainer(this.#options.engine, spec, releasePorts));
+    await this.#create(() => startContainer(this.#options.engine, spec, beforeStart));
   }
 
   #died(part: string, exitCode: number): void {
@@ -260,7 +261,8 @@ type Restore = (dataDir: string, job: RestoreJob) => Promise<ProcessExit>;
 
 /** What a slot has its host do in the engine. */
 interface SlotActions {
-  readonly create: (command: Command) => Promise<void>;
+  /** Creates the container, waits for `onCreated`, and starts it. */
+  readonly create: (command: Command, onCreated: () => Promise<void>) => Promise<void>;
   readonly restore: Restore;
 }
 
@@ -302,7 +304,7 @@ class StarSlot extends MemberContainer implements Slot {
 
   protected async create(command: Command): Promise<void> {
     this.#command = null;
-    await this.#actions.create(command);
+    await this.#actions.create(command, () => this.sendKeys());
     this.#command = command;
   }
 }

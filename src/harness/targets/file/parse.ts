@@ -16,7 +16,7 @@ import { readPlanText, type ValidationError } from "../../plan/text.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { normalizedEndpoint, whyNotEndpoint } from "../endpoints.ts";
-import { placeholdersIn } from "./placeholders.ts";
+import { placeholdersIn, SECURITY_PLACEHOLDERS } from "./placeholders.ts";
 import { type CommandTemplate, type RoleDescription, type TargetDescription, targetFileSchema } from "./schema.ts";
 import { roleSettingsOf } from "./settings.ts";
 
@@ -176,12 +176,14 @@ function roleErrors({ roles, version }: TargetDescription, index: number): reado
   const earlier = roles.slice(0, index);
   const known = [
     ...ROLE_PLACEHOLDERS,
+    ...SECURITY_PLACEHOLDERS,
     ...(version === undefined ? [] : ["version"]),
     ...earlier.flatMap(({ name, count = 1 }) => [`link.${name}`, ...(count === 1 ? [`link.${name}.port`] : [])]),
   ];
   const errors = [
     ...commandsOf(role).flatMap(([key, line]) => commandErrors(line, known, [key])),
     ...Object.entries(role.environment).flatMap(([key, value]) => unknownIn(value, known, ["environment", key])),
+    ...securityErrors(role, known, index === roles.length - 1),
     ...unknownIn(role.image ?? "", version === undefined ? [] : ["version"], ["image"]),
   ];
   const reject = (key: string, message: string): void => void errors.push({ path: [key], message });
@@ -200,6 +202,21 @@ function roleErrors({ roles, version }: TargetDescription, index: number): reado
   if (errors.length === 0 && role.peerDialing === "socks5" && !hasPeers)
     reject("peerDialing", "requires {peers} in the command");
   return errors.map(({ path, message }) => ({ path: ["roles", index, ...path], message }));
+}
+
+function securityErrors(
+  { argumentsFor = {} }: RoleDescription,
+  known: readonly string[],
+  isServing: boolean,
+): readonly ValidationError[] {
+  return Object.entries(argumentsFor).flatMap(([feature, line = []]) => {
+    const path = ["argumentsFor", feature];
+    if (feature !== "jwt" && !isServing)
+      return [{ path, message: "belongs in the last role, which serves the clients" }];
+    if (feature === "mutualTls" && argumentsFor.tls === undefined)
+      return [{ path, message: "adds to the arguments for `tls`, which are missing" }];
+    return line.flatMap((argument, i) => unknownIn(argument, known, [...path, i]));
+  });
 }
 
 function commandErrors(line: CommandTemplate, known: readonly string[], path: Path): readonly ValidationError[] {

@@ -2,6 +2,17 @@
 
 const PLACEHOLDER = /\{(\{[A-Za-z][\w.-]*\})\}|\{([A-Za-z][\w.-]*)\}/g;
 
+/** The placeholders that follow a plan's `clientTls` and `clients.tokens`. */
+export const SECURITY_PLACEHOLDERS = [
+  "scheme",
+  "tls.cert",
+  "tls.key",
+  "tls.ca",
+  "tls.clientCa",
+  "jwt.key",
+  "jwt.publicKey",
+] as const;
+
 /** The names of the placeholders in these texts, without their braces. */
 export function placeholdersIn(texts: readonly string[]): readonly string[] {
   return texts.flatMap((text) => [...text.matchAll(PLACEHOLDER)].flatMap(([, , name]) => name ?? []));

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { API_GROUPS, API_ROWS, rowsNamed } from "../../model/api-rows.ts";
 import { ELECTION_TIMEOUT_MAX_MS, MEMBERS_MAX, RECOVERY_ELECTIONS, type StatedAvailability } from "../../model/plan.ts";
 import { type Action, LOSS_WORDS, type Loss } from "../../model/roles.ts";
+import type { SecurityArguments, SecurityFeature } from "../../model/security.ts";
 import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits.ts";
 import { suggestion } from "../../plan/advice.ts";
 import { forEditors } from "../../plan/aliases.ts";
@@ -41,6 +42,7 @@ export interface RoleDescription {
   readonly count?: number | undefined;
   readonly prepare?: CommandTemplate | undefined;
   readonly command: CommandTemplate;
+  readonly argumentsFor?: SecurityArguments | undefined;
   readonly environment: Readonly<Record<string, string>>;
   readonly path: readonly string[];
   readonly user?: string | undefined;
@@ -84,6 +86,16 @@ const leaderMetric = z.strictObject({
     .describe("Selects that metric's series, as in `{ role: leader }`."),
 });
 
+const furtherArguments = z.array(argument).max(20);
+
+const argumentsFor = z
+  .strictObject({
+    tls: furtherArguments.describe("For a plan with `clientTls`. Only in the last role."),
+    mutualTls: furtherArguments.describe("For `clientTls: mutual`, after those of `tls`. Only in the last role."),
+    jwt: furtherArguments.describe("For `clients.tokens: jwt`."),
+  } satisfies Record<SecurityFeature, z.ZodType>)
+  .partial();
+
 const role = z.strictObject({
   name: roleName.describe("Names the role in `{link.NAME}`, in a fault's `role`, and in logs."),
   count: z
@@ -94,6 +106,11 @@ const role = z.strictObject({
     .optional(),
   prepare: commandLine.describe("A command that runs once for each process, before its first start.").optional(),
   command: commandLine.describe("The program and its arguments. It must stay in the foreground. No shell is involved."),
+  argumentsFor: argumentsFor
+    .describe(
+      "What is appended to `command` for TLS or tokens. A plan is refused if no role has the list that it needs.",
+    )
+    .optional(),
   environment: variables.describe(
     "Variables for the role's commands. They also inherit faultline's own, except `ETCD_*`.",
   ),

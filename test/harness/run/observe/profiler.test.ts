@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ClusterMember } from "../../../../src/harness/cluster/cluster.ts";
-import type { HttpResponse } from "../../../../src/harness/cluster/member-http.ts";
+import type { HttpResponse } from "../../../../src/harness/host/member-http.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { Profiler, requireProfiledPhase } from "../../../../src/harness/run/observe/profiler.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";

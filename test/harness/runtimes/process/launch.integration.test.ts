@@ -60,7 +60,7 @@ test("a cluster starts behind its proxies, serves, and stops cleanly", { timeout
     assert.ok(await put(clientOf(t, clientEndpoint), "v", LONG_TIMEOUT));
   await eventually(async () => new Set(Object.values(await cluster.revisions())).size === 1);
   const revisions = await cluster.revisions();
-  const probe = new MemberProbe(cluster.members[0]?.directClientEndpoint as string, new Prng(1));
+  const probe = new MemberProbe(cluster.members[0]?.directClientEndpoint as string, new Prng(1), {});
   assert.equal(await probe.servesWrites(60_000).finally(() => probe.close()), true);
   assert.deepEqual(await cluster.revisions(), revisions, "the write probe leaves no trace");
   await assertSampled(cluster);

@@ -1,5 +1,7 @@
 /** Reads the members' counters of expired leases from /metrics. */
-import { readMetrics } from "../../../../client/metrics.ts";
+
+import type { TlsOptions } from "../../../../env/node/streams-tls.ts";
+import { readMetrics } from "../../../host/member-http.ts";
 
 const REVOKED = "etcd_debugging_server_lease_expired_total";
 
@@ -10,8 +12,11 @@ type LeaseCounters = ReadonlyMap<string, number | null>;
  * Reads how many expired leases each member has revoked. Go etcd counts a revocation on the member that proposed it,
  * not on those that applied it. `urls` maps members to metrics URLs; a null URL is skipped.
  */
-export async function readLeaseCounters(urls: ReadonlyMap<string, string | null>): Promise<LeaseCounters> {
-  const entries = [...urls].map(async ([member, url]) => [member, await readOne(url)] as const);
+export async function readLeaseCounters(
+  urls: ReadonlyMap<string, string | null>,
+  tls: TlsOptions | undefined,
+): Promise<LeaseCounters> {
+  const entries = [...urls].map(async ([member, url]) => [member, await readOne(url, tls)] as const);
   return new Map(await Promise.all(entries));
 }
 
@@ -25,6 +30,6 @@ export function countedBetween(before: LeaseCounters, after: LeaseCounters): Rea
   );
 }
 
-async function readOne(url: string | null): Promise<number | null> {
-  return url === null ? null : ((await readMetrics(url, [REVOKED]))?.get(REVOKED) ?? null);
+async function readOne(url: string | null, tls: TlsOptions | undefined): Promise<number | null> {
+  return url === null ? null : ((await readMetrics(url, [REVOKED], tls))?.get(REVOKED) ?? null);
 }

@@ -102,12 +102,12 @@ export const LEASES: WorkloadKind<LeasePlan> = {
   async open(plan, context) {
     const { members, nowNs, onEvent } = context;
     const metrics = new Map(members.map(({ name, metricsUrl = null }) => [name, metricsUrl]));
-    const revokedBefore = await readLeaseCounters(metrics);
+    const revokedBefore = await readLeaseCounters(metrics, context.tls);
     const leases = await Leases.open({ ...context, plan, leader: await context.leader() });
     return {
       async finish() {
         await leases.end();
-        const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics));
+        const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics, context.tls));
         onEvent({ atNs: nowNs(), kind: "leases-revoked", counts });
       },
       async cleanUp() {

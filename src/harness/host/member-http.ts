@@ -1,9 +1,15 @@
-/** Plain HTTP requests to a member's client port, for its metrics and profiles. */
+/** HTTP requests to a member's client port, for its metrics and profiles. */
 import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
+import { createSecureContext, type SecureContext } from "node:tls";
+import { Exposition } from "../../base/exposition.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { contextOptions, type TlsOptions } from "../../env/node/streams-tls.ts";
 
 export const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
+const METRICS_TIMEOUT_MS = 2000;
+
+const secureContexts = new WeakMap<TlsOptions, SecureContext>();
 
 export interface HttpResponse {
   readonly status: number;
@@ -15,13 +21,11 @@ export class MemberHttp {
   readonly #endpoint: string;
   readonly #agent: HttpAgent;
 
-  constructor(endpoint: string, tls: TlsOptions) {
+  constructor(endpoint: string, tls: TlsOptions | undefined) {
     this.#endpoint = endpoint;
     // A TLS connection is kept, because a handshake costs as much as a scrape. A plain one is not, so that no idle
     // connection outlives a member that a fault restarts or disconnects.
-    this.#agent = endpoint.startsWith("https:")
-      ? new HttpsAgent({ ...contextOptions(tls), keepAlive: true })
-      : new HttpAgent();
+    this.#agent = endpoint.startsWith("https:") ? httpsAgentOf(tls ?? {}) : new HttpAgent();
   }
 
   /** Resolves with null if there is no complete response within `timeoutMs`, or once `signal` aborts. Never rejects. */
@@ -63,15 +67,21 @@ export class MemberHttp {
   }
 }
 
-/** Sends one request without TLS, on a connection of its own. Rejects as `MemberHttp.request` does. */
-export function requestOnce(
-  address: string,
-  path: string,
-  timeoutMs: number,
-  signal?: AbortSignal,
-): Promise<HttpResponse> {
-  const http = new MemberHttp(`http://${address}`, {});
-  return http.request(path, timeoutMs, signal).finally(() => http.close());
+/** Reads the named metrics, on a connection of its own. Resolves with null if the request fails. */
+export async function readMetrics(
+  endpoint: string,
+  names: readonly string[],
+  tls: TlsOptions | undefined,
+): Promise<Exposition | null> {
+  const http = new MemberHttp(endpoint, tls);
+  const response = await http.get("/metrics", METRICS_TIMEOUT_MS).finally(() => http.close());
+  return response === null ? null : new Exposition(response.body.toString("latin1"), names);
+}
+
+/** An agent that keeps its connections, and builds no secure context for them. The owner must destroy it. */
+export function httpsAgentOf(tls: TlsOptions): HttpsAgent {
+  const secureContext = getOrAdd(secureContexts, tls, () => createSecureContext(contextOptions(tls)));
+  return new HttpsAgent({ secureContext, keepAlive: true });
 }
 
 export interface HttpEndpoint {

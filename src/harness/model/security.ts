@@ -1,0 +1,29 @@
+/** How a launched cluster secures its clients' connections and logins. */
+import type { Plan } from "./plan.ts";
+
+/** Each feature gives the members further arguments. `mutualTls` comes only together with `tls`. */
+export const SECURITY_FEATURES = ["tls", "mutualTls", "jwt"] as const;
+export type SecurityFeature = (typeof SECURITY_FEATURES)[number];
+
+/** The arguments that turn on each feature that a server has, with placeholders for the keys' files. */
+export type SecurityArguments = Readonly<Partial<Record<SecurityFeature, readonly string[] | undefined>>>;
+
+/** The features that the plan asks for. */
+export function securityOf({ clientTls = false, clients }: Pick<Plan, "clientTls" | "clients">): SecurityFeature[] {
+  const features: SecurityFeature[] = [];
+  if (clientTls !== false) features.push("tls");
+  if (clientTls === "mutual") features.push("mutualTls");
+  if (clients.tokens === "jwt") features.push("jwt");
+  return features;
+}
+
+/** Names the setting of a plan that asks for the feature, for messages. */
+export function settingOf(feature: SecurityFeature): string {
+  if (feature === "jwt") return "`clients.tokens: jwt`";
+  return feature === "mutualTls" ? "`clientTls: mutual`" : "`clientTls`";
+}
+
+/** The scheme of the client URLs of a member that has these features. */
+export function clientSchemeOf(features: readonly SecurityFeature[] = []): "http" | "https" {
+  return features.includes("tls") ? "https" : "http";
+}
