@@ -4,6 +4,7 @@ import { classified, type Evidence } from "../model/outcome.ts";
 import { DEVIATIONS, type Deviation, FORFEITS, type Profile } from "../model/store-traits.ts";
 import { statusText } from "./result.ts";
 import type { Row } from "./row.ts";
+import { hasSymptom } from "./symptoms.ts";
 import type { RowResult } from "./verdict.ts";
 
 const LINE_MAX_CHARACTERS = 96;
@@ -29,9 +30,9 @@ export function observedDeclarations(
     isDeclared(id) || (profiles.includes(profile) && exemption?.kind !== "newer-call");
   const refused = results.filter((result) => result.status === "unsupported" && isWorthListing(result));
   const unselected = declared.lacks.filter((row) => !results.some(({ id }) => id === row));
-  const seen = results.flatMap(({ id, status, detail }) => {
-    const { deviation, symptom } = rows.find((row) => row.id === id) ?? {};
-    return status === "wrong" && symptom?.test(detail) === true ? [deviation] : [];
+  const seen = results.flatMap((result) => {
+    const { deviation, symptom } = rows.find((row) => row.id === result.id) ?? {};
+    return hasSymptom(result, symptom) ? [deviation] : [];
   });
   return {
     lacks: rowsNamed([...unselected, ...refused.map(({ id }) => id)]),

@@ -4,7 +4,7 @@ import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { isUnimplemented } from "../cluster/unimplemented.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
-import { type Exchange, type Json, RowEnded } from "./result.ts";
+import { type Difference, type Exchange, type Json, RowEnded } from "./result.ts";
 
 const ERROR_MAX_CHARACTERS = 300;
 
@@ -71,13 +71,16 @@ export function endingOf<Request, Response>(
   actual: Response | GrpcError,
 ): RowEnded | null {
   const { method, expected } = expectation;
-  const end = (how: ConstructorParameters<typeof RowEnded>[0], detail: string): RowEnded =>
-    new RowEnded(how, `${methodName(method)}: ${detail}`, exchangeOf(expectation, actual));
+  const name = methodName(method);
+  const end = (how: ConstructorParameters<typeof RowEnded>[0], detail: string, difference?: Difference): RowEnded =>
+    new RowEnded(how, `${name}: ${detail}`, exchangeOf(expectation, actual), difference);
+  const insteadOf = (error: EtcdError, kind: "success" | "other-error", got: string): RowEnded =>
+    end("wrong", `${got}, expected ${errorText(error)}`, { method: name, kind, expectedError: error.message });
   const expectsError = expected instanceof EtcdError;
   if (!(actual instanceof GrpcError)) {
-    if (expectsError) return end("wrong", `succeeded, expected ${errorText(expected)}`);
-    const difference = expected === null ? null : firstDifference(method.response, expected, actual);
-    return difference === null ? null : end("wrong", difference);
+    if (expectsError) return insteadOf(expected, "success", "succeeded");
+    const mismatch = expected === null ? null : firstDifference(method.response, expected, actual);
+    return mismatch === null ? null : end("wrong", mismatch.text, { method: name, ...mismatch.difference });
   }
   if (expectsError && expected.matches(actual)) return null;
   const text = errorText(actual);
@@ -85,9 +88,7 @@ export function endingOf<Request, Response>(
   if (NOT_ADMITTED_TEXT.test(actual.message)) return end("prerequisite", text);
   // Rows only name revisions that the store has acknowledged and must still have.
   if (!expectsError && REVISION_TEXT.test(actual.message)) return end("wrong", text);
-  return expectsError && !isUnimplemented(actual)
-    ? end("wrong", `${text}, expected ${errorText(expected)}`)
-    : end("unsupported", text);
+  return expectsError && !isUnimplemented(actual) ? insteadOf(expected, "other-error", text) : end("unsupported", text);
 }
 
 export function errorText({ code, message }: EtcdError | GrpcError): string {

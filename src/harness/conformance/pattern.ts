@@ -2,7 +2,7 @@
 import type { Codec } from "../../base/codec.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../../proto/wire.ts";
 import { clip } from "../model/format.ts";
-import type { Json } from "./result.ts";
+import type { FieldDifference, Json } from "./result.ts";
 
 const TEXT_MAX_CHARACTERS = 160;
 const LIST_MAX_ITEMS = 24;
@@ -43,12 +43,18 @@ export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }
 
-/** The first field in which `actual` differs from `pattern`, as "kvs[1].value is "a", expected "b"". Null if none. */
-export function firstDifference<Message>(codec: Codec<Message>, pattern: unknown, actual: Message): string | null {
+interface Mismatch {
+  readonly difference: FieldDifference;
+  /** For example: kvs[1].value is "a", expected "b". */
+  readonly text: string;
+}
+
+/** The first field in which `actual` differs from `pattern`. Null if none. */
+export function firstDifference<Message>(codec: Codec<Message>, pattern: unknown, actual: Message): Mismatch | null {
   return messageDifference(codec as Codec<unknown>, pattern, actual, "");
 }
 
-function messageDifference(codec: Codec<unknown>, pattern: unknown, actual: unknown, path: string): string | null {
+function messageDifference(codec: Codec<unknown>, pattern: unknown, actual: unknown, path: string): Mismatch | null {
   // The header comes last: a difference in the content says more.
   const fields = fieldsOf(codec).toSorted((a, b) => Number(a.name === "header") - Number(b.name === "header"));
   for (const field of fields) {
@@ -60,19 +66,30 @@ function messageDifference(codec: Codec<unknown>, pattern: unknown, actual: unkn
   return null;
 }
 
-function fieldDifference(field: FieldInfo, expected: unknown, actual: unknown, path: string): string | null {
+function fieldDifference(field: FieldInfo, expected: unknown, actual: unknown, path: string): Mismatch | null {
   const shown = (value: unknown, isPattern: boolean): string =>
     value instanceof Matcher
       ? value.text
       : value === null
         ? "absent"
         : clip(JSON.stringify(viewOfField(field, value, isPattern)), TEXT_MAX_CHARACTERS);
-  const differs = (): string => `${path} is ${shown(actual, false)}, expected ${shown(expected, true)}`;
+  const differs = (): Mismatch => ({
+    difference: {
+      kind: expected instanceof Matcher ? "condition" : "value",
+      path,
+      actual: viewOfField(field, actual, false),
+    },
+    text: `${path} is ${shown(actual, false)}, expected ${shown(expected, true)}`,
+  });
   if (expected instanceof Matcher) return expected.holds(actual as never) ? null : differs();
   if (expected === null || actual === null) return expected === actual ? null : differs();
   if (Array.isArray(expected)) {
     const items = actual as readonly unknown[];
-    if (items.length !== expected.length) return `${path} has length ${items.length}, expected ${expected.length}`;
+    if (items.length !== expected.length)
+      return {
+        difference: { kind: "length", path, actual: items.length },
+        text: `${path} has length ${items.length}, expected ${expected.length}`,
+      };
     for (const [i, item] of expected.entries()) {
       const difference = fieldDifference(field, item, items[i], `${path}[${i}]`);
       if (difference !== null) return difference;

@@ -133,7 +133,7 @@ export class Probe {
     if (actual instanceof GrpcError) throw ending;
     const harmful = endingOf(readPartOf(expectation, actual), actual);
     // The detail names the harmful difference, and the exchange shows all that etcd would have sent.
-    if (harmful !== null) throw new RowEnded("wrong", harmful.message, ending.exchange);
+    if (harmful !== null) throw new RowEnded("wrong", harmful.message, ending.exchange, harmful.difference);
     this.noteUnread(ending);
   }
 

@@ -24,12 +24,24 @@ export const ROW_STATUSES: readonly RowStatus[] = ["supported", "unsupported", "
 /** Why a row was not tested. `no-response` covers timeouts, lost connections and errors that ask for a retry. */
 export type NotTestedCause = "not-disposable" | "no-response" | "prerequisite" | "stopped";
 
+/** The first field in which a response differs from etcd's. `path` is like "kvs[1].value". */
+export type FieldDifference =
+  /** `value`: etcd sends one certain value. `condition`: it sends any that meets a condition, such as a minimum. */
+  | { readonly kind: "value" | "condition"; readonly path: string; readonly actual: Json }
+  | { readonly kind: "length"; readonly path: string; readonly actual: number };
+
+/** How the result of a call differs from etcd's. `success` and `other-error` came in place of `expectedError`. */
+export type Difference = Pick<Exchange, "method"> &
+  (FieldDifference | { readonly kind: "success" | "other-error"; readonly expectedError: string });
+
 export interface RowObservation {
   readonly status: RowStatus;
   /** Present exactly if the row was not tested. */
   readonly cause?: NotTestedCause;
   /** The row is wrong, but only in what kube-apiserver does not read. */
   readonly unread?: true;
+  /** Present if the row is wrong because of one response. No bug or deviation excuses a row without it. */
+  readonly difference?: Difference;
   /** One line: the first difference, the error, or the amount of load that a guarantee held under. May be empty. */
   readonly detail: string;
   /** The row's last exchanges. Unless the row is supported, the final one shows why not. */
@@ -43,13 +55,20 @@ export class RowEnded extends Error {
   readonly status: Exclude<RowStatus, "supported">;
   override readonly cause: NotTestedCause | undefined;
   readonly exchange: Exchange | null;
+  readonly difference: Difference | undefined;
 
-  constructor(how: "unsupported" | "wrong" | NotTestedCause, detail: string, exchange: Exchange | null = null) {
+  constructor(
+    how: "unsupported" | "wrong" | NotTestedCause,
+    detail: string,
+    exchange: Exchange | null = null,
+    difference?: Difference,
+  ) {
     super(detail);
     const isTested = how === "unsupported" || how === "wrong";
     this.status = isTested ? how : "not-tested";
     this.cause = isTested ? undefined : how;
     this.exchange = exchange;
+    this.difference = difference;
   }
 }
 

@@ -2,6 +2,7 @@
 
 import type { Deviation } from "../model/store-traits.ts";
 import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
+import type { Symptom } from "./symptoms.ts";
 
 export interface RowTraits {
   /**
@@ -24,7 +25,7 @@ export interface RowTraits {
   /** The deviation that a target declares if it fails the row by design. */
   readonly deviation?: Deviation;
   /** The difference that the bug or the deviation causes. They excuse no other. */
-  readonly symptom?: RegExp;
+  readonly symptom?: Symptom;
 }
 
 export interface Row extends RowTraits {

@@ -48,9 +48,10 @@ function notTested(cause: NotTestedCause, detail: string): RowObservation {
 async function observe(row: Row, context: ProbeContext): Promise<RowObservation> {
   const [probe, startMs] = [new Probe(context, row.id), performance.now()];
   const durationMs = (): number => Math.round(performance.now() - startMs);
-  const endedBy = ({ status, cause, message: detail, exchange }: RowEnded): RowObservation => {
+  const endedBy = ({ status, cause, message: detail, exchange, difference }: RowEnded): RowObservation => {
     const exchanges = [...probe.exchanges, ...(exchange === null ? [] : [exchange])];
-    return { status, ...(cause === undefined ? {} : { cause }), detail, exchanges, durationMs: durationMs() };
+    const facts = { ...(cause && { cause }), ...(difference && { difference }) };
+    return { status, ...facts, detail, exchanges, durationMs: durationMs() };
   };
   try {
     await row.run(probe);

@@ -6,6 +6,7 @@ import { findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import { groupOf, type Row } from "./row.ts";
+import { hasSymptom } from "./symptoms.ts";
 
 /** What is known about a store before any row runs. */
 export interface StoreFacts {
@@ -53,8 +54,6 @@ const QUESTIONS: Readonly<Record<Profile, string>> = {
 const NAMED_ROWS_MAX = 3;
 /** The groups whose rows show a lost write, a stale read or a lost event, the most harmful first. */
 const GUARANTEE_GROUPS: readonly string[] = ["durability", "consistency", "delivery"];
-/** The detail of a row whose request was rightly rejected, but with another text or code. */
-const OTHER_ERROR = /', expected (?:[A-Z_]+ )?'/;
 
 export function resultOf(row: Row, observation: RowObservation, facts: StoreFacts): RowResult {
   const fallsBack = row.kubernetes === "optional" && observation.status === "unsupported";
@@ -63,13 +62,14 @@ export function resultOf(row: Row, observation: RowObservation, facts: StoreFact
   return { id: row.id, title: row.title, profiles, ...observation, ...(exemption === null ? {} : { exemption }) };
 }
 
-function exemptionOf(row: Row, { status, detail }: RowObservation, facts: StoreFacts): Exemption | null {
+function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): Exemption | null {
+  const { status } = observation;
   const { since, bug, deviation, symptom } = row;
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status === "unsupported" && facts.lacks?.includes(row.id)) return { kind: "lack", text: "declared in `lacks`" };
-  if (status !== "wrong" || !symptom?.test(detail)) return null;
+  if (!hasSymptom(observation, symptom)) return null;
   if (bug !== undefined && facts.knownIssues.some((issue) => issue === findBug(bug)?.trigger))
     return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
@@ -92,8 +92,8 @@ export function byHarm(results: readonly RowResult[]): readonly RowResult[] {
 }
 
 /** Whether the row's request was rightly rejected, but with another text or code. */
-export function hasOtherError({ status, detail }: RowResult): boolean {
-  return status === "wrong" && OTHER_ERROR.test(detail);
+export function hasOtherError({ status, difference }: RowResult): boolean {
+  return status === "wrong" && difference?.kind === "other-error";
 }
 
 /** Whether the row is wrong in more than an error's wording, a maintenance call or a field that Kubernetes ignores. */

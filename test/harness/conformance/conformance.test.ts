@@ -10,8 +10,9 @@ import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
+import { atLeast } from "../../../src/harness/conformance/pattern.ts";
 import { exemptUnchanged } from "../../../src/harness/conformance/previous-build.ts";
-import type { RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
+import type { Difference, RowObservation, RowStatus } from "../../../src/harness/conformance/result.ts";
 import type { Row } from "../../../src/harness/conformance/row.ts";
 import { COMPACTED, FUTURE_REVISION } from "../../../src/harness/conformance/rows/errors.ts";
 import { runRows } from "../../../src/harness/conformance/runner.ts";
@@ -23,6 +24,7 @@ import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { DEVIATIONS, type Profile } from "../../../src/harness/model/store-traits.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
+import { differenceOf, wrongVersion } from "./differences.ts";
 
 /** A store whose every call ends with `error`. */
 function failing(error: GrpcError, isDisposable = true) {
@@ -132,6 +134,12 @@ test("a row that leaves the scope without saying so is stopped before its reques
 
 const PLAIN: StoreFacts = { version: "3.7.0", knownIssues: [], deviations: [] };
 
+const OTHER_ERROR = differenceOf(COMPACTED, new GrpcError(StatusCode.UNKNOWN, "oops"));
+
+function wrongRevision(expected: unknown, revision: number): Difference | undefined {
+  return differenceOf({ header: { revision: expected } }, { header: { revision } });
+}
+
 /** A target whose rows are all supported, apart from `statuses`. */
 function targetWith(
   statuses: Readonly<Record<string, RowStatus>>,
@@ -141,11 +149,16 @@ function targetWith(
     selected = completeRows({}),
     crashed = [] as string[],
     text = "why",
+    difference = undefined as Difference | undefined,
   } = {},
 ) {
   const exchanges = [{ method: text, request: { [text]: text }, expected: text, actual: text }];
   const rows = selected.map((row) =>
-    resultOf(row, { status: statuses[row.id] ?? "supported", detail: text, exchanges, durationMs: 1 }, facts),
+    resultOf(
+      row,
+      { status: statuses[row.id] ?? "supported", difference, detail: text, exchanges, durationMs: 1 },
+      facts,
+    ),
   );
   const verdicts = (["etcd", "kubernetes"] as const).map((one) => verdictOf(one, rows, completeRows({}), crashed));
   const about = { target: text, description: text, version: text, disposable: true, deviations: facts.deviations };
@@ -157,7 +170,8 @@ function targetWith(
 test("the exit code follows the chosen profile, and each verdict follows its own rows", () => {
   const profile = "kubernetes";
   const old: StoreFacts = { version: "3.4.23", knownIssues: ["lock-without-lease"], deviations: ["no-key-version"] };
-  const granted = { facts: old, text: "Lock.Lock: succeeded, expected an error" };
+  const granted = { facts: old, difference: differenceOf(COMPACTED, {}, Lock.Lock) };
+  const unlocked = { facts: old, difference: differenceOf(COMPACTED, {}, Lock.Unlock) };
   for (const [i, [{ summary }, ...expected]] of (
     [
       [targetWith({}), 0, "yes", "yes"],
@@ -172,11 +186,11 @@ test("the exit code follows the chosen profile, and each verdict follows its own
       [targetWith({ "range.stream": "unsupported" }), 1, "no", "yes"],
       [targetWith({ "range.stream": "wrong" }, { facts: old }), 2, "no", "no"],
       [targetWith({ "range.stream": "unsupported", "lock.lost-lease": "wrong" }, granted), 0, "yes", "yes"],
-      [targetWith({ "lock.lost-lease": "wrong" }, { facts: old, text: "Lock.Unlock: another error" }), 2, "no", "yes"],
+      [targetWith({ "lock.lost-lease": "wrong" }, unlocked), 2, "no", "yes"],
       [targetWith({ "lock.lost-lease": "not-tested" }, { facts: old }), 3, "unknown", "yes"],
       [targetWith({ "lock.lost-lease": "wrong" }), 2, "no", "yes"],
-      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 0, expected 2" }), 0, "no", "yes"],
-      [targetWith({ "key.version": "wrong" }, { facts: old, text: "version is 3, expected 2" }), 2, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, difference: wrongVersion(0) }), 0, "no", "yes"],
+      [targetWith({ "key.version": "wrong" }, { facts: old, difference: wrongVersion(3) }), 2, "no", "yes"],
     ] as const
   ).entries())
     assert.deepEqual(summary, expected, `case ${i}`);
@@ -223,9 +237,9 @@ test("a row that was harmless in the previous build does not excuse a harmful di
 
 test("a row that only worded its error differently excuses neither a success nor a refusal or silence", () => {
   for (const row of ["txn.update", "maintenance.status"]) {
-    const rowsOf = (status: RowStatus, text?: string) =>
-      targetWith({ [row]: status }, text === undefined ? {} : { text }).target.rows.filter(({ id }) => id === row);
-    const worded = rowsOf("wrong", "UNKNOWN 'oops', expected 'etcdserver: key is not provided'");
+    const rowsOf = (status: RowStatus, difference?: Difference) =>
+      targetWith({ [row]: status }, { difference }).target.rows.filter(({ id }) => id === row);
+    const worded = rowsOf("wrong", OTHER_ERROR);
     const later = [worded, rowsOf("wrong"), rowsOf("unsupported"), rowsOf("not-tested")];
     const kinds = later.map((rows) => exemptUnchanged(rows, worded, "old")[0].exemption?.kind);
     assert.deepEqual(kinds, ["previous-build", undefined, undefined, undefined], row);
@@ -234,9 +248,11 @@ test("a row that only worded its error differently excuses neither a success nor
 
 test("a known bug is unsafe under Kubernetes, unless kube-apiserver avoids it", () => {
   const facts: StoreFacts = { ...PLAIN, knownIssues: ["watch-start-revision", "progress-overtakes-events"] };
-  const summaryOf = (id: string, text: string) => targetWith({ [id]: "wrong" }, { facts, text }).summary;
-  assert.deepEqual(summaryOf("compact.watch-delete", "events has length 1, expected 2"), [0, "yes", "no"]);
-  assert.deepEqual(summaryOf("delivery.progress-not-ahead", "header.revision is 9,"), [0, "yes", "yes"]);
+  const summaryOf = (id: string, difference?: Difference) =>
+    targetWith({ [id]: "wrong" }, { facts, difference }).summary;
+  const oneEvent = differenceOf({ events: [{}, {}] }, { events: [{}] }, Watch.Watch);
+  assert.deepEqual(summaryOf("compact.watch-delete", oneEvent), [0, "yes", "no"]);
+  assert.deepEqual(summaryOf("delivery.progress-not-ahead", wrongRevision(8, 9)), [0, "yes", "yes"]);
 });
 
 test("waiver outside-profile stops at a row of the profile, and at a crash", () => {
@@ -249,17 +265,18 @@ test("waiver outside-profile stops at a row of the profile, and at a crash", () 
 
 test("waiver exempt-row stops at any other difference than that of the deviation", () => {
   const facts: StoreFacts = { ...PLAIN, deviations: DEVIATIONS };
-  const compacted = `'${COMPACTED.message}'`;
+  const ofWatch = (actual: object) => differenceOf({ canceled: true, compactRevision: 4 }, actual, Watch.Watch);
+  const ofHeader = (actual: object) => differenceOf({ header: { memberId: 2n } }, actual);
   for (const [id, named, other] of [
-    ["compact.range", `succeeded, expected ${compacted}`, `UNKNOWN 'oops', expected ${compacted}`],
-    ["compact.watch", "canceled is false, expected true", "compact_revision is 99, expected 4"],
-    ["compact.invalid", `succeeded, expected ${compacted}`, `succeeded, expected '${FUTURE_REVISION.message}'`],
-    ["key.consecutive-revisions", "header.revision is 9, expected 8", "header.revision is 7, expected at least 8"],
-    ["consistency.serializable", "header.revision is 7, expected at least 8", "kvs has length 2, expected 1"],
-    ["maintenance.header", 'header.member_id is "1", expected "2"', "header is absent, expected {}"],
+    ["compact.range", differenceOf(COMPACTED, {}), OTHER_ERROR],
+    ["compact.watch", ofWatch({}), ofWatch({ canceled: true, compactRevision: 99 })],
+    ["compact.invalid", differenceOf(COMPACTED, {}), differenceOf(FUTURE_REVISION, {})],
+    ["key.consecutive-revisions", wrongRevision(8, 9), wrongRevision(atLeast(8), 7)],
+    ["consistency.serializable", wrongRevision(atLeast(8), 7), differenceOf({ kvs: [{}] }, { kvs: [{}, {}] })],
+    ["maintenance.header", ofHeader({ header: { memberId: 1n } }), ofHeader({})],
   ] as const) {
-    const codes = [named, other].map((text) => targetWith({ [id]: "wrong" }, { facts, text }).outcome.exitCode);
-    assert.deepEqual(codes, [0, 2], id);
+    const codeOf = (difference?: Difference) => targetWith({ [id]: "wrong" }, { facts, difference }).outcome.exitCode;
+    assert.deepEqual([named, other, undefined].map(codeOf), [0, 2, 2], id);
   }
   assert.deepEqual(
     ROWS.filter(({ bug, deviation, symptom }) => (bug ?? deviation) && !symptom),

@@ -15,6 +15,7 @@ import { API_ROWS } from "../../../src/harness/model/api-rows.ts";
 import { decideOutcome } from "../../../src/harness/model/outcome.ts";
 import { DEVIATIONS, type Profile } from "../../../src/harness/model/store-traits.ts";
 import { parseTargetFile } from "../../../src/harness/targets/file/parse.ts";
+import { wrongVersion } from "./differences.ts";
 
 const NOTHING: Declarations = { lacks: [], deviations: [] };
 const NESTED: Declarations = { lacks: ["txn.nested"], deviations: [] };
@@ -22,12 +23,13 @@ const NESTED: Declarations = { lacks: ["txn.nested"], deviations: [] };
 function resultsOf(
   statuses: Readonly<Record<string, RowStatus>>,
   declared = NOTHING,
-  detail = "version is 0, expected 1",
+  version = 0,
 ): readonly RowResult[] {
   const facts = { version: "3.5.0", knownIssues: [], ...declared };
+  const observed = { difference: wrongVersion(version), detail: "", exchanges: [], durationMs: 1 };
   return ROWS.flatMap((row) => {
     const status = statuses[row.id];
-    return status === undefined ? [] : resultOf(row, { status, detail, exchanges: [], durationMs: 1 }, facts);
+    return status === undefined ? [] : resultOf(row, { status, ...observed }, facts);
   });
 }
 
@@ -77,10 +79,10 @@ test("the proposal has the refused rows and the deviations that were seen, and n
     "key.version": "wrong",
     "range.stream": "unsupported",
   } as const;
-  const observe = (profile: Profile, detail?: string): Declarations =>
-    observedDeclarations(declared, profile, resultsOf(statuses, declared, detail), ROWS);
+  const observe = (profile: Profile, version?: number): Declarations =>
+    observedDeclarations(declared, profile, resultsOf(statuses, declared, version), ROWS);
   deepEqual(observe("etcd"), { lacks: ["txn.nested", "auth.login"], deviations: ["no-key-version", "revision-gaps"] });
-  deepEqual(observe("kubernetes", "version is 7, expected 1"), {
+  deepEqual(observe("kubernetes", 7), {
     lacks: ["auth.login"],
     deviations: ["revision-gaps"],
   });

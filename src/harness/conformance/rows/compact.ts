@@ -6,6 +6,7 @@ import { create, expectKeys, remove, type Stored, update } from "../requests.ts"
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
 import { Stream } from "../stream.ts";
+import { anyOf, missingError, wrongField, wrongLength } from "../symptoms.ts";
 import {
   createRequest,
   deleteEvent,
@@ -23,7 +24,7 @@ const FOR_KUBERNETES: RowTraits = { ...KUBERNETES, ...CLUSTER_WIDE };
 const ON_REQUEST: RowTraits = {
   clusterWide: true,
   deviation: "own-compaction",
-  symptom: /succeeded, expected .*has been compacted|canceled is false,/,
+  symptom: anyOf(missingError(COMPACTED.message), wrongField("canceled", false)),
 };
 
 /** Writes one key four times, and compacts at the third write. */
@@ -81,7 +82,7 @@ export const COMPACT_ROWS: readonly Row[] = [
       kubernetes: "optional",
       clusterWide: true,
       bug: "18089",
-      symptom: /events has length 1,/,
+      symptom: wrongLength("events", 1),
     },
     async (t) => {
       const a = await create(t, "a");

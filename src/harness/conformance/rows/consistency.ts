@@ -9,6 +9,7 @@ import type { Probe } from "../probe.ts";
 import { afterPut, create, revisionOf, type Stored, updateTxn } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { KUBERNETES, type Row, row } from "../row.ts";
+import { anyOf, wrongLength } from "../symptoms.ts";
 
 const READERS = 3;
 const LISTS_MAX = 10_000;
@@ -136,7 +137,10 @@ export const CONSISTENCY_ROWS: readonly Row[] = [
   row(
     "consistency.serializable",
     "A serializable read is not older than an earlier response on its connection",
-    { deviation: "cached-serializable-reads", symptom: /revision is \d+, expected at least|kvs has length 0,/ },
+    {
+      deviation: "cached-serializable-reads",
+      symptom: anyOf((one) => one.kind === "condition" && one.path.endsWith("revision"), wrongLength("kvs", 0)),
+    },
     async (t) => {
       const [constant, budget] = [await create(t, "constant"), new LoadBudget(t)];
       const client = async (via: number): Promise<void> => {

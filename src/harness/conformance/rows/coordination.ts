@@ -60,7 +60,7 @@ export const LOCK_ROWS: readonly Row[] = [
   row(
     "lock.lost-lease",
     "A waiting client whose lease has ended does not get the lock",
-    { bug: "11456", symptom: /^Lock.Lock: succeeded,/ },
+    { bug: "11456", symptom: ({ method, kind }) => method === "Lock.Lock" && kind === "success" },
     async (t) => {
       const { key, request, waiting } = await contended(t);
       await t.given(t.call(Lease.LeaseRevoke, { id: request.lease }));

@@ -9,6 +9,7 @@ import type { Probe } from "../probe.ts";
 import { create } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
+import { wrongField } from "../symptoms.ts";
 import { readPartOf } from "../unread.ts";
 import {
   deleteEvent,
@@ -39,7 +40,7 @@ const PROGRESS: RowTraits = {
   ...KUBERNETES,
   bug: "15220",
   kubernetesAvoidsBug: true,
-  symptom: /header.revision is/,
+  symptom: wrongField("header.revision"),
 };
 
 interface Watcher {

@@ -11,6 +11,7 @@ import type { OutageKind, Probe, ProbeContext } from "../probe.ts";
 import { afterPut, create, createTxn, revisionOf, type Stored } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { type Row, type RowTraits, row } from "../row.ts";
+import { wrongLength } from "../symptoms.ts";
 
 const RESTART_EXTRA_MS = 20_000;
 const WRITES_PER_WRITER_MAX = 1250;
@@ -102,7 +103,7 @@ export const DURABILITY_ROWS: readonly Row[] = [
   row(
     "durability.rewritten-key",
     "A key that one transaction deleted and put survives a compaction and a restart",
-    { ...RESTARTS, bug: "22376", symptom: /^KV.Range: kvs has length 0,/ },
+    { ...RESTARTS, bug: "22376", symptom: wrongLength("kvs", 0) },
     async (t) => {
       const restart = restarter(t, "kill");
       // etcd only allows a put inside a deleted range if that range is open-ended. "~" sorts after the other keys.

@@ -19,6 +19,7 @@ import { create, createThree, createTxn, expectKeys, update } from "../requests.
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
+import { anyOf, wrongField } from "../symptoms.ts";
 import { etcdError } from "./errors.ts";
 
 const VERSION = new Matcher("a version such as 3.7.0", (text: string) => /^\d+\.\d+\.\d+/.test(text));
@@ -65,7 +66,10 @@ export const MAINTENANCE_ROWS: readonly Row[] = [
   row(
     "maintenance.header",
     "Response headers name the cluster, the term and the endpoint's member",
-    { deviation: "backend-member-ids", symptom: /header\.(cluster_id|member_id|raft_term) is/ },
+    {
+      deviation: "backend-member-ids",
+      symptom: anyOf(wrongField("header.cluster_id"), wrongField("header.member_id"), wrongField("header.raft_term")),
+    },
     async (t) => {
       const seen: bigint[] = [];
       const memberId = new Matcher("not 0 or another endpoint's", (id: bigint) => id !== 0n && !seen.includes(id));

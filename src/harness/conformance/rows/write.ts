@@ -14,6 +14,7 @@ import {
   updateTxn,
 } from "../requests.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
+import { wrongField } from "../symptoms.ts";
 import { etcdError, KEY_NOT_FOUND, LEASE_NOT_FOUND, NO_KEY } from "./errors.ts";
 import { grant, unknownLease } from "./lease.ts";
 
@@ -81,7 +82,7 @@ export const KEY_ROWS: readonly Row[] = [
   row(
     "key.version",
     "version counts the puts since the key's creation",
-    { deviation: "no-key-version", symptom: /version is 0,/ },
+    { deviation: "no-key-version", symptom: wrongField("kvs[0].version", 0) },
     async (t) => {
       const a = await update(t, await create(t, "a"), "2");
       await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 2 }] });
@@ -112,7 +113,11 @@ export const KEY_ROWS: readonly Row[] = [
   row(
     "key.consecutive-revisions",
     "Each write takes the next revision, and a failed one takes none",
-    { clusterWide: true, deviation: "revision-gaps", symptom: /header.revision is \d+, expected \d+$/ },
+    {
+      clusterWide: true,
+      deviation: "revision-gaps",
+      symptom: (one) => one.kind === "value" && one.path === "header.revision",
+    },
     async (t) => {
       let { key, modRevision: revision } = await create(t, "a");
       for (let i = 0; i < GAP_ROUNDS; i++) {
