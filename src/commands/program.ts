@@ -2,7 +2,7 @@
 import { Command, CommanderError } from "commander";
 import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion } from "../harness/host/package.ts";
-import { EXIT } from "../harness/model/exit.ts";
+import { EnvironmentError, EXIT, type Prerequisite } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
@@ -206,7 +206,8 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));
-    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message);
+    const missing = error instanceof EnvironmentError ? error.missing : undefined;
+    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message, missing);
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
@@ -219,13 +220,14 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
 async function errorPublisher(
   program: Command,
   argv: readonly string[],
-): Promise<(exitCode: number, message: string) => void> {
+): Promise<(exitCode: number, message: string, missing?: Prerequisite) => void> {
   const hasOutputs = ({ options, commands }: Command): boolean =>
     options.some(({ long }) => long === "--junit") || commands.some(hasOutputs);
   const called = program.commands.find(hasOutputs);
   if (called === undefined) return () => undefined;
   const { outputOptionsIn, publishError } = await import("./shared/outputs.ts");
-  return (exitCode, message) => publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv));
+  return (exitCode, message, missing) =>
+    publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), missing);
 }
 
 /**

@@ -4,6 +4,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
+import type { Prerequisite } from "../../harness/model/exit.ts";
 import {
   classified,
   decideOutcome,
@@ -130,8 +131,14 @@ export async function publishResult(document: ResultDocument, options: OutputOpt
  * Publishes the error of a command that ended without a result. Synchronous, so that it can run while the process
  * exits.
  */
-export function publishError(name: string, kind: EvidenceKind, message: string, options: OutputOptions): void {
-  const summary = summaryOfError(name, kind, redact(message));
+export function publishError(
+  name: string,
+  kind: EvidenceKind,
+  message: string,
+  options: OutputOptions,
+  missing?: Prerequisite,
+): void {
+  const summary = summaryOfError(name, kind, redact(message), missing);
   // Ignore write errors here: they would only bury the error that ended the command.
   writeFiles(summary, options);
   announce(summary, options);
@@ -139,13 +146,14 @@ export function publishError(name: string, kind: EvidenceKind, message: string, 
   if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));
 }
 
-function summaryOfError(name: string, kind: EvidenceKind, message: string): ResultDocument {
+function summaryOfError(name: string, kind: EvidenceKind, message: string, missing?: Prerequisite): ResultDocument {
   const [headline = "", ...details] = message.split("\n");
   const evidence = {
     subject: name,
     ...classified(kind, "no-result"),
     summary: headline,
     details,
+    ...(missing && { missing }),
     durationMs: performance.now(),
   };
   return { name, headline, outcome: decideOutcome([name], [evidence]), json: {}, sections: [] };

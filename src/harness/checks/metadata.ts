@@ -2,7 +2,13 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import type { RunHistory } from "../history/run-history.ts";
-import { isDivergence, type MetadataMismatch, type MetadataSection, mismatchText } from "../model/metadata.ts";
+import {
+  isDivergence,
+  type MetadataMismatch,
+  type MetadataSection,
+  mismatchText,
+  PEER_URLS_PREFIX,
+} from "../model/metadata.ts";
 import type { Finding } from "../model/verdict.ts";
 import type { AnomalyClass } from "../policy/anomaly-classes.ts";
 import { type Epoch, settlesIn } from "./epochs/epoch.ts";
@@ -68,5 +74,6 @@ function classOf(mismatch: MetadataMismatch): AnomalyClass {
 
 function findingOf(mismatch: MetadataMismatch, atNs: number): Finding {
   const name = classOf(mismatch);
-  return { text: `${name}: ${mismatchText(mismatch)}`, operations: [], atNs, class: name };
+  const finding = { text: `${name}: ${mismatchText(mismatch)}`, operations: [], atNs, class: name };
+  return mismatch.entry.startsWith(PEER_URLS_PREFIX) ? { ...finding, field: "peerURLs" } : finding;
 }

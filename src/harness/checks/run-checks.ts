@@ -6,7 +6,7 @@ import { WatchEvents } from "../history/watch-events.ts";
 import { HealthyTime } from "../metrics/healthy.ts";
 import type { TimedPhase } from "../metrics/intervals.ts";
 import type { Doubt } from "../model/doubts.ts";
-import { deniedChecks, loggedFailures, type RunEvent, unverifiedText, whyUnverified } from "../model/events.ts";
+import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../model/events.ts";
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
@@ -282,11 +282,12 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },
     ];
   if (event.kind !== "fault-unproven") return [];
-  const text = unverifiedText(event.fault);
+  const { fault } = event;
+  const text = `fault ${fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);
   return stalls?.explainsUnverified(event, events)
-    ? [{ cause: "host-stall", text: `${text}. ${stalls.excuse.fact}` }]
-    : [{ cause: "fault-unverified", text, details: [whyUnverified(event)] }];
+    ? [{ cause: "host-stall", fault, text: `${text}. ${stalls.excuse.fact}` }]
+    : [{ cause: "fault-unverified", fault, text, details: [whyUnverified(event)] }];
 }
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */

@@ -232,12 +232,13 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
     ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(ABOUT_RUN, interruptedBy),
     ...doubts.map(
-      ({ cause, text, details }): Evidence => ({
+      ({ cause, fault, text, details }): Evidence => ({
         ...ABOUT_RUN,
         kind: "inconclusive",
         cause,
         summary: `Inconclusive: ${text}`,
         ...(details && { details }),
+        ...(fault !== undefined && { fault }),
       }),
     ),
   ];

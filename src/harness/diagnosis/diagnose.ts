@@ -6,12 +6,12 @@ import { causeName, explains, isAlike } from "./causes.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
-import { type Onset, onsetsOf } from "./onsets.ts";
+import { type DescribedOnset, type Onset, onsetsOf } from "./onsets.ts";
 import { isOfRequests } from "./outages.ts";
 
 /** A symptom that no earlier one explains. `onsets` has it, and those that follow from it. */
 interface Chain {
-  readonly root: Onset;
+  readonly root: DescribedOnset;
   readonly onsets: Onset[];
   match: BugMatch | null;
 }

@@ -1,20 +1,21 @@
 /** Finds when and where each symptom of a run first showed. */
+
+import type { ErrorClass } from "../model/etcd-errors.ts";
 import { loggedFailures } from "../model/events.ts";
 import { loggedText } from "../model/exit-texts.ts";
 import { type Failure, failureKey, failureText, isLogged, type Violation } from "../model/failure.ts";
 import { firstOutage } from "../model/outcome.ts";
-import type { Counterexample, CounterexampleStep } from "../model/verdict.ts";
+import type { Counterexample, CounterexampleStep, Finding } from "../model/verdict.ts";
 import { crashWith, loggedWith, violationOf } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
 import type { RunFacts } from "./facts.ts";
 import { REQUEST_TIMEOUT_NS } from "./timeline.ts";
 
-/** The first occurrence of a symptom. */
+/** The first occurrence of a symptom. It has no text, so that no rule can depend on how a check words it. */
 export interface Onset {
   readonly symptom: Failure;
   /** When a client or the harness saw it. Infinity if the run does not say. */
   readonly atNs: number;
-  readonly text: string;
   /** The member that responded or crashed. */
   readonly member?: string | undefined;
   readonly counterexample?: Counterexample | undefined;
@@ -25,10 +26,19 @@ export interface Onset {
   readonly frames?: readonly string[] | undefined;
   /** For a liveness failure: when it began, which is well before it is proven at `atNs`. */
   readonly sinceNs?: number | undefined;
+  /** For a liveness failure: the members that failed to serve, and the class of their error. */
+  readonly members?: readonly string[] | undefined;
+  readonly errorClass?: ErrorClass | undefined;
+  readonly field?: Finding["field"];
+}
+
+/** An onset with the sentence that people are shown. */
+export interface DescribedOnset extends Onset {
+  readonly text: string;
 }
 
 /** The onset of each of `symptoms`, the earliest first. */
-export function onsetsOf(symptoms: readonly Failure[], facts: RunFacts): readonly Onset[] {
+export function onsetsOf(symptoms: readonly Failure[], facts: RunFacts): readonly DescribedOnset[] {
   return symptoms
     .map((symptom) => ({ symptom, atNs: Infinity, text: failureText(symptom), ...detailsOf(symptom, facts) }))
     .sort((a, b) => (orderNs(a) === orderNs(b) ? 0 : orderNs(a) - orderNs(b)));
@@ -39,7 +49,7 @@ function orderNs({ atNs, sinceNs }: Onset): number {
   return sinceNs === undefined ? atNs : sinceNs + REQUEST_TIMEOUT_NS;
 }
 
-function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
+function detailsOf(symptom: Failure, facts: RunFacts): Partial<DescribedOnset> {
   const { events, verdict, frames } = facts;
   if (symptom.kind === "violation") return violationDetails(symptom, facts);
   if (isLogged(symptom)) {
@@ -56,7 +66,9 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
   }
   if (symptom.cause === "unavailable") {
     const outage = firstOutage(verdict.outcome, symptom.stuck);
-    return outage === undefined ? {} : { atNs: outage.untilNs, sinceNs: outage.sinceNs, text: outage.text };
+    if (outage === undefined) return {};
+    const { untilNs: atNs, sinceNs, members, errorClass, text } = outage;
+    return { atNs, sinceNs, members, errorClass, text };
   }
   const timeout = events
     .filter((event) => event.kind === "fault-unproven")
@@ -64,14 +76,15 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<Onset> {
   return timeout === undefined ? {} : { atNs: timeout.atNs, text: `fault ${timeout.fault}: ${timeout.reason}` };
 }
 
-function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<Onset> {
+function violationDetails(symptom: Violation, { verdict }: RunFacts): Partial<DescribedOnset> {
   const result = verdict.checks.find(({ check }) => check === symptom.check);
   const finding = result?.findings.find((listed) => failureKey(violationOf(result, listed)) === failureKey(symptom));
   if (finding === undefined) return {};
-  const { text, counterexample, shownNs } = finding;
+  const { text, field, counterexample, shownNs } = finding;
   const wrong = counterexample?.steps[counterexample.conflict.wrong];
   const against = counterexample?.steps[counterexample.conflict.against ?? -1];
   // A finding has the time of the request, but what caused the response may have happened while it waited.
   const respondedNs = shownNs === undefined ? wrong?.endNs : undefined;
-  return { atNs: respondedNs ?? finding.atNs ?? Infinity, text, member: wrong?.member, counterexample, wrong, against };
+  const atNs = respondedNs ?? finding.atNs ?? Infinity;
+  return { atNs, text, field, member: wrong?.member, counterexample, wrong, against };
 }

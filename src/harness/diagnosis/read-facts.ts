@@ -8,6 +8,7 @@ import type { Verdict } from "../model/verdict.ts";
 import { allRecordsOf } from "../stored/open-run.ts";
 import { HistoryError } from "../stored/reader.ts";
 import { logOf, readEvents, readPlan, readSamples, readVerdict } from "../stored/run-files.ts";
+import { withVerdictFacts } from "../stored/upgrade/facts.ts";
 import { crashFrames, crashSignature } from "../targets/crash-signature.ts";
 import { FACTS_MAX, RequestFacts, type RunFacts } from "./facts.ts";
 import { type LogEntry, logParser } from "./timeline.ts";
@@ -26,7 +27,8 @@ export async function readFacts(folder: string, verdict: Verdict = readVerdict(f
   }
   const log = await readLogs(folder, events);
   const frames = readFrames(folder, events);
-  return { plan: readPlan(folder), verdict, events, log, frames, requests };
+  // A run in epochs that is checked again keeps what an earlier release has found in its deleted epochs.
+  return { plan: readPlan(folder), verdict: withVerdictFacts(verdict), events, log, frames, requests };
 }
 
 async function readLogs(folder: string, events: readonly RunEvent[]): Promise<readonly LogEntry[]> {

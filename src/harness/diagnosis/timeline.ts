@@ -1,5 +1,5 @@
 /** What the members did during a run, according to their logs and the run's events. */
-import { LOST_POWER, LOST_POWER_AT_SITE, type RunEvent } from "../model/events.ts";
+import type { RunEvent } from "../model/events.ts";
 
 type Activity =
   | "compacted"
@@ -143,9 +143,8 @@ export function lostPower({ events }: Timeline, member: string, fromNs: number, 
     let cut: readonly string[] = [];
     if (event.kind === "lock-sites") cut = armed.get(event.fault) ?? [];
     if (event.kind === "fault-injected") {
-      const isAtSite = event.description.includes(LOST_POWER_AT_SITE);
-      armed.set(event.fault, isAtSite ? event.members : []);
-      if (!isAtSite && event.description.includes(LOST_POWER)) cut = event.members;
+      armed.set(event.fault, event.powerLoss === "at-site" ? event.members : []);
+      if (event.powerLoss === "at-once") cut = event.members;
     }
     if (cut.includes(member) && fromNs <= event.atNs && event.atNs <= untilNs) return true;
   }

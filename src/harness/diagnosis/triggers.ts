@@ -4,10 +4,10 @@
  */
 
 import { adminFailureText } from "../model/admin.ts";
-import { classifyError, ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { classifyError } from "../model/etcd-errors.ts";
 import { loggedFailures } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
-import { DEADLINE_REASON, FINAL_PHASE, type OperationRecord } from "../model/history.ts";
+import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
 import { loggedWith } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
@@ -109,6 +109,15 @@ function shownBy(entries: readonly LogEntry[], did: string): TriggerEvidence | u
 /** The log of the process that had the symptom, up to then. */
 function ownProcess({ member, atNs }: Onset, facts: RunFacts): Parameters<typeof logged>[2] {
   return { member, fromNs: processStartNs(facts, member, atNs), untilNs: atNs };
+}
+
+/**
+ * The first member's entry, if `find` has one for every member that failed to serve. A bug of one member does not
+ * explain the outage of another, nor one whose members are unknown.
+ */
+function onEachMember({ members = [] }: Onset, find: (member: string) => LogEntry | undefined): LogEntry | undefined {
+  const entries = members.map(find);
+  return entries.includes(undefined) ? undefined : entries[0];
 }
 
 function hasWrongState(all: readonly Onset[]): boolean {
@@ -382,44 +391,42 @@ function restartedAfterRemoval({ member, atNs }: Onset, facts: RunFacts): Trigge
 }
 
 /** A fixed release also rejects the tokens from before the snapshot, so the evidence is not direct. */
-function joinedFromSnapshot({ text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  // A liveness failure names its members only in its text.
-  const named = text.split(/\W+/);
-  const snapshot = logged(facts, "snapshot-applying", { untilNs: atNs }).find(({ member, atNs: fromNs }) => {
-    if (!named.includes(member) || fromNs < processStartNs(facts, member, atNs)) return false;
-    const wasEmpty = logged(facts, "store-loaded", { member, untilNs: fromNs }).at(-1)?.revision === 1;
-    return wasEmpty && logged(facts, "token-rejected", { member, fromNs }).length > 0;
-  });
+function joinedFromSnapshot(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const snapshot = onEachMember(onset, (member) =>
+    logged(facts, "snapshot-applying", ownProcess({ ...onset, member }, facts)).find(({ atNs: fromNs }) => {
+      const wasEmpty = logged(facts, "store-loaded", { member, untilNs: fromNs }).at(-1)?.revision === 1;
+      return wasEmpty && logged(facts, "token-rejected", { member, fromNs }).length > 0;
+    }),
+  );
   return (
     snapshot && circumstantial(sentence(snapshot, "applied a snapshot to its empty store, and then rejected tokens"))
   );
 }
 
-function refusedForSpace({ text }: Onset): TriggerEvidence | undefined {
-  if (!text.includes(ETCD_MESSAGES.noSpace)) return undefined;
+function refusedForSpace({ errorClass }: Onset): TriggerEvidence | undefined {
+  if (errorClass !== "no-space") return undefined;
   return direct("transactions without a put were refused for lack of space");
 }
 
-function watchDeniedForToken({ text }: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  if (!text.includes(ETCD_MESSAGES.permissionDenied)) return undefined;
+function watchDeniedForToken({ errorClass }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  if (errorClass !== "permission-denied") return undefined;
   const rejection = logged(facts, "token-rejected").at(-1);
   return rejection && circumstantial(sentence(rejection, "logged an invalid token"));
 }
 
 /** If all members have the same wrong URL for the leader, only the requests that they forward to it show that. */
-function refusedUpdateReplayed({ symptom, text, atNs }: Onset, facts: RunFacts): TriggerEvidence | undefined {
+function refusedUpdateReplayed(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
+  const { symptom, field, members = [], errorClass, atNs } = onset;
   const [refusal] = logged(facts, "peer-url-refused");
   if (refusal === undefined) return undefined;
   const replays = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs });
   const did = "replayed a MemberUpdate, after a peer URL had been refused";
-  if (symptom.kind !== "liveness") return text.includes("peer URLs of") ? shownBy(replays, did) : undefined;
+  if (symptom.kind !== "liveness") return field === "peerURLs" ? shownBy(replays, did) : undefined;
   // The wrong URL is only in the memory of the process that replayed it, and a leader forwards nothing.
-  const named = text.split(/\W+/);
   const leader = leadersOf(facts).findLast((one) => one.atNs <= atNs);
-  const timedOut = classifyError(text) === "timeout" || text.includes(DEADLINE_REASON);
-  if (leader === undefined || named.includes(leader.member) || !timedOut) return undefined;
-  const replay = replays.findLast(
-    (one) => named.includes(one.member) && one.atNs >= processStartNs(facts, one.member, atNs),
+  if (leader === undefined || members.includes(leader.member) || errorClass !== "timeout") return undefined;
+  const replay = onEachMember(onset, (member) =>
+    replays.findLast((one) => one.member === member && one.atNs >= processStartNs(facts, member, atNs)),
   );
   return replay && circumstantial(sentence(replay, did));
 }
@@ -473,9 +480,9 @@ function hashMonitorRaced({ symptom, member }: Onset, facts: RunFacts): TriggerE
 }
 
 /** The log does not say which revision was hashed, and other workloads may have had keys. */
-function emptyStoreHashed({ text }: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
+function emptyStoreHashed({ errorClass }: Onset, facts: RunFacts, all: readonly Onset[]): TriggerEvidence | undefined {
   const [mismatch] = logged(facts, "hash-mismatch");
-  if (mismatch === undefined || !text.includes(ETCD_MESSAGES.corrupt) || hasWrongState(all)) return undefined;
+  if (mismatch === undefined || errorClass !== "corrupt" || hasWrongState(all)) return undefined;
   const compaction = logged(facts, "compacted", { member: mismatch.member, untilNs: mismatch.atNs }).at(-1);
   if (facts.requests.emptiedRevision < (compaction?.revision ?? Infinity)) return undefined;
   return circumstantial(sentence(mismatch, "found different hashes, after a compaction and a delete of the last key"));

@@ -9,7 +9,7 @@ import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { AdminFailure } from "../model/admin.ts";
 import type { Standing, StatedConsequence } from "../model/consequence.ts";
-import type { FaultMetric, MembershipChange, RunEvent, Unverified } from "../model/events.ts";
+import type { FaultMetric, MembershipChange, PowerLoss, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { Fault, Plan, PlannedFault, ProxyChoice } from "../model/plan.ts";
@@ -179,6 +179,8 @@ export interface ActiveFault {
   readonly description: string;
   /** @internal What it can explain, if its members are the voters that the clients talk to. Default: every error. */
   readonly consequence?: StatedConsequence | undefined;
+  /** @internal Default: never. */
+  readonly powerLoss?: PowerLoss;
   /**
    * Verifies that the fault took effect. Resolves with null if it did, or with what was observed instead, which makes
    * the run inconclusive. `ended` aborts when the fault's time is over. It must not rely on a guarantee under test.

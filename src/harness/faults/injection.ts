@@ -220,10 +220,11 @@ export class Injection {
       this.#verified = { cause, reason: `it could not be injected: ${reason}` };
       return;
     }
-    const { members, description } = this.#effect;
+    const { members, description, powerLoss = "never" } = this.#effect;
     const consequence = this.#consequenceOf(this.#effect);
     const effects = {
       onlyDelays: kind.onlyDelays === true,
+      powerLoss,
       ...(kind.pauses && { pauses: kind.pauses }),
       ...(consequence && { consequence, placedNs: nowNs() }),
     };

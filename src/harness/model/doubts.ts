@@ -34,6 +34,8 @@ export type DoubtCause =
 
 /** A reason why something cannot pass. `text` is for display. */
 export interface Doubt {
+  /** The fault that could not be verified, if that is the doubt. */
+  readonly fault?: string;
   readonly cause: DoubtCause;
   readonly text: string;
   readonly details?: readonly string[];

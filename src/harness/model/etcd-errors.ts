@@ -11,7 +11,6 @@ export const ETCD_MESSAGES = {
   keyNotFound: "etcdserver: key not found",
   leaseNotFound: "etcdserver: requested lease not found",
   noSpace: "etcdserver: mvcc: database space exceeded",
-  corrupt: "etcdserver: corrupt cluster",
   permissionDenied: "etcdserver: permission denied",
   authFailed: "etcdserver: authentication failed, invalid user ID or password",
   noLeader: "etcdserver: no leader",
@@ -64,6 +63,8 @@ export type ErrorClass =
   | "lost-connection"
   /** Any other error with the status Unavailable. */
   | "unavailable"
+  /** The alarm CORRUPT is active. */
+  | "corrupt"
   | "other";
 
 /** The first match decides: "request timed out, possibly due to previous leader failure" is a timeout. */
@@ -102,7 +103,11 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   // A watch that the store refuses is recorded as "canceled:" with its reason, so all reasons come before this.
   ["lost-connection", /^unavailable:.*(connect|stream|transport|GOAWAY|no response)|^cancell?ed:|context canceled/],
   ["unavailable", /^unavailable:/],
+  ["corrupt", /etcdserver: corrupt cluster/],
 ];
+
+/** Stored verdicts hold these names. */
+export const ERROR_CLASSES: readonly ErrorClass[] = [...PATTERNS.map(([name]) => name), "other"];
 
 const LOST_CONTACT: readonly ErrorClass[] = ["lost-leader", "dropped-proposal", "lost-connection"];
 /** A reason that starts with the name of a gRPC status. Any other describes silence or a missing connection. */

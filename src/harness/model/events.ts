@@ -30,11 +30,6 @@ export interface Unverified {
   readonly reason: string;
 }
 
-/** How a verdict names an unverified fault. */
-export function unverifiedText(fault: string): string {
-  return `fault ${fault} could not be verified`;
-}
-
 export function whyUnverified({ fault, reason }: { readonly fault: string; readonly reason: string }): string {
   return `Fault ${fault}: ${reason}`;
 }
@@ -138,6 +133,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly onlyDelays?: boolean;
       /** Set if its kind declares `pauses`. Absent in the runs of releases up to 4da1c54c. */
       readonly pauses?: true;
+      /** Absent in the runs of releases up to 0.5.0. */
+      readonly powerLoss?: PowerLoss;
       /** What it can explain. If absent, it explains every error of every member. */
       readonly consequence?: Consequence;
       /** For a fault with a consequence: when its injection, which began at `atNs`, was complete. */
@@ -334,10 +331,9 @@ export function isBookkeeping(event: RunEvent): boolean {
   return isSliceEvent(event) || BOOKKEEPING.includes(event.kind);
 }
 
-/** How the description of an injected fault says that its members lost their unsynced data. */
-export const LOST_POWER = "lost power";
-/** How it says that this will happen at a site. The fault's `lock-sites` event then tells when it did. */
-export const LOST_POWER_AT_SITE: string = `${LOST_POWER} at`;
+/** When a fault's members lose their unsynced data. For `at-site`, its `lock-sites` event tells when they did. */
+export const POWER_LOSSES = ["never", "at-once", "at-site"] as const;
+export type PowerLoss = (typeof POWER_LOSSES)[number];
 
 /** When the fault `restore` began to take the cluster down; infinite in a run without one. */
 export function serviceLostNs(events: readonly RunEvent[]): number {

@@ -18,8 +18,14 @@ export const EXIT = {
 /** Exit code after a signal: 128 plus the signal number, as in shells. */
 export const SIGNAL_EXITS: Readonly<Record<StopSignal, number>> = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
 
+/** A program that only some plans need. Stored results hold these names. */
+export type Prerequisite = "restore-program";
+
 /** The host or the cluster lacks or forbids something. Ends any command with its message and `EXIT.environment`. */
-export class EnvironmentError extends Error {}
+export class EnvironmentError extends Error {
+  /** Set if the host lacks only this, so that other plans can still run. */
+  readonly missing?: Prerequisite;
+}
 
 /** Whether a call to the operating system failed. Every command reports that as a problem of the environment. */
 export function isSystemError(error: unknown): error is Error & { readonly syscall: string; readonly code?: string } {

@@ -6,6 +6,9 @@
 export const METADATA_SECTIONS = ["membership", "alarms", "leases", "users", "roles", "auth status"] as const;
 export type MetadataSection = (typeof METADATA_SECTIONS)[number];
 
+/** Begins the name of the entry with a member's peer URLs. Events store the names as keys, so it cannot change. */
+export const PEER_URLS_PREFIX = "peer URLs of ";
+
 /** The value of an entry that has no other. */
 export const PRESENT = "present";
 /** The value of an entry that a member does not list. */

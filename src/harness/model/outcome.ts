@@ -5,8 +5,9 @@
 
 import type { AvailabilityCoverage } from "./coverage.ts";
 import type { DoubtCause } from "./doubts.ts";
+import type { ErrorClass } from "./etcd-errors.ts";
 import type { StopSignal } from "./events.ts";
-import { EXIT, SIGNAL_EXITS } from "./exit.ts";
+import { EXIT, type Prerequisite, SIGNAL_EXITS } from "./exit.ts";
 import { distinctFailures, type Failure, isLogged } from "./failure.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
@@ -79,6 +80,10 @@ export interface Outage {
   readonly sinceNs: number;
   /** The end of the period that proves it. A shorter run might not show it. */
   readonly untilNs: number;
+  /** The members that failed to serve it. Empty if the duty is the whole cluster's. Absent up to 0.5.0. */
+  readonly members?: readonly string[] | undefined;
+  /** The class of the error that `text` quotes. Absent if there was none. */
+  readonly errorClass?: ErrorClass | undefined;
   readonly text: string;
 }
 
@@ -97,6 +102,10 @@ export type Evidence = Classification & {
   readonly failures?: readonly Failure[];
   /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */
   readonly outages?: readonly Outage[];
+  /** For the doubt about an unverified fault: its name. */
+  readonly fault?: string;
+  /** For an error of the environment: what the host lacks, if a suite can do without it. */
+  readonly missing?: Prerequisite;
   /** For a liveness failure during the load: a label of its main symptom, such as "put (api)". Only scripts read it. */
   readonly stuck?: string;
   /** For a liveness failure: the period of its main symptom, on the run's clock. Absent up to 0.3.0. */

@@ -66,6 +66,8 @@ export interface Finding {
   readonly class?: string;
   /** The kind of response that is wrong: "range", "put", "delete", "txn" or "progress notification". */
   readonly shape?: string;
+  /** Set if a member list is wrong in this field of a member. */
+  readonly field?: "peerURLs";
   /** The number of anomalies of this class. `atNs` is the time of the earliest. */
   readonly count?: number;
   /** Set if the finding describes a later anomaly, which is more convincing than the earliest: its time. */

@@ -11,7 +11,6 @@ import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../mode
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
-import { NO_RESTORE_PROGRAM } from "../targets/go-etcd-restore.ts";
 import { commandAtCommit } from "../targets/source/tested.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
@@ -245,8 +244,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
 function whyUnsupported({ entry, ended }: Job): string | undefined {
   const [first] = ended;
   if (!entry.skipsIfUnsupported || first?.exitCode !== EXIT.environment) return undefined;
-  const start = first.headline.indexOf(NO_RESTORE_PROGRAM);
-  return start < 0 ? undefined : first.headline.slice(start);
+  return first.evidence.find(({ missing }) => missing === "restore-program")?.summary;
 }
 
 /** Its command is that of the plan as it was written, which shows the target's refusal. */

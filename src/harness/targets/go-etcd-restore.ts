@@ -8,8 +8,11 @@ import { buildGoProgram, repositoryOf } from "./go-etcd-build.ts";
 import { type ResolveContext, TargetError } from "./target.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
-/** Begins every error about a missing tool, so that a suite can tell it from a build that fails to start. */
-export const NO_RESTORE_PROGRAM = "restoring a backup needs";
+
+/** A suite tells this from a build that fails to start. */
+class NoRestoreProgram extends TargetError {
+  override readonly missing = "restore-program";
+}
 
 export function restoreToolName(version: string): string {
   return version.startsWith("3.4.") ? "etcdctl" : "etcdutl";
@@ -38,7 +41,9 @@ export async function findRestoreProgram(server: string, version: string, contex
     const build = buildGoProgram({ name, module, version, main, withoutGo }, folder, context);
     await withBuildErrors(build, context.signal).catch((error: unknown) => {
       if (!(error instanceof TargetError)) throw error;
-      throw new TargetError(`${NO_RESTORE_PROGRAM} ${name} ${version} beside etcd or on the PATH: ${error.message}`);
+      throw new NoRestoreProgram(
+        `restoring a backup needs ${name} ${version} beside etcd or on the PATH: ${error.message}`,
+      );
     });
   }
   return join(folder, name);

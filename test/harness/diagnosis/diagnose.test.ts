@@ -1,11 +1,14 @@
 /** Which symptoms of a run share a cause, and what it takes to name a known bug. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { memberEntry, peerUrlsEntry } from "../../../src/harness/cluster/metadata/entries.ts";
 import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
+import type { PowerLoss } from "../../../src/harness/model/events.ts";
+import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { matchText } from "../../../src/harness/model/known-bug.ts";
 import { BUGS } from "../../../src/harness/policy/known-issues.ts";
 import { crashFrames } from "../../../src/harness/targets/crash-signature.ts";
-import { outageOf } from "../reproduce/failures.ts";
+import { failedKeepalives, unrecovered, unserved, wrongMemberList } from "./checked.ts";
 import { crash, diagnosedRun, event, found, logLine, type Part, pause, put, restart, step } from "./runs.ts";
 
 function causesOf(parts: readonly Part[], version?: string): readonly string[] {
@@ -13,7 +16,7 @@ function causesOf(parts: readonly Part[], version?: string): readonly string[] {
 }
 
 function stuck(what: string, since: number): Part {
-  return { outage: outageOf(what, undefined, since) };
+  return unrecovered(what, { since });
 }
 
 const DIVERGED = found(20, "converged/diverged members");
@@ -26,7 +29,7 @@ const COMPACTED = logLine(2, "compact tree index", { revision: 9 });
 const RESUMED = logLine(4, "resume scheduled compaction", { "scheduled-compact-revision": 9 });
 const REJECTED = put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" });
 const PROBED = { plan: { api: { permissions: "fixed" } } };
-const NOT_SERVING = { outage: outageOf("reads", "n1 served no reads") };
+const NOT_SERVING = unserved({ n1: "reads" });
 const TOKEN_REJECTED = logLine(3, "invalid auth token");
 const RECEIVED = logLine(2, "received and saved database snapshot");
 
@@ -93,10 +96,10 @@ go.etcd.io/raft/v3.(*raft).Step(0x1)
   assert.deepEqual(crashFrames("etcd-ts: oops\n    at f (node:fs:1:1)\n    at Wal.sync (/a/b.js:1:1)"), ["Wal.sync"]);
   const probe = event(9, "recovery-probed", { shapes: ["put", "range"], failures: [{ shape: "range" }] });
   assert.deepEqual(causesOf([probe, stuck("put", 1), stuck("range", 9)]), ["liveness failure of range"]);
-  assert.deepEqual(causesOf([{ outage: outageOf("lock handover") }]), ["liveness failure of lock handover"]);
+  assert.deepEqual(causesOf([unrecovered("lock handover")]), ["liveness failure of lock handover"]);
 });
 
-const NO_HANDOVER = [{ outage: outageOf("lock handover") }, event(4, "fault-healed")];
+const NO_HANDOVER = [unrecovered("lock handover"), event(4, "fault-healed")];
 
 function wrongAdminResponse(version: string, rule: string, request: string): [string, Part[], Part[]] {
   const finding = { check: "admin", rule, shape: request, text: request, atNs: 6e9, operations: [] };
@@ -112,11 +115,8 @@ function storeLoaded(at: number, revision: number, member = "n1"): Part {
   return logLine(at, "kvstore restored", { "current-rev": revision }, member);
 }
 
-function wentDown(at: number, how: string, member = "n1"): Part[] {
-  return [
-    event(at, "fault-injected", { members: [member], description: `follower ${member} ${how}` }),
-    event(at + 0.5, "member-started", { member }),
-  ];
+function wentDown(at: number, powerLoss: PowerLoss, member = "n1"): Part[] {
+  return [event(at, "fault-injected", { members: [member], powerLoss }), event(at + 0.5, "member-started", { member })];
 }
 
 function backendRace(caller: string): Part {
@@ -132,22 +132,40 @@ const CORRUPT_ALARM = [
   put(0.5, "plain", { kind: "ok", response: { revision: 2 } }),
   COMPACTED,
   logLine(5, "same compact revision then hashes must match"),
-  { outage: outageOf("put", "etcdserver: corrupt cluster") },
+  unrecovered("put", { reason: "etcdserver: corrupt cluster" }),
 ];
 const LAST_KEY_DELETED = put(1, "rewrite", { kind: "ok", response: { revision: 10 } });
 
+const REPLAYED_ON_N3 = [
+  logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" }),
+  logLine(4, "ignored already updated member", {}, "n3"),
+];
+
 test("a refused peer URL that was replayed explains forwarded lease requests, and no other outage", () => {
-  const replayed = [
-    logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" }),
-    logLine(4, "ignored already updated member", {}, "n2"),
-  ];
-  const causeOf = (what: string, text: string): string =>
-    causesOf([...replayed, { outage: outageOf(what, text) }], "3.7.5").join();
-  assert.equal(causeOf("lease-keepalive", "on n2: deadline exceeded"), "etcd refused-url");
-  assert.equal(causeOf("lease-keepalive", "on n2: no answer by the deadline"), "etcd refused-url");
-  assert.doesNotMatch(causeOf("put", "on n2: deadline exceeded"), /etcd/);
-  for (const text of ["on n3: deadline exceeded", "on n1, n2: deadline exceeded", "on n2: internal error"])
-    assert.doesNotMatch(causeOf("lease-keepalive", text), /etcd/, text);
+  const causeOf = (shape: string, members: string[], reason = DEADLINE_REASON): string =>
+    causesOf([...REPLAYED_ON_N3, unrecovered(shape, { members, reason })], "3.7.5").join();
+  assert.equal(causeOf("lease-keepalive", ["n3"]), "etcd refused-url");
+  assert.equal(causeOf("lease-keepalive", ["n3"], "unavailable: etcdserver: request timed out"), "etcd refused-url");
+  assert.doesNotMatch(causeOf("put", ["n3"]), /etcd/);
+  assert.doesNotMatch(causeOf("lease-keepalive", ["n3"], "internal: n3"), /etcd/);
+  for (const members of [["n2"], ["n1", "n3"], ["n2", "n3"]])
+    assert.doesNotMatch(causeOf("lease-keepalive", members), /etcd/, members.join());
+});
+
+test("the bug of a member that a fault has taken out does not explain an outage of the remaining quorum", () => {
+  const causeOf = (failing: string[], away: string): string =>
+    causesOf([...REPLAYED_ON_N3, failedKeepalives(failing, DEADLINE_REASON, away)], "3.7.5").join();
+  assert.equal(causeOf(["n1", "n2", "n3"], "n3"), "liveness failure of lease-keepalive");
+  assert.equal(causeOf(["n2"], "n3"), "liveness failure of lease-keepalive");
+  assert.equal(causeOf(["n3"], "n2"), "etcd refused-url");
+});
+
+test("an outage whose members or error are unknown matches no bug that needs them", () => {
+  const { outage } = unrecovered("lease-keepalive", { members: ["n3"], reason: DEADLINE_REASON });
+  for (const unknown of [{ members: undefined }, { members: [] }, { errorClass: undefined }]) {
+    const vague = { ...outage, outages: [{ ...outage.outages[0], ...unknown }] };
+    assert.doesNotMatch(causesOf([...REPLAYED_ON_N3, { outage: vague }], "3.7.5").join(), /etcd/);
+  }
 });
 
 test("a corruption alarm is no false one if the members diverged, or had keys since the compaction", () => {
@@ -165,12 +183,12 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
   12292: [
     "3.4.23",
-    [{ outage: outageOf("lease expiry") }, { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
+    [unrecovered("lease expiry"), { plan: { faults: [{ name: "f", fault: { jump: 1 } }] } }],
     [event(1, "fault-injected", { fault: "f", members: [] })],
   ],
   13172: ["3.5.4", [NOT_SERVING, storeLoaded(1, 1), SNAPSHOT], [TOKEN_REJECTED]],
-  14322: ["3.5.4", [{ outage: outageOf("watch-from-revision", "etcdserver: permission denied") }], [TOKEN_REJECTED]],
-  13435: ["3.5.6", [], [{ outage: outageOf("remove", "etcdserver: mvcc: database space exceeded") }]],
+  14322: ["3.5.4", [unrecovered("watch-from-revision", { reason: "etcdserver: permission denied" })], [TOKEN_REJECTED]],
+  13435: ["3.5.6", [], [unrecovered("remove", { reason: "etcdserver: mvcc: database space exceeded" })]],
   14370: ["3.5.4", [LOST, ...restart(3)], [{ plan: { members: 1 } }]],
   13676: ["3.5.0", [DIVERGED, ...restart(3)], [{ plan: { api: { edgeValues: true, mix: { lease: 1 } } } }]],
   14571: ["3.5.5", [found(5, "auth"), DIVERGED], [SNAPSHOT]],
@@ -219,12 +237,12 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   20716: ["3.7.5", NO_HANDOVER, abandonedWaits(129, 3)],
   13144: [
     "3.5.0",
-    [{ outage: outageOf("health endpoint") }],
+    [unrecovered("health endpoint")],
     [event(6, "health-probed", { mismatches: [{ member: "n1", reason: "RANGE ERROR:auth: user name is empty" }] })],
   ],
   20874: [
     "3.6.4",
-    [{ outage: outageOf("MemberPromote") }, event(6, "admin-unserved", { member: "n2", method: "MemberPromote" })],
+    [unrecovered("MemberPromote"), event(6, "admin-unserved", { member: "n2", method: "MemberPromote" })],
     [{ plan: { clients: { users: 1 } } }],
   ],
   21736: wrongAdminResponse("3.6.4", "Unchanged", "MemberUpdate of a learner"),
@@ -249,7 +267,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   "empty-hash": ["3.7.5", CORRUPT_ALARM, [LAST_KEY_DELETED]],
   "lost-snapshot": [
     "3.7.5",
-    [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), ...wentDown(3, "lost power")],
+    [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), ...wentDown(3, "at-once")],
     [storeLoaded(4, 5)],
   ],
   "prev-kv": [
@@ -259,7 +277,7 @@ const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly
   ],
   "refused-url": [
     "3.7.5",
-    [wrongMemberList("peer URLs of member 1"), logLine(4, "ignored already updated member")],
+    [wrongMemberList(peerUrlsEntry(1n)), logLine(4, "ignored already updated member")],
     [logLine(2, "Validation on configuration change failed", { error: "membership: peerURL exists" })],
   ],
   "late-commit": [
@@ -279,20 +297,18 @@ for (const { id } of BUGS.filter((bug) => !["13766", "19710"].includes(bug.id)))
 
 test("an outage is not 13172 on another member, on one that had data, or after a restart", () => {
   for (const parts of [
-    [{ outage: outageOf("reads", "n2 served no reads") }, storeLoaded(1, 1)],
+    [unserved({ n2: "reads" }), storeLoaded(1, 1)],
+    [unserved({ n1: "reads", n2: "reads" }), storeLoaded(1, 1)],
+    [failedKeepalives(["n2"], DEADLINE_REASON, "n1"), storeLoaded(1, 1)],
     [NOT_SERVING, storeLoaded(1, 8)],
     [NOT_SERVING, storeLoaded(1, 1), ...restart(4)],
   ])
     assert.doesNotMatch(causesOf([...parts, SNAPSHOT, TOKEN_REJECTED], "3.5.4").join(), /etcd/);
 });
 
-function wrongMemberList(text: string): Part {
-  return { finding: { check: "converged", class: "wrong member list", text, atNs: 6e9, operations: [] } };
-}
-
 test("refused-url explains only a wrong peer URL", () => {
   const [version, [, replay], trigger] = CASES["refused-url"];
-  assert.doesNotMatch(causesOf([wrongMemberList("member 1"), replay, ...trigger], version).join(), /etcd/);
+  assert.doesNotMatch(causesOf([wrongMemberList(memberEntry(1n)), replay, ...trigger], version).join(), /etcd/);
 });
 
 test("19557 explains a diverged member list only after an upgrade", () => {
@@ -336,18 +352,18 @@ test("20426 is named on the sender of a snapshot too, but only if it leads after
 
 test("a wrong state is not lost-snapshot unless a power loss alone took that member back before it", () => {
   for (const parts of [
-    [...wentDown(3, "lost power"), storeLoaded(4, 8)],
-    [...wentDown(3, "lost power"), storeLoaded(4, 5, "n2")],
-    [...wentDown(3, "lost power"), storeLoaded(4, 5), DEFRAGMENT],
-    [...wentDown(3, "killed"), ...wentDown(1, "lost power"), ...wentDown(3, "lost power", "n2"), storeLoaded(4, 5)],
-    [...wentDown(7, "lost power"), storeLoaded(8, 5)],
+    [...wentDown(3, "at-once"), storeLoaded(4, 8)],
+    [...wentDown(3, "at-once"), storeLoaded(4, 5, "n2")],
+    [...wentDown(3, "at-once"), storeLoaded(4, 5), DEFRAGMENT],
+    [...wentDown(3, "never"), ...wentDown(1, "at-once"), ...wentDown(3, "at-once", "n2"), storeLoaded(4, 5)],
+    [...wentDown(7, "at-once"), storeLoaded(8, 5)],
   ])
     assert.doesNotMatch(causesOf([LOST, SNAPSHOT, storeLoaded(2.1, 8), ...parts], "3.7.5").join(), /etcd/);
 });
 
 test("a power loss at a site counts from when the site was reached, and not at all if it never was", () => {
-  const description = "n1 lost power at visit 1 of a random site";
-  const armed = (at: number): Part => event(at, "fault-injected", { fault: "f", members: ["n1"], description });
+  const armed = (at: number): Part =>
+    event(at, "fault-injected", { fault: "f", members: ["n1"], powerLoss: "at-site" });
   const reached = (fault: string): Part => event(3, "lock-sites", { fault, sites: ["after rename snap.Save:1"] });
   const undone = [LOST, DIVERGED, SNAPSHOT, storeLoaded(2.1, 8), event(3.5, "member-started"), storeLoaded(4, 5)];
   assert.deepEqual(causesOf([armed(1), reached("f"), ...undone], "3.7.5"), ["etcd lost-snapshot"]);

@@ -4,7 +4,6 @@ import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
-import { NO_RESTORE_PROGRAM } from "../../../src/harness/targets/go-etcd-restore.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
@@ -78,14 +77,14 @@ test("a fault that the build cannot take skips an entry by name, but only with s
   assert.equal((await load(true, { target: ["ts"] })).entries[1].whyUnfit, undefined);
   await assert.rejects(load(false, { refusesImpossible: true }), /has no program that restores/);
 
-  const statusAfter = async (skip: boolean, headline: string) => {
-    const script = (run: string) => (run.startsWith("restore") ? { exitCode: 69, headline } : {});
+  const statusAfter = async (skip: boolean, missing?: string) => {
+    const evidence = [{ subject: "run", kind: "environment", summary: "no tool", missing }];
+    const script = (run: string) => (run.startsWith("restore") ? { exitCode: 69, evidence } : {});
     return (await fakeSuiteRunner(t).run(await load(skip, { target: ["etcd"] }), script)).outcome.status;
   };
-  const noTool = `faultline: ${NO_RESTORE_PROGRAM} etcdutl 3.8.0`;
-  assert.equal(await statusAfter(true, noTool), "PASS");
-  assert.equal(await statusAfter(false, noTool), "INCONCLUSIVE");
-  assert.equal(await statusAfter(true, "faultline: n1 did not start"), "INCONCLUSIVE");
+  assert.equal(await statusAfter(true, "restore-program"), "PASS");
+  assert.equal(await statusAfter(false, "restore-program"), "INCONCLUSIVE");
+  assert.equal(await statusAfter(true), "INCONCLUSIVE");
 });
 
 test("an optional entry that a signal prevented is not waived", async (t) => {

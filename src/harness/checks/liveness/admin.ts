@@ -1,6 +1,7 @@
 /** Reports the administrative requests that a member did not serve, although it served writes, and corrupt backups. */
 import { ADMIN_ATTEMPTS, adminFailureText, STORE_SCANS } from "../../model/admin.ts";
 import { explainsNothing } from "../../model/consequence.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type FaultSpan, faultSpans } from "../../model/fault-spans.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -30,7 +31,9 @@ export function checkAdminRequests(
     );
     const other = others.find((span) => mayExplain(span, event, events));
     const excuse = isScan && event.isError !== true && stalls.explainsWait(wait) ? stalls.excuse : null;
-    const stuck = [{ what: event.method, sinceNs: wait.startNs }];
+    const stuck = [
+      { what: event.method, sinceNs: wait.startNs, members: [event.member], errorClass: classifyError(event.reason) },
+    ];
     if (other !== undefined) notes.push(evidence("warning", `Possibly because of ${other.name}, ${text}`));
     else found.push({ ...failure(stuck, [text], excuse, wait), stuck: event.method });
   }
@@ -40,8 +43,9 @@ export function checkAdminRequests(
 function corruptBackup(event: Extract<RunEvent, { kind: "backup-corrupt" }>): Evidence {
   const { atNs } = event;
   const stuck = "Snapshot";
+  const outage = { what: stuck, sinceNs: atNs, members: [event.member] };
   return {
-    ...failure([{ what: stuck, sinceNs: atNs }], [adminFailureText(event)], null, { startNs: atNs, endNs: atNs }),
+    ...failure([outage], [adminFailureText(event)], null, { startNs: atNs, endNs: atNs }),
     stuck,
   };
 }

@@ -4,7 +4,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { MIX, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
-import { isRefusal } from "../../model/etcd-errors.ts";
+import { classifyError, isRefusal } from "../../model/etcd-errors.ts";
 import { stuckOfLabel } from "../../model/failure.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence, Outage } from "../../model/outcome.ts";
@@ -42,7 +42,7 @@ interface Excess {
   /** Absent in the state that an earlier release carried between epochs. */
   readonly span?: Span;
   /** What it shows to be stuck. Absent in that state too. */
-  readonly stuck?: readonly Pick<Outage, "what" | "sinceNs">[];
+  readonly stuck?: readonly Pick<Outage, "what" | "sinceNs" | "members" | "errorClass">[];
   readonly text: string;
   /** What follows `text` if this is the main symptom. */
   readonly remark: string;
@@ -140,6 +140,7 @@ function* excessesIn(
       // A threshold bounds the errors of a whole interval, and lets one window have them all.
       if (isWindow && limit > ERROR_RATE_MAX) continue;
       const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
+      const facts = { sinceNs: rate.sinceNs, members: failingMembers(rate), errorClass: classifyError(rate.reason) };
       yield {
         subject: `${gap.startNs} ${shapeLabel(rate)} ${rate.member}`,
         shape: shapeLabel(rate),
@@ -148,7 +149,7 @@ function* excessesIn(
         isExcused: !isOverLimit(rate, allowances, rate.errors - explained),
         share,
         span: { startNs: rate.startNs, endNs: rate.endNs },
-        stuck: stuckIn(rate, rates).map((what) => ({ what, sinceNs: rate.sinceNs })),
+        stuck: stuckIn(rate, rates).map((what) => ({ what, ...facts })),
         text: rateText(rate, limit, disruptions),
         remark: saturationText(rate, cpuSaturation),
       };
@@ -158,6 +159,11 @@ function* excessesIn(
   for (const rates of windowRates(gap, OUTAGE_STEPS, epoch)) yield* among(rates, true, WAIVER_LIMITS.hangingShare);
   if (gap.interval.phase.durationMs <= LONG_PHASE_MS) return;
   for (const rates of windowRates(gap, WINDOW_STEPS, epoch)) yield* among(rates, true);
+}
+
+/** The members that had more than stray errors of this shape at the time. */
+function failingMembers({ shares }: ErrorRate): readonly string[] {
+  return shares.flatMap(({ member, share }) => (share > ERROR_RATE_MAX ? member : [])).sort();
 }
 
 function outagesOf({ isExcused, stuck, shape, span = { startNs: 0, endNs: 0 }, text }: Excess): Outage[] {

@@ -18,6 +18,8 @@ const QUEUED_MIN = 10;
 export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"> {
   /** Null for the requests to all members together. */
   readonly member: string | null;
+  /** The share of errors of each member that was sent this shape in this period, whatever `member` is. */
+  readonly shares: readonly { readonly member: string; readonly share: number }[];
   readonly interval: Interval;
   readonly requests: number;
   /** Number of errors, excluding expected ones and those from deliberate overload. */
@@ -82,17 +84,20 @@ function ratesOf(
       interval.phase,
       workload === MIX ? mix.filter((batch) => batch.shape === shape) : mix,
     );
-    const rate = (member: string | null, own: readonly Batch[]): ErrorRate => ({
+    const rate = (own: readonly Batch[]): Omit<ErrorRate, "member" | "shares"> => ({
       interval,
       startNs,
       endNs,
       workload,
       shape,
-      member,
       ...totalOf(own, isOverload),
     });
-    const byMember = [...groupBy(all, ({ member }) => member)];
-    return [rate(null, all), ...(byMember.length < 2 ? [] : byMember.map(([member, own]) => rate(member, own)))];
+    const byMember = [...groupBy(all, ({ member }) => member)].map(([member, own]) => ({ ...rate(own), member }));
+    const shares = byMember.map(({ member, errors, requests }) => ({ member, share: errors / requests }));
+    return [{ ...rate(all), member: null }, ...(byMember.length < 2 ? [] : byMember)].map((one) => ({
+      ...one,
+      shares,
+    }));
   });
 }
 

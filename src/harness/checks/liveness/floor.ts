@@ -257,7 +257,8 @@ export function checkFloor({ belowFloor }: FloorState, recoveryNs: number, stall
   const verdict = verdictOf(worst, recoveryNs);
   if (verdict === "too-few-writes")
     return [doubt("unresponsive", `Liveness is inconclusive with fewer than ${ERRORS_MIN} writes: ${missText(worst)}`)];
-  const stuck = [{ what: ALL_WRITES, sinceNs: worst.startNs }];
+  const { startNs: sinceNs, members, reason } = worst;
+  const stuck = [{ what: ALL_WRITES, sinceNs, members, errorClass: classifyError(reason) }];
   const excuse = verdict === "stalled" ? stalls.excuse : null;
   return [{ ...failure(stuck, belowFloor.long.map(missText), excuse, worst), stuck: ALL_WRITES }];
 }

@@ -1,4 +1,6 @@
 /** Checks that the members' health endpoints agreed with their linearizable reads after the load. */
+
+import { classifyError } from "../../model/etcd-errors.ts";
 import type { HealthExcuse, HealthMismatch, RunEvent } from "../../model/events.ts";
 import { HEALTH_ENDPOINT } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -25,7 +27,8 @@ export function checkHealth(
   if (probe === undefined || probe.mismatches.length === 0) return [];
   const wait = { startNs: probe.startNs, endNs: probe.atNs };
   const mismatches = probe.mismatches.filter(({ isAlarmUnknown }) => isAlarmUnknown !== true);
-  if (mismatches.length === 0) {
+  const [first] = mismatches;
+  if (first === undefined) {
     const members = probe.mismatches.map(({ member }) => member).join(", ");
     const fact = `the health endpoint of ${members} failed, and the alarms that may explain it could not be listed`;
     return [doubt("missing-data", `Liveness is inconclusive: ${fact}`)];
@@ -33,7 +36,9 @@ export function checkHealth(
   const symptoms = mismatches.map((mismatch) => symptomOf(mismatch, seconds(wait.endNs - wait.startNs)));
   const isStalled = mismatches.every(({ hasTimedOut }) => hasTimedOut) && stalls.explainsWait(wait);
   const excuse = unhealedExcuse(disruptions) ?? (isStalled ? stalls.excuse : null);
-  return [failure([{ what: HEALTH_ENDPOINT, sinceNs: wait.startNs }], symptoms, excuse, wait)];
+  const members = [...new Set(mismatches.map(({ member }) => member))];
+  const stuck = { what: HEALTH_ENDPOINT, sinceNs: wait.startNs, members, errorClass: classifyError(first.reason) };
+  return [failure([stuck], symptoms, excuse, wait)];
 }
 
 /** A note on the members whose endpoint was not held to their reads. */

@@ -115,10 +115,10 @@ export function checkLiveness(
   const { noSpaceErrors = 0, startNs: probedNs = 0 } = events.find((event) => event.kind === "recovery-probed") ?? {};
   const noSpace = `${plural(noSpaceErrors, "write")} of the recovery probe failed for lack of space`;
   const inProbe = checkRecovery("recovery-probed", run, disruptions, stallsOf(options));
-  if (noSpaceErrors > 0 && !options.hasQuota)
-    inProbe.push(
-      failure([{ what: "writes", sinceNs: probedNs }], [`${noSpace}, although the store is far below its quota`], null),
-    );
+  if (noSpaceErrors > 0 && !options.hasQuota) {
+    const stuck = { what: "writes", sinceNs: probedNs, members: [], errorClass: "no-space" } as const;
+    inProbe.push(failure([stuck], [`${noSpace}, although the store is far below its quota`], null));
+  }
   const admin = checkAdminRequests(events, stalls);
   const found = [
     ...checkRecovery("converged", run, disruptions, stallsOf(options)),

@@ -3,12 +3,12 @@ import { groupBy } from "../../../base/group-by.ts";
 import { mostFrequent } from "../../../base/most-frequent.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { RecoveryFailure } from "../../model/account.ts";
-import { isLeaseNotFound, isRefusal, isRefusalMessage } from "../../model/etcd-errors.ts";
+import { classifyError, isLeaseNotFound, isRefusal, isRefusalMessage } from "../../model/etcd-errors.ts";
 import { type RunEvent, wasCutShort } from "../../model/events.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
 import { faultSpans } from "../../model/fault-spans.ts";
 import { finalMembers } from "../../model/membership.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import type { Evidence, Outage } from "../../model/outcome.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import type { Disruptions } from "./disruptions.ts";
 import type { LivenessHistory } from "./overdue.ts";
@@ -36,7 +36,8 @@ export function checkRecovery(
       const unserved = unservedAfterLoad(run, event, disruptions);
       if (unserved === null) return [];
       const wait = { startNs: atNs - waitedNs, endNs: atNs };
-      const stuck = unserved.stuck.map((what) => ({ what, sinceNs: wait.startNs }));
+      const errorClass = event.frequentReason === undefined ? undefined : classifyError(event.frequentReason);
+      const stuck = unserved.stuck.map((one) => ({ ...one, sinceNs: wait.startNs, errorClass }));
       const wasRefused = event.wasRefused ?? isRefusalMessage(event.frequentReason ?? "");
       const isStalled = !wasRefused && stalls.explainsWait(wait);
       const excused = excuse(isStalled, progressing);
@@ -47,11 +48,12 @@ export function checkRecovery(
     const { startNs, atNs: endNs } = event;
     const failures = event.failures.filter(({ member }) => !disruptions.lostNs.has(member));
     const outages = [...groupBy(failures, ({ shape }) => shape)].map(([shape, own]) => {
-      const members = [...new Set(own.map(({ member }) => member))].sort().join(", ");
+      const members = [...new Set(own.map(({ member }) => member))].sort();
+      const { label, reason } = mainError(own);
       const keys = own[0]?.key === undefined ? "" : ` of the load's keys, such as ${oneLine(own[0].key)},`;
-      const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members}`;
-      const text = `${what} in ${seconds(endNs - startNs)} of probing after the load; ${errorText(own)}`;
-      return { what: stuckOfShape(shape), sinceNs: startNs, text };
+      const what = `${shape}${keys} ${hadFaults ? "did not recover" : "failed"} on ${members.join(", ")}`;
+      const text = `${what} in ${seconds(endNs - startNs)} of probing after the load; ${label}: ${oneLine(reason)}`;
+      return { what: stuckOfShape(shape), sinceNs: startNs, members, errorClass: classifyError(reason), text };
     });
     const symptoms = outages.map(({ text }) => text);
     const isStalled = failures.every((failed) => isStalledProbe(failed, event, stalls));
@@ -75,11 +77,11 @@ function whyNotRestored({ header, events }: LivenessHistory): string | null {
   return failures.find(({ fault }) => fault === restore?.name)?.reason ?? null;
 }
 
-function errorText(failures: readonly RecoveryFailure[]): string {
+function mainError(failures: readonly RecoveryFailure[]): { readonly label: string; readonly reason: string } {
   const frequent = mostFrequent(failures.flatMap(({ frequentReason }) => frequentReason ?? []));
   return frequent === undefined
-    ? `last error: ${oneLine(failures[0]?.reason ?? "")}`
-    : `most frequent error: ${oneLine(frequent)}`;
+    ? { label: "last error", reason: failures[0]?.reason ?? "" }
+    : { label: "most frequent error", reason: frequent };
 }
 
 type Probed = Extract<RunEvent, { kind: "recovery-probed" }>;
@@ -109,7 +111,7 @@ function unservedAfterLoad(
   { header, events }: LivenessHistory,
   final: Converged,
   { lostNs }: Disruptions,
-): { readonly text: string; readonly stuck: readonly string[] } | null {
+): { readonly text: string; readonly stuck: readonly Pick<Outage, "what" | "members">[] } | null {
   const members = finalMembers(header.members, events);
   const exempt = exemptMembers(events, members);
   const expected = members.filter((member) => !exempt.includes(member) && !lostNs.has(member));
@@ -117,17 +119,16 @@ function unservedAfterLoad(
     expected.includes(member),
   );
   if (unserved.length === 0) return null;
-  const text = (["reads", "writes"] as const)
-    .map((what) => [unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])), what] as const)
-    .flatMap(([members, what]) => (members.length === 0 ? [] : [`${members.join(", ")} served no ${what}`]))
-    .join(", and ");
+  const lacks = (["reads", "writes"] as const)
+    .map((what) => ({ what, members: unserved.flatMap(([member, lack]) => (lack === what ? [member] : [])) }))
+    .filter(({ members }) => members.length > 0);
+  const text = lacks.map(({ what, members }) => `${members.join(", ")} served no ${what}`).join(", and ");
   const { waitedNs = 0, frequentReason } = final;
   const error = frequentReason === undefined ? "" : `; most frequent error: ${oneLine(frequentReason)}`;
-  const lacks = unserved.map(([, lack]) => lack).sort();
-  const isEveryWrite = lacks.filter((lack) => lack === "writes").length === expected.length;
+  const isEveryWrite = lacks.some(({ what, members }) => what === "writes" && members.length === expected.length);
   return {
     text: `${text} ${waitedNs > 0 ? `within ${seconds(waitedNs)} ` : ""}after the load${error}`,
-    stuck: isEveryWrite ? [ALL_WRITES] : lacks,
+    stuck: isEveryWrite ? [{ what: ALL_WRITES, members: expected }] : lacks,
   };
 }
 

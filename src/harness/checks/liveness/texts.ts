@@ -48,12 +48,16 @@ export function failure(
   };
   if (excuse !== null) return waive(excuse.waiver, found);
   assert(stuck.length > 0, "a liveness failure names what was stuck");
-  const outages = stuck.map(({ what, sinceNs, untilNs = span?.endNs ?? sinceNs, text = main }) => ({
-    what,
-    sinceNs,
-    untilNs,
-    text,
-  }));
+  const outages = stuck.map(
+    ({ what, sinceNs, members, errorClass, untilNs = span?.endNs ?? sinceNs, text = main }) => ({
+      what,
+      sinceNs,
+      untilNs,
+      ...(members && { members }),
+      ...(errorClass && { errorClass }),
+      text,
+    }),
+  );
   return { ...found, outages: earliestOfEach(outages) };
 }
 

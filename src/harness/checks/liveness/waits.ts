@@ -5,7 +5,7 @@ import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS } from "../../model/failure.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
-import type { Evidence } from "../../model/outcome.ts";
+import type { Evidence, Outage } from "../../model/outcome.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import type { MemberClocks } from "../member-clocks.ts";
 import { type Disruptions, excusedMembers } from "./disruptions.ts";
@@ -96,9 +96,7 @@ export function evaluateWaits(
     .sort((a, b) => Number(b.fails) - Number(a.fails) || Number(!a.part) - Number(!b.part) || a.dueNs - b.dueNs);
   const symptoms = evaluated.flatMap(({ part }) => part ?? []).map((part) => textOf(part, health));
   const [first] = evaluated;
-  const outages = evaluated.flatMap(({ part, dueNs, fails }) =>
-    part && fails ? { what: part.duty, sinceNs: dueNs, untilNs: part.endNs, text: textOf(part, health) } : [],
-  );
+  const outages = evaluated.flatMap(({ part, dueNs, fails }) => (part && fails ? outageOf(part, dueNs, health) : []));
   // A thousand late leases must not displace the only late handover.
   const firstOfDuty = [...groupBy(evaluated, ({ wait }) => wait.duty).values()].map(([earliest]) => earliest);
   const kept = evaluated.filter((one, i) => i < KEPT_MAX || firstOfDuty.includes(one));
@@ -114,6 +112,11 @@ export function evaluateWaits(
       .map((part) => textOf(part, health)),
     kept: [...kept.map(({ wait }) => wait), ...waits.filter(({ endNs }) => endNs >= settledNs)],
   };
+}
+
+function outageOf(wait: Wait, dueNs: number, health: Health): Outage {
+  const members = wait.member === undefined ? [] : [wait.member];
+  return { what: wait.duty, sinceNs: dueNs, untilNs: wait.endNs, members, text: textOf(wait, health) };
 }
 
 function textOf({ startNs, endNs, limitNs, what }: Wait, { disruptions }: Health): string {

@@ -3,6 +3,7 @@
 import { hex } from "../../../base/ids.ts";
 import { type Permission, PermissionType } from "../../../proto/gen/authpb.ts";
 import { type AlarmMember, AlarmType, type Member } from "../../../proto/gen/etcdserverpb.ts";
+import { PEER_URLS_PREFIX } from "../../model/metadata.ts";
 
 export const MEMBER_COUNT = "number of members";
 export const AUTHENTICATION = "authentication";
@@ -19,7 +20,7 @@ export function memberValue({ isLearner }: Pick<Member, "isLearner">): string {
 }
 
 export function peerUrlsEntry(id: bigint): string {
-  return `peer URLs of ${memberEntry(id)}`;
+  return PEER_URLS_PREFIX + memberEntry(id);
 }
 
 export function urlsValue(urls: readonly string[]): string {

@@ -1,7 +1,6 @@
 /** The fault `power-loss`: kills members and discards what their file systems had not synced. */
 
 import type { ClusterBuilds } from "../../cluster/cluster.ts";
-import { LOST_POWER } from "../../model/events.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { validateMember } from "../members/choose.ts";
@@ -28,7 +27,7 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
   validate: validateMember,
   async inject(settings, context) {
     let noData: Error | null = null;
-    const fault = await takeDown(settings, LOST_POWER, context, async (members) => {
+    const fault = await takeDown(settings, "lost power", context, async (members) => {
       noData = await whyNoData(context.cluster, members);
       const bytes = await context.cluster.disks.cutPower(members);
       if (bytes !== null) context.metric({ name: "lost", value: bytes, unit: "bytes" });
@@ -38,7 +37,7 @@ export const POWER_LOSS: BuiltInFault<TakeDownSettings> = {
       if (seen === null && noData !== null) throw noData;
       return seen;
     };
-    return { ...fault, verifyAtEnd };
+    return { ...fault, powerLoss: "at-once", verifyAtEnd };
   },
 };
 

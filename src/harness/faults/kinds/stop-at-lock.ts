@@ -4,7 +4,6 @@ import { assert } from "../../../base/assert.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import type { SiteRule, SiteSelection, SiteStop } from "../../cluster/instruments.ts";
-import { LOST_POWER_AT_SITE } from "../../model/events.ts";
 import { type Fault, MEMBER_ROLES, type MemberChoice } from "../../model/plan.ts";
 import type { Draw } from "../../plan/ranges.ts";
 import { EXPLAINS } from "../explanations.ts";
@@ -177,7 +176,7 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
     return rule.hasFired();
   };
   const where = `visit ${visit} of ${site === undefined ? "a random site" : abridged(site)}`;
-  const killed = `${who} ${powerLoss ? LOST_POWER_AT_SITE : "is killed at"}`;
+  const killed = `${who} ${powerLoss ? "lost power at" : "is killed at"}`;
   const what = stop === "process" ? killed : `a goroutine of ${who} is paused at`;
   return {
     members,
@@ -186,6 +185,7 @@ async function stopAtLock(stop: SiteStop, fault: Settings, context: FaultContext
       ...((stop === "process" || restart) && { members }),
       ...(stop === "goroutine" && { impaired: members }),
     },
+    powerLoss: stop === "process" && powerLoss ? "at-site" : "never",
     description: `${what} ${where}${restart ? ", after a restart" : ""}`,
     async sustain(ended) {
       await pollUntil(selectUntilStopped, { ...POLLING, signal: ended });

@@ -1,5 +1,5 @@
 /** What needs attention in a trial: its failures, and the ways in which it proves too little. */
-import { type Unverified, unverifiedText } from "../../model/events.ts";
+import type { Unverified } from "../../model/events.ts";
 import { type Failure, failureKey, failureName, failureText } from "../../model/failure.ts";
 import { failuresIn } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -36,9 +36,7 @@ export function failuresOf(
   unverified: readonly (Unverified & { readonly fault: string })[] = [],
 ): readonly Failure[] {
   const stalls = outcome.reasons.filter(({ cause }) => cause === "host-stall");
-  const unexcused = unverified.filter(
-    ({ fault }) => !stalls.some(({ summary }) => summary.includes(unverifiedText(fault))),
-  );
+  const unexcused = unverified.filter(({ fault }) => !stalls.some((stall) => stall.fault === fault));
   const timeouts = (["restart-timeout", "membership-timeout"] as const)
     .filter((cause) => unexcused.some((fault) => fault.cause === cause))
     .map((cause): Failure => ({ kind: "liveness", cause }));

@@ -5,8 +5,7 @@ import type { AppRecord } from "../../apps/model/checks.ts";
 import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { ADMIN_RULES } from "../../model/admin.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS, LINK_EFFECTS, STANDINGS } from "../../model/consequence.ts";
-import type { FaultMetric } from "../../model/events.ts";
-import { AUDIT_PARTS, STOP_CAUSES } from "../../model/events.ts";
+import { AUDIT_PARTS, type FaultMetric, POWER_LOSSES, STOP_CAUSES } from "../../model/events.ts";
 import { METADATA_SECTIONS } from "../../model/metadata.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
@@ -66,6 +65,7 @@ export const EVENT: Format<StoredEvent> = format(
       description: text,
       onlyDelays: z.boolean().optional(),
       pauses: z.literal(true).optional(),
+      powerLoss: z.enum(POWER_LOSSES).optional(),
       consequence: consequence.optional(),
       placedNs: number.optional(),
     }),

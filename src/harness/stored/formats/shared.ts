@@ -3,6 +3,7 @@ import { z } from "zod";
 import { API_ROWS } from "../../model/api-rows.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
+import { ERROR_CLASSES } from "../../model/etcd-errors.ts";
 import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome.ts";
@@ -64,6 +65,14 @@ const coverage = z.object({
   excusedBy: z.object({ fault: text, otherFaults: number, isFloorChecked: z.boolean() }).optional(),
   lacksPromise: z.literal(true).optional(),
 });
+const outage = z.object({
+  what: text,
+  sinceNs: number,
+  untilNs: number,
+  members: texts.optional(),
+  errorClass: z.enum(ERROR_CLASSES).optional(),
+  text,
+});
 const evidence = z.object({
   subject: text,
   source: source.optional(),
@@ -71,7 +80,9 @@ const evidence = z.object({
   details: texts.optional(),
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
-  outages: z.array(z.object({ what: text, sinceNs: number, untilNs: number, text })).optional(),
+  outages: z.array(outage).optional(),
+  fault: text.optional(),
+  missing: z.literal("restore-program").optional(),
   stuck: text.optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),

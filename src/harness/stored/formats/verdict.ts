@@ -38,6 +38,7 @@ const finding = z.object({
   rule: text.optional(),
   class: text.optional(),
   shape: text.optional(),
+  field: z.literal("peerURLs").optional(),
   count: number.optional(),
   shownNs: number.nullish(),
   byMember: z.record(text, number).optional(),

@@ -1,6 +1,6 @@
 /**
- * Derives typed causes for the files of release 4da1c54c and earlier, which hold them only as text. No other code reads
- * a cause from faultline's own sentences. The patterns are those releases' wording, and do not follow today's.
+ * Derives typed causes for the files of release 4da1c54c and earlier, which hold them only as text. The patterns are
+ * those releases' wording, and do not follow today's.
  */
 
 import type { DoubtCause } from "../../model/doubts.ts";
@@ -20,6 +20,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { violationsAndCrashes, withFailures, withRules } from "../../policy/identify.ts";
+import { withEvidenceFacts, withPowerLoss, withVerdictFacts } from "./facts.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
@@ -59,7 +60,8 @@ const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
 
 export function typedVerdict(verdict: StoredVerdict): Verdict {
   const outcome = mapEvidence(verdict.outcome ?? outcomeOfExitCode(verdict), typedEvidence);
-  return { ...verdict, outcome: withFailures(outcome, verdict), checks: verdict.checks.map(typedCheck) };
+  const checks = verdict.checks.map(typedCheck);
+  return withVerdictFacts({ ...verdict, outcome: withFailures(outcome, verdict), checks });
 }
 
 /** The exit code is the only evidence, so it carries all of the run's failures. */
@@ -85,7 +87,7 @@ export function evidenceOfExitCode({
 
 /** The evidence of one run, with the source that its subject names and, for a doubt, its cause. */
 export function typedEvidence(evidence: Evidence): Evidence {
-  return withCause(withSource(evidence));
+  return withEvidenceFacts(withCause(withSource(evidence)));
 }
 
 /** A suite run with the causes of its doubts. */
@@ -122,6 +124,7 @@ function typedCheck(result: CheckResult): CheckResult {
 
 export function typedEvent(event: StoredEvent): RunEvent {
   if (event.kind === "note") return { ...event, text: textOf(event.text) };
+  if (event.kind === "fault-injected") return withPowerLoss(event);
   if (event.kind === "fault-measured")
     return { ...event, figures: event.figures.map((metric) => ({ ...metric, value: Number(textOf(metric.value)) })) };
   if (event.kind !== "fault-unproven") return event;

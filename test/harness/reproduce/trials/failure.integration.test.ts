@@ -104,13 +104,8 @@ test("a member that never serves again is a failure; faults that interfere with 
 });
 
 test("a stalled host excuses the timeout of that fault alone, whatever became of the others", () => {
-  const doubt = (cause: string, fault: string) => ({
-    kind: "inconclusive",
-    source: { type: "run" },
-    cause,
-    summary: `Inconclusive: fault ${fault} could not be verified`,
-  });
-  const verdict = { outcome: { reasons: [doubt("host-stall", "grow-2"), doubt("fault-unverified", "grow")] } };
+  const doubt = (cause: string, fault: string) => ({ cause, fault, text: "" });
+  const verdict = verdictOf({ doubts: [doubt("host-stall", "grow-2"), doubt("fault-unverified", "grow")] });
   assert.equal(failuresOf(verdict, [{ fault: "grow-2", cause: "restart-timeout" }]).length, 0);
   assert.equal(failuresOf(verdict, [{ fault: "grow", cause: "restart-timeout" }]).length, 1);
 });
