@@ -18,18 +18,27 @@ export interface PeerRules {
 }
 
 /**
- * Why a `certificate` (with its issuers) that OpenSSL has verified against `anchors` is rejected; null when it is
- * accepted.
+ * Whether the rules read a certificate's issuers. Node decodes the verified chain a second time to supply them, which
+ * takes over a tenth of a handshake's CPU time.
+ */
+export function needsIssuers(rules: PeerRules): boolean {
+  return rules.revoked !== undefined;
+}
+
+/**
+ * Why a `certificate` that OpenSSL has verified against `anchors` is rejected; null when it is accepted. It comes with
+ * its issuers if `needsIssuers` says so.
  */
 export function whyRejected(
-  certificate: tls.DetailedPeerCertificate,
+  certificate: tls.PeerCertificate,
   anchors: readonly X509Certificate[],
   { allowedNames = [], allowedHosts = [], revoked }: PeerRules,
 ): string | null {
   try {
     if (revoked !== undefined) {
       const list = revoked();
-      const serial = serialsOf(certificate, anchors).find((candidate) => list.has(candidate));
+      const serials = serialsOf(certificate as tls.DetailedPeerCertificate, anchors);
+      const serial = serials.find((candidate) => list.has(candidate));
       if (serial !== undefined) return `the certificate with the serial number ${serial} was revoked`;
     }
     if (allowedNames.length === 0 && allowedHosts.length === 0) return null;

@@ -4,7 +4,7 @@ import net from "node:net";
 import tls from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../streams.ts";
-import { commonNameOf, handshakeError, type PeerRules, whyRejected } from "./peer-certificates.ts";
+import { commonNameOf, handshakeError, needsIssuers, type PeerRules, whyRejected } from "./peer-certificates.ts";
 import { trustOnly } from "./pem.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import {
@@ -70,7 +70,7 @@ export interface TlsNetwork extends StreamNetwork {
 }
 
 /** Why a verified certificate is rejected; null when it is accepted. */
-type Check = (certificate: tls.DetailedPeerCertificate) => string | null;
+type Check = (certificate: tls.PeerCertificate) => string | null;
 
 interface Listening extends TlsOptions {
   /** Installs the current secrets in the server. */
@@ -132,7 +132,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         checkServerIdentity(host, certificate) {
           const mismatch = tls.checkServerIdentity(host, certificate);
           if (mismatch !== undefined || options.verifyServer === false) return mismatch;
-          const reason = check(certificate as tls.DetailedPeerCertificate);
+          const reason = check(certificate);
           if (reason === null) return undefined;
           const error = new Error(reason);
           options.serverRejected?.(remote, error);
@@ -140,6 +140,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         },
         ...DIALLING,
       });
+      if (!needsIssuers(options)) omitIssuers(socket);
       configureDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
       return new SocketStream(socket, remote, "secureConnect");
     },
@@ -263,7 +264,7 @@ async function authenticate(
   options: Listening,
 ): Promise<readonly [reason: string | null, commonName?: string | undefined]> {
   if (!options.requireClientCert) return [null];
-  const certificate = socket.getPeerCertificate(true);
+  const certificate = socket.getPeerCertificate(needsIssuers(options));
   if (certificate?.raw === undefined) return ["the client presented no certificate"];
   const reason = options.check(certificate);
   // As in etcd, a certificate without a common name still authenticates, with an empty user name.
@@ -293,6 +294,11 @@ function peekFirstByte(socket: net.Socket, timeoutMs: number, onByte: (first: nu
     onByte(bytes[0] as number);
     if (bytes[0] !== HANDSHAKE_RECORD) socket.resume();
   });
+}
+
+/** Node asks a dialled socket for the whole chain to pass to `checkServerIdentity`, and has no option against that. */
+function omitIssuers(socket: tls.TLSSocket): void {
+  Object.assign(socket, { getPeerCertificate: socket.getPeerCertificate.bind(socket, false) });
 }
 
 /** Sets the TCP options that `tls.connect` does not take, and a handshake timeout, which Node has only for servers. */
