@@ -41,6 +41,14 @@ import {
 /** A histogram is exact to 0.4 %, and each member gets a request every 10 ms. */
 const TOLERANCE = 0.01;
 
+// A scenario is simulated once, however many measures it serves.
+const LEAKING = leaking();
+const N2_REFUSES = refusing("n2");
+const N3_REFUSES = refusing("n3");
+const WARMING_UP = warmingUp(0.4);
+const READS_UNTOUCHED = { reads: "untouched" };
+const READS_WRITTEN = { reads: "written" };
+
 type Case = readonly [scenario: Scenario, truths: Readonly<Record<string, number>>];
 
 const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
@@ -50,7 +58,7 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   ],
   errors: [
     [
-      refusing("n3"),
+      N3_REFUSES,
       { "put.cut.errors": 1 / 3, "put@n3.cut.errors": 1, "put@east.cut.errors": 0.5, "put@west.cut.errors": 0 },
     ],
   ],
@@ -69,42 +77,39 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   ],
   outage: [
     [FROZEN, { "put.cut.outage": 5 * SECOND }],
-    [refusing("n2"), { "put.cut.outage": (2 * SECOND) / RATE, "put@west.cut.outage": 7 * SECOND }],
-    [refusing("n3"), { "request@n3.run.outage": 7 * SECOND, "put@east.cut.outage": 10 * MS }],
+    [N2_REFUSES, { "put.cut.outage": (2 * SECOND) / RATE, "put@west.cut.outage": 7 * SECOND }],
+    [N3_REFUSES, { "request@n3.run.outage": 7 * SECOND, "put@east.cut.outage": 10 * MS }],
   ],
   staleness: [
-    [
-      { reads: "untouched" },
-      { "get-serializable.cut.staleness": 5 * SECOND, "get-serializable@east.cut.staleness": 0 },
-    ],
+    [READS_UNTOUCHED, { "get-serializable.cut.staleness": 5 * SECOND, "get-serializable@east.cut.staleness": 0 }],
   ],
   outdated: [
-    [{ reads: "untouched" }, { "get-serializable.cut.outdated": 0 }],
-    [{ reads: "written" }, { "get-serializable.cut.outdated": 1 / 3, "get-serializable@west.cut.outdated": 1 }],
+    [READS_UNTOUCHED, { "get-serializable.cut.outdated": 0 }],
+    [READS_WRITTEN, { "get-serializable.cut.outdated": 1 / 3, "get-serializable@west.cut.outdated": 1 }],
   ],
   age: [
-    [{ reads: "untouched" }, { "get-serializable.cut.age": 0 }],
-    [{ reads: "written" }, { "get-serializable.cut.age": 5 * SECOND, "get-serializable@n1.cut.age": 0 }],
+    [READS_UNTOUCHED, { "get-serializable.cut.age": 0 }],
+    [READS_WRITTEN, { "get-serializable.cut.age": 5 * SECOND, "get-serializable@n1.cut.age": 0 }],
   ],
-  capacity: [[refusing("n2"), { "request.steady.capacity": RATE - (7 * 100) / 30 }]],
+  capacity: [[N2_REFUSES, { "request.steady.capacity": RATE - (7 * 100) / 30 }]],
   cpu: [[BUSY, { "request.steady.cpu": MS, "request.run.cpu": MS }]],
-  "warm-cpu": [[warmingUp(0.4), { "request.after-cut.warm-cpu": MS, "request.run.warm-cpu": MS }]],
+  "warm-cpu": [[WARMING_UP, { "request.after-cut.warm-cpu": MS, "request.run.warm-cpu": MS }]],
   "hit-rate": [
-    [{ reads: "written" }, { "request.steady.hit-rate": 1, "request.run.hit-rate": 1 }],
-    [{ reads: "untouched" }, { "request.run.hit-rate": 0 }],
+    [READS_WRITTEN, { "request.steady.hit-rate": 1, "request.run.hit-rate": 1 }],
+    [READS_UNTOUCHED, { "request.run.hit-rate": 0 }],
   ],
-  "db-size": [[warmingUp(0.4), { "member.cut.db-size": 15e6, "member.run.db-size": 30e6 }]],
+  "db-size": [[WARMING_UP, { "member.cut.db-size": 15e6, "member.run.db-size": 30e6 }]],
   memory: [[BUSY, { "member.cut.memory": 115e6, "member.run.memory": 130e6 }]],
-  "memory-growth": [[leaking(), { "member.run.memory-growth": 60e6, "harness.run.memory-growth": 120e6 }]],
+  "memory-growth": [[LEAKING, { "member.run.memory-growth": 60e6, "harness.run.memory-growth": 120e6 }]],
   // The first and the last two minutes after the warm-up of 150 s are 5.5 minutes apart.
-  "memory-rise": [[leaking(), { "member.run.memory-rise": 5.5 / 500 }]],
-  "open-files-growth": [[leaking(), { "member.run.open-files-growth": 60 }]],
-  "watchers-growth": [[leaking(), { "member.run.watchers-growth": 600 }]],
-  "db-size-growth": [[leaking(), { "member.run.db-size-growth": 60e3 }]],
-  "latency-growth": [[leaking(), { "member.run.latency-growth": 60 * MS }]],
+  "memory-rise": [[LEAKING, { "member.run.memory-rise": 5.5 / 500 }]],
+  "open-files-growth": [[LEAKING, { "member.run.open-files-growth": 60 }]],
+  "watchers-growth": [[LEAKING, { "member.run.watchers-growth": 600 }]],
+  "db-size-growth": [[LEAKING, { "member.run.db-size-growth": 60e3 }]],
+  "latency-growth": [[LEAKING, { "member.run.latency-growth": 60 * MS }]],
   elections: [[CAMPAIGNS, { "cluster.cut.elections": 9, "cluster.after-cut.elections": 1 }]],
   "elections-without-fault": [[CAMPAIGNS, { "cluster.run.elections-without-fault": 1 }]],
-  recovery: [[refusing("n2"), { "request.run.recovery": 2 * SECOND }]],
+  recovery: [[N2_REFUSES, { "request.run.recovery": 2 * SECOND }]],
   degradation: [
     // The rise of 400 ms, less three round trips between the sites.
     [SLOW_FOR_GOOD, { "request.run.degradation": (400 - 3 * PLAN.topology.rttMs) * MS }],
@@ -223,7 +228,7 @@ test("the history of an earlier release can be measured by its own method", () =
 });
 
 test("a site that is cut off misses its own thresholds, and the summary names it", () => {
-  const { samples, verdict } = simulate(refusing("n2"));
+  const { samples, verdict } = simulate(N2_REFUSES);
   const texts = ["put.cut.outage < 1s", "put@west.cut.outage < 1s", "put@east.cut.p50 < 1s", "put@west.cut.p50 < 1s"];
   const { thresholds } = readThresholds({ ...PLAN, thresholds: texts });
   const verdicts = evaluateRunThresholds(thresholds, samples, verdict).map((result) => result.verdict);
@@ -265,7 +270,7 @@ test("a threshold's line in the terminal has the caveat of its own metric", () =
 });
 
 test("a cold interval has no warm CPU, and a warning if its cost is still falling", () => {
-  const scenario = warmingUp(0.4);
+  const scenario = WARMING_UP;
   const { samples, metrics } = simulate(scenario);
   assert.equal(metrics.has("request.steady.warm-cpu"), false);
   assert.match(samples.environment.warnings.join(), /^steady was still warming up: a request took 2.0 times[^,]*$/);

@@ -18,6 +18,7 @@ import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-setting
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { runDocument } from "../../commands/golden/screens.ts";
+import { slowTest } from "../../support/effort.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import { simulate } from "./simulated-store.ts";
 import { type Cut, DEADLINE_NS, END_NS, MEMBERS, MS, SECOND, SplitStore } from "./split-store.ts";
@@ -155,17 +156,20 @@ test("a side's watch latency cannot pass if some of its events never arrived", (
   }
 });
 
-test("events that arrive after their puts were released count against neither side, and bound only the hit one", () => {
-  const cuts: readonly Cut[] = [
-    ["cut", ["n2"], 10, 190],
-    ["again", ["n2"], 35, 45],
-  ];
-  const long = measure(cuts, { epochNs: 20 * SECOND, lengthNs: 200 * SECOND });
-  assert.deepEqual(verdictsOf(long, ["watch@others.run.max < 1s", "watch@hit.run.max < 300s"]), [
-    "met",
-    "inconclusive",
-  ]);
-});
+slowTest(
+  "events that arrive after their puts were released count against neither side, and bound only the hit one",
+  () => {
+    const cuts: readonly Cut[] = [
+      ["cut", ["n2"], 10, 190],
+      ["again", ["n2"], 35, 45],
+    ];
+    const long = measure(cuts, { epochNs: 20 * SECOND, lengthNs: 200 * SECOND });
+    assert.deepEqual(verdictsOf(long, ["watch@others.run.max < 1s", "watch@hit.run.max < 300s"]), [
+      "met",
+      "inconclusive",
+    ]);
+  },
+);
 
 test("a side's outage cannot pass if only the heal ended it", () => {
   const texts = [
@@ -310,22 +314,25 @@ test("faults that hit all members or none have one row, and a threshold on a sid
   }
 });
 
-test("epochs give the same metrics, every request is in one part of the table, and pooled metrics stay the same", () => {
-  const cuts: readonly Cut[] = [["cut", [], 2, 4], ...TWICE, ["kill", ["n1"], 32, 37], ["cut", MEMBERS, 45, 48]];
-  const whole = measure(cuts);
-  const inEpochs = measure(cuts, { epochNs: 3 * SECOND });
-  assert.deepEqual(inEpochs.values, whole.values);
-  assert.deepEqual(inEpochs.samples.overview, whole.samples.overview);
+slowTest(
+  "epochs give the same metrics, every request is in one part of the table, and pooled metrics stay the same",
+  () => {
+    const cuts: readonly Cut[] = [["cut", [], 2, 4], ...TWICE, ["kill", ["n1"], 32, 37], ["cut", MEMBERS, 45, 48]];
+    const whole = measure(cuts);
+    const inEpochs = measure(cuts, { epochNs: 3 * SECOND });
+    assert.deepEqual(inEpochs.values, whole.values);
+    assert.deepEqual(inEpochs.samples.overview, whole.samples.overview);
 
-  const { sides, faultsWithoutSides, conditions } = whole.samples.overview;
-  const [hit, others] = sides;
-  const shown = hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok;
-  // The exception is what n3 got in the two seconds after its heal.
-  assert.equal(shown + 2 * 60, conditions.faults.requests.ok);
+    const { sides, faultsWithoutSides, conditions } = whole.samples.overview;
+    const [hit, others] = sides;
+    const shown = hit.requests.ok + others.requests.ok + faultsWithoutSides.requests.ok;
+    // The exception is what n3 got in the two seconds after its heal.
+    assert.equal(shown + 2 * 60, conditions.faults.requests.ok);
 
-  const withoutSides = measure(cuts, { settings: { ...samplesSettingsOf(PLAN), members: [] } });
-  assert.deepEqual(new Map([...whole.values].filter(([name]) => !/@(hit|others)/.test(name))), withoutSides.values);
-});
+    const withoutSides = measure(cuts, { settings: { ...samplesSettingsOf(PLAN), members: [] } });
+    assert.deepEqual(new Map([...whole.values].filter(([name]) => !/@(hit|others)/.test(name))), withoutSides.values);
+  },
+);
 
 test("a threshold can name a side of an interval that has faults, and counts its timeouts", () => {
   const texts = [
@@ -366,14 +373,14 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
   assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
 });
 
-test("the terminal does not repeat that the hit member was the slowest", () => {
+slowTest("the terminal does not repeat that the hit member was the slowest", () => {
   const { samples, verdict } = measure(Array.from({ length: 29 }, (_, i) => ["cut", ["n2"], 1 + 2 * i, 2.5 + 2 * i]));
   const document = runDocument(verdict, samples);
   assert.match(terminalText(document, { verbose: true }), /^worst +The median .* through n2/m);
   assert.doesNotMatch(terminalText(document, {}), /^worst/m);
 });
 
-test("but it names a hit member that is slow outside the faults too", () => {
+slowTest("but it names a hit member that is slow outside the faults too", () => {
   const { samples } = simulate({
     serve: ({ member, dueNs }) => dueNs + (member === "n2" ? 50 : 1) * MS,
     load: { unsent: 0 },

@@ -120,8 +120,16 @@ function watchEventsOf(operations: Operations, { watchLagNs }: Scenario): WatchE
   return events;
 }
 
-/** Evaluates the scenario with the code that evaluates a real run. */
+const simulated = new WeakMap<Scenario, ReturnType<typeof evaluate>>();
+
+/** Tests that share a scenario share its result, and must not change it. */
 export function simulate(scenario: Scenario) {
+  if (!simulated.has(scenario)) simulated.set(scenario, evaluate(scenario));
+  return simulated.get(scenario)!;
+}
+
+/** Evaluates the scenario with the code that evaluates a real run. */
+function evaluate(scenario: Scenario) {
   const operations = historyOf(scenario);
   const endNs = END_NS * (scenario.stretch ?? 1);
   const watchEvents = watchEventsOf(operations, scenario);
