@@ -1,18 +1,19 @@
 /**
  * Runs the tests of some tiers, of some files and folders, or of both:
  *
- *   npm run test:only -- [TIER...] [PATH...] [--verbose] [--test-name-pattern=PATTERN] [--test-concurrency=N]
+ *   npm run test:only -- [TIER...] [PATH...] [--nightly] [--verbose] [--test-name-pattern=PATTERN] [--test-concurrency=N]
  *
+ * `--nightly` selects the files that have nightly cases, and runs those too.
  * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.
  * Exits with 1 if a test fails, and with 64 if an argument selects no test.
  */
 import { spawnSync } from "node:child_process";
 import { setMaxListeners } from "node:events";
-import { readdirSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
 import { runGroups } from "./support/runner/processes.ts";
-import { groupsOf } from "./support/runner/sources.ts";
+import { groupsOf, hasNightlyCases } from "./support/runner/sources.ts";
 import { Summary } from "./support/runner/summary.ts";
 import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
@@ -27,6 +28,9 @@ const CONCURRENCY: Partial<Record<Tier, number>> = {
   e2e: WAITING,
 };
 
+/** How many may run while they leave the cores idle. A slow or busy machine does not get there. */
+const IDLE_CONCURRENCY: Partial<Record<Tier, number>> = { integration: WAITING + 3, e2e: WAITING + 2 };
+
 /**
  * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process parses all root
  * certificates when it starts, which takes longer than the rest of Node's start.
@@ -35,12 +39,13 @@ const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
-const OWN_OPTION = /^--(verbose|test-concurrency=[1-9]\d*)$/;
+const OWN_OPTION = /^--(nightly|verbose|test-concurrency=[1-9]\d*)$/;
 
 const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
 const nodeOptions = options.filter((option) => !OWN_OPTION.test(option));
 const words = process.argv.slice(2).filter((word) => !word.startsWith("-"));
 const namedTiers = words.filter(isTier);
+const isNightly = options.includes("--nightly");
 
 function selectedFiles(): readonly string[] {
   const files = readdirSync("test", { recursive: true, encoding: "utf8" })
@@ -48,7 +53,7 @@ function selectedFiles(): readonly string[] {
     .map((file) => `test/${file}`);
   try {
     if (words.length === 0) throw new Error(`name paths under test/, or tiers (${TIERS.join(", ")})`);
-    return selectTests(files.sort(), words);
+    return selectTests(files.sort(), words).filter((file) => !isNightly || hasNightlyCases(file));
   } catch (error) {
     console.error((error as Error).message);
     process.exit(NONE_SELECTED);
@@ -60,6 +65,11 @@ function runsIn(file: string, tier: Tier): boolean {
   return namedTiers.length === 0 ? tierOf(file) === tier : namedTiers.includes(tier) && isInTier(file, tier);
 }
 
+/** Large files tend to take long, and one that started last would leave the other cores idle. */
+function largestFirst(files: readonly string[]): readonly string[] {
+  return files.toSorted((first, second) => statSync(second).size - statSync(first).size);
+}
+
 function runTier(tier: Tier, files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
   const isUnit = tier === "unit" || tier === "thorough";
   const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
@@ -69,13 +79,15 @@ function runTier(tier: Tier, files: readonly string[], summary: Summary, signal:
       ...process.env,
       ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }),
       FAULTLINE_TEST_QUICK: tier === "unit" && namedTiers.includes(tier) ? "1" : undefined,
+      FAULTLINE_TEST_NIGHTLY: namedTiers.length > 0 && !isNightly ? "0" : undefined,
       // Under another test runner, this would replace the reporter.
       NODE_TEST_CONTEXT: undefined,
     },
     concurrency: Number(concurrency ?? CONCURRENCY[tier] ?? 1),
+    idleConcurrency: Number(concurrency ?? IDLE_CONCURRENCY[tier] ?? CONCURRENCY[tier] ?? 1),
     signal,
   };
-  return runGroups(isUnit ? groupsOf(files) : files.map((file) => [file]), launch, summary);
+  return runGroups(isUnit ? groupsOf(files) : largestFirst(files).map((file) => [file]), launch, summary);
 }
 
 /** These tests need a cluster, which their own program starts. It lists them itself, and counts as one test here. */

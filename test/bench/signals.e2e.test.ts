@@ -9,11 +9,12 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { isRunning, type ProcessIdentity, processStart } from "../../src/harness/host/pid.ts";
 import { eventually } from "../support/etcd-server.ts";
+import { nightlyCases } from "../support/nightly.ts";
 
 const BENCHMARK = fileURLToPath(new URL("./store.js", import.meta.url));
 const MEMBERS = 3;
 
-for (const signal of ["SIGTERM", "SIGHUP", "SIGINT"] as const)
+for (const signal of ["SIGTERM", ...nightlyCases("SIGHUP", "SIGINT")] as const)
   test(`${signal} to bench:store stops its servers and removes their folder`, async (t) => {
     if (process.platform !== "linux") return t.skip("needs /proc to find child processes");
     const folder = mkdtempSync(join(tmpdir(), "faultline-signals-"));

@@ -22,7 +22,8 @@ function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {})
   for (const folder of ["test", "dist/test"]) mkdirSync(join(cwd, folder), { recursive: true });
   writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
   writeFileSync(join(cwd, "dist/test/log.js"), "export const log = [];");
-  for (const path of ["test/support/effort.ts", "dist/test/support/effort.js"]) cpSync(path, join(cwd, path));
+  for (const helper of ["effort", "nightly"])
+    for (const path of [`test/support/${helper}.ts`, `dist/test/support/${helper}.js`]) cpSync(path, join(cwd, path));
   for (const [name, text] of Object.entries(files)) {
     writeFileSync(join(cwd, `test/${name}.test.ts`), IMPORTS + text);
     writeFileSync(join(cwd, `dist/test/${name}.test.js`), IMPORTS + text.replaceAll('.ts"', '.js"'));
@@ -120,6 +121,20 @@ test("what the tier unit leaves out runs in the tier thorough, and if no tier is
   assert.deepEqual(passed("unit"), ["50 cases", "passes"]);
   assert.deepEqual(passed("thorough"), ["500 cases", "slow"]);
   assert.deepEqual(passed("test"), ["500 cases", "slow", "passes"]);
+});
+
+test("nightly cases run with --nightly, which selects only their files, and if no tier is named", () => {
+  const files = {
+    "a.e2e": `import { nightlyCases, nightlyTest, sized } from "./support/nightly.ts";
+        test([sized({ usual: 1, nightly: 9 }), ...nightlyCases("more")].join(), () => {});
+        nightlyTest("wide", () => {});`,
+    "b.e2e": PASSES,
+  };
+  const passed = (...args: string[]) =>
+    run(files, [...args, "--verbose", "--test-concurrency=1"]).stdout.match(/(?<=^✔ ).*/gm);
+  assert.deepEqual(passed("e2e"), ["1", "passes"]);
+  assert.deepEqual(passed("e2e", "--nightly"), ["9,more", "wide"]);
+  assert.deepEqual(passed("test"), ["9,more", "wide", "passes"]);
 });
 
 test("a unit test may run ps only where there is no /proc, and no other program even there", {

@@ -3,7 +3,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
+import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { IDLE_WINDOW_MS, watchCores } from "./idle-cores.ts";
 import { ALWAYS_SELECTED, MESSAGES_FD, type Message } from "./messages.ts";
 import type { Summary } from "./summary.ts";
 
@@ -15,6 +17,8 @@ export interface Launch {
   readonly env: NodeJS.ProcessEnv;
   /** How many processes run at once. */
   readonly concurrency: number;
+  /** Up to how many are added, one by one, while the running ones leave the cores idle. */
+  readonly idleConcurrency: number;
   /** Ends the running processes, and starts no more. */
   readonly signal: AbortSignal;
 }
@@ -22,13 +26,22 @@ export interface Launch {
 /** Runs each group of files in one process. If that dies, its current file fails and a new process runs the rest. */
 export async function runGroups(groups: readonly (readonly string[])[], launch: Launch, summary: Summary) {
   const waiting = [...groups];
-  const work = async (): Promise<void> => {
-    while (waiting.length > 0 && !launch.signal.aborted) {
-      const unreached = await runProcess(waiting.shift()!, launch, summary);
-      if (unreached.length > 0) waiting.unshift(unreached);
+  const running = new Set<Promise<void>>();
+  const startUpTo = (limit: number): void => {
+    while (running.size < limit && waiting.length > 0 && !launch.signal.aborted) {
+      const run = runProcess(waiting.shift()!, launch, summary).then((unreached) => {
+        if (unreached.length > 0) waiting.unshift(unreached);
+        running.delete(run);
+      });
+      running.add(run);
     }
   };
-  await Promise.all(Array.from({ length: launch.concurrency }, work));
+  startUpTo(launch.concurrency);
+  while (running.size > 0) {
+    const wereIdle = watchCores();
+    const hasRoom = await Promise.race([...running, delay(IDLE_WINDOW_MS, null, { ref: false }).then(wereIdle)]);
+    startUpTo(hasRoom ? Math.min(running.size + 1, launch.idleConcurrency) : launch.concurrency);
+  }
 }
 
 /** Resolves with the files that the process did not begin. */

@@ -1,4 +1,4 @@
-/** Decides from the source of unit tests which of them share a process, and which have more to do in `thorough`. */
+/** Decides from the source of tests which share a process, and which have more to do in `thorough` or at night. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
@@ -31,6 +31,10 @@ function sourcesOf(file: string, sources = new Map<string, string>()): ReadonlyM
 /** Whether the tier `unit` runs only a part of the file's tests or random cases. */
 export function hasQuickForm(file: string): boolean {
   return sourcesOf(file).has("test/support/effort.ts");
+}
+
+export function hasNightlyCases(file: string): boolean {
+  return sourcesOf(file).has("test/support/nightly.ts");
 }
 
 function needsOwnProcess(file: string): boolean {

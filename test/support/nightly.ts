@@ -1,0 +1,22 @@
+/**
+ * Leaves statistical and exhaustive cases to .ci/nightly, which runs every file that imports this one in full. Each
+ * rule of a verdict must keep a case outside them.
+ */
+import { test } from "node:test";
+
+/** test/run.ts sets the variable for a tier. A file that is run in any other way runs in full. */
+const IS_FULL = process.env["FAULTLINE_TEST_NIGHTLY"] !== "0";
+
+export function nightlyTest(...args: Parameters<typeof test>): void {
+  if (IS_FULL) test(...args);
+}
+
+/** The further cases of a list: `["SIGINT", ...nightlyCases("SIGTERM", "SIGHUP")]`. */
+export function nightlyCases<const Cases extends readonly unknown[]>(...cases: Cases): readonly Cases[number][] {
+  return IS_FULL ? cases : [];
+}
+
+/** A number of seeds or steps that is larger at night. */
+export function sized({ usual, nightly }: { readonly usual: number; readonly nightly: number }): number {
+  return IS_FULL ? nightly : usual;
+}
