@@ -31,6 +31,8 @@ import { unresponsivePhases } from "./unresponsive.ts";
 import { combine, guarded, type VerdictInput } from "./verdict.ts";
 
 export interface RunChecksOptions {
+  /** The deadline of lists, if they have their own. Epochs allow for a response that takes this long. */
+  readonly listDeadlineMs?: number | undefined;
   /** Default: the built-in checks. */
   readonly kinds?: readonly CheckKind[];
   /** Names of the checks to run. An unknown name gets no result, which is inconclusive. */

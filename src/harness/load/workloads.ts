@@ -43,6 +43,7 @@ export class Workloads {
         ...given,
         account: given.recorder.account,
         workload: accountNameOf(kind.name),
+        readDeadlineMs: kind.readDeadlineMs?.(settings),
         mayProvokeErrors: !WORKLOAD_KINDS.includes(kind),
       });
       this.#accountants.push(accountant);

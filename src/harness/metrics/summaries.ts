@@ -290,7 +290,8 @@ class Summarizer {
 }
 
 function relistsOf(events: readonly RunEvent[]): Pick<Samples, "relists"> {
-  const started = sum(events.map((event) => (event.kind === "relist-started" ? event.apiServers : 0)));
+  const first = sum(events.map((event) => (event.kind === "relist-started" ? event.apiServers : 0)));
+  const started = first + sum(events.map((event) => (event.kind === "relist-ended" ? (event.laterLists ?? 0) : 0)));
   const completed = sum(events.map((event) => (event.kind === "relist-ended" ? event.completed : 0)));
   return started === 0 ? {} : { relists: { started, completed } };
 }

@@ -225,16 +225,20 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "leases-revoked"; readonly counts: Readonly<Record<string, number>> }
   /** Simulated API servers whose watches were cancelled begin to list all keys again, at the same time. */
   | { readonly kind: "relist-started"; readonly apiServers: number }
-  /** The last of them has stopped. `completed` of them got all keys, and the others will try again. */
+  /** The last of them has stopped. `completed` lists got all keys, and API servers without one will try again. */
   | {
       readonly kind: "relist-ended";
       readonly apiServers: number;
+      /** The lists besides the first of those API servers: retries, and lists of others. Absent if there were none. */
+      readonly laterLists?: number;
       readonly completed: number;
       /** When the lists stopped, if the end of the load cut them short. The event follows after the recovery. */
       readonly stoppedNs?: number;
     }
   /** An API server's unpaginated list of more than 5,000 keys has timed out or broken off. */
   | { readonly kind: "list-unanswered"; readonly member: string }
+  /** After the load: how many of the API servers' `lists` of all keys exceeded their deadline. Absent if none did. */
+  | { readonly kind: "lists-timed-out"; readonly timeouts: number; readonly lists: number }
   /**
    * The result of the recovery probe, which began at `startNs`: whether each of `shapes` succeeded again through each
    * of `members`. Absent in runs of earlier versions, and if the load has left nothing to doubt.
@@ -323,6 +327,7 @@ const BOOKKEEPING: readonly RunEvent["kind"][] = [
   "caught-up",
   "fault-stepped",
   "list-unanswered",
+  "lists-timed-out",
 ];
 
 /** Whether only the checks and the metrics need the event. There are too many of those to list for a reader. */

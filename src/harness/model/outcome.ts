@@ -112,6 +112,8 @@ export type Evidence = Classification & {
   readonly window?: { readonly startNs: number; readonly endNs: number };
   /** For the note of the waiver `explained-by-fault`: how much was left to check. */
   readonly coverage?: AvailabilityCoverage;
+  /** For a doubt: what to do about it, as Markdown, if the run knows better than the general advice for its cause. */
+  readonly advice?: string;
   /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
   readonly isRemark?: true;
   /** A phrase of the summary that JSON and JUnit keep as it was released, and the one that people are shown instead. */

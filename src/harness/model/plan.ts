@@ -435,6 +435,20 @@ export function mayRelist(plan: object): boolean {
   return kubernetes?.relistAfterMs !== undefined;
 }
 
+/** A run may wait for several list deadlines after its load, and epochs keep their log for one. */
+export const LIST_DEADLINE_MAX_MS = 300_000;
+
+/** The plan's `kubernetes.listDeadline`, if it has one. */
+export function ownListDeadlineMsOf(plan: object): number | undefined {
+  const { kubernetes } = plan as { readonly kubernetes?: { readonly listDeadlineMs?: number } | null };
+  return kubernetes?.listDeadlineMs;
+}
+
+/** The timeout of each page or stream that an API server lists. */
+export function listDeadlineMsOf(plan: Pick<Plan, "clients">): number {
+  return ownListDeadlineMsOf(plan) ?? plan.clients.deadlineMs;
+}
+
 /** Whether the plan wants to be checked as it goes, which stopping early requires. */
 export function asksForEpochs({ epochs, stopEarly = [] }: Pick<Plan, "epochs" | "stopEarly">): boolean {
   return epochs !== undefined || stopEarly.length > 0;

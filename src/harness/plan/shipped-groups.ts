@@ -61,7 +61,7 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
   {
     name: "operations",
     title: "Rehearse operations and incidents",
-    plans: ["upgrade", "restore", "growth", "operations", "operators", "relist-storm"],
+    plans: ["upgrade", "restore", "growth", "operations", "operators", "relist-storm", "pod-storm"],
   },
   { name: "apps", title: "Test an application", plans: ["apps/"] },
   { name: "bugs", title: "Reproduce a known bug", plans: ["bugs/"] },

@@ -74,17 +74,23 @@ function keyWarnings(plan: Plan, registry: Registry): readonly string[] {
     return share > 0 && phase.loop.kind === "closed" ? count : share * requestsOf(phase);
   });
   const keys = preload ? count : Math.min(count, Math.round(writes));
+  const bytesPerKey = bytesPerKeyOf(plan, registry);
+  const bytes = EPOCH_MEMORY.baseBytes + keys * bytesPerKey;
+  if (bytes < MUCH_MEMORY_BYTES || epochsOf(plan, registry) === null) return [];
+  // A page in flight is a larger share of fewer keys, so the suggestion assumes the most that a key can take.
+  const mostPerKey = bytesPerKeyOf({ ...plan, keys: { ...plan.keys, count: 1 } }, registry);
+  const fewer = Number(Math.floor((SUGGESTED_MEMORY_BYTES - EPOCH_MEMORY.baseBytes) / mostPerKey).toPrecision(2));
+  return [
+    `checking ${formatCount(keys)} keys in epochs takes about ${(bytes / 1e9).toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=${fewer}`,
+  ];
+}
+
+function bytesPerKeyOf(plan: Plan, registry: Registry): number {
   const ofWorkloads = sumOver(registry.workloads, (kind) => {
     const settings = settingsOf(plan, kind);
     return settings === null ? 0 : (kind.bytesPerKey?.(settings, plan) ?? 0);
   });
-  const bytesPerKey = EPOCH_MEMORY.bytesPerKey + ofWorkloads;
-  const bytes = EPOCH_MEMORY.baseBytes + keys * bytesPerKey;
-  if (bytes < MUCH_MEMORY_BYTES || epochsOf(plan, registry) === null) return [];
-  const fewer = Number(Math.floor((SUGGESTED_MEMORY_BYTES - EPOCH_MEMORY.baseBytes) / bytesPerKey).toPrecision(2));
-  return [
-    `checking ${formatCount(keys)} keys in epochs takes about ${(bytes / 1e9).toFixed(1)} GB of memory: if the host lacks that, add --set keys.count=${fewer}`,
-  ];
+  return EPOCH_MEMORY.bytesPerKey + ofWorkloads;
 }
 
 /** Ends a sentence with the duration at which the plan fits one history, if there is one. */

@@ -5,7 +5,7 @@ import { parseDurationMs } from "../../base/duration.ts";
 import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
-import { loadDurationMs } from "../model/plan.ts";
+import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { compareWithPrevious } from "./previous-build.ts";
@@ -124,7 +124,9 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // The previous build's first run may include minutes of compiling it.
   const before = ofEntry.filter((one) => !hasNoVerdict(one) && !one.isPrevious);
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  return part === "conformance" ? CONFORMANCE_MS : OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan);
+  if (part === "conformance") return CONFORMANCE_MS;
+  // A run waits for its first list before the measured phases, and for those in flight after them.
+  return OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan) + (ownListDeadlineMsOf(plan) ?? 0);
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */

@@ -1,4 +1,4 @@
-/** The plan `relist-storm` through the command, with few keys and quick elections. */
+/** The plans `relist-storm` and `pod-storm` through the command, with few keys and quick elections. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -82,6 +82,35 @@ test("all API servers list again at once after the partition, in an interval of 
   assert.match(read("report.html"), /Relist: [^<]*lists of all keys.*API servers/s);
 });
 
+test("pod-storm lists with a stream that is checked, and names the deadline that a list exceeds", async (t) => {
+  const pods = async (...settings: readonly string[]) => {
+    const workspace = new Workspace();
+    t.after(() => workspace.remove());
+    const small = [...SMALL, "members=1", "faults=[]", "phases.1.duration=500ms", "checks=[lists]", ...settings];
+    const sets = small.flatMap((setting) => ["--set", setting]);
+    const ended = await faultline("run", "pod-storm", "--seed", "1", "--out", workspace.reports, ...sets);
+    return { ...ended, folder: workspace.runs()[0] as string };
+  };
+  const patient = await pods();
+  assert.equal(patient.code, 0, patient.stdout + patient.stderr);
+  const lists: ListRecord[] = [];
+  for await (const record of (await openRunHistory(patient.folder)).records)
+    if (record.type === "list") lists.push(record);
+  assert.deepEqual(
+    lists.map(({ request, outcome }) => [request.stream, request.limit, outcome.kind]),
+    [[true, 0, "ok"]],
+  );
+
+  // 52 MB take 50 round trips of flow control.
+  const hasty = await pods("kubernetes.listDeadline=1ms", "keys.count=6000");
+  assert.equal(hasty.code, 3, hasty.stdout + hasty.stderr);
+  const page = readFileSync(join(hasty.folder, "report.html"), "utf8");
+  for (const text of [hasty.stdout, page, (await faultline("check", hasty.folder)).stdout]) {
+    assert.match(text, /The lists timed out: add .*--set kubernetes\.listDeadline=60s/);
+    assert.doesNotMatch(text, /Add load/);
+  }
+});
+
 test("a run without a cancelled watch says that no relist arose, and passes no threshold on one", async (t) => {
   const workspace = new Workspace();
   t.after(() => workspace.remove());
@@ -95,6 +124,7 @@ test("a plan that could have no relist, or not tell it from a fault or the first
   for (const [setting, message] of [
     ["clients.watchersPerMember=0", /watchersPerMember=0: must be at least 1 with `kubernetes.relistAfter`/],
     ["phases.0.measured=true", /measured=true: must be false without `kubernetes.listEvery`/],
+    ["kubernetes.listDeadline=6m", /listDeadline=6m: must be at most 5m/],
     ["faults.0.name=relist", /name=relist: is the name of the interval/],
   ] as const) {
     const { code, stdout, stderr } = await faultline("validate", "relist-storm", "--set", setting);

@@ -18,7 +18,7 @@ const COMPACTED = new GrpcError(StatusCode.OUT_OF_RANGE, "etcdserver: mvcc: requ
 const CANCELLED = new GrpcError(StatusCode.CANCELLED, "cancelled");
 const key = Uint8Array.of(1);
 
-function setUp(mayProvokeErrors = false) {
+function setUp(mayProvokeErrors = false, readDeadlineMs?: number) {
   const account = new Account();
   const own = { nowMs: 0, done: null, handler: null };
   const members = [{ name: "n1", address: ADDRESS }];
@@ -31,6 +31,7 @@ function setUp(mayProvokeErrors = false) {
     clock,
     nowNs,
     deadlineMs: 1000,
+    readDeadlineMs,
     mayProvokeErrors,
   });
   const connection = {
@@ -244,4 +245,19 @@ test("a watch has broken unless its client, a compaction or a change of users en
     ({ close }) => close(new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: revision of auth store is old")),
   ];
   for (const end of excused) assert.equal(breaks(end), 0, `${end}`);
+});
+
+test("an abandoned read has timed out only after the reads' own deadline, which its repetition gets too", () => {
+  const { own, channel, outcomes, accountant } = setUp(false, 60_000);
+  const abandonAfter = (ms: number, method, request): string => {
+    const call = channel.unary(method, request, {}, () => {});
+    own.nowMs += ms;
+    call.cancel();
+    return outcomes().join();
+  };
+  const list = RangeRequest.create({ key, rangeEnd: key });
+  assert.equal(abandonAfter(30_000, KV.Compact, {}), "compaction unknown");
+  assert.equal(abandonAfter(30_000, KV.Range, list), "range expected");
+  assert.equal(abandonAfter(60_000, KV.Range, list), "range unknown");
+  assert.equal(accountant.failedReads[0].deadlineMs, 60_000);
 });

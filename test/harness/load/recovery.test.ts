@@ -202,6 +202,18 @@ test("the load's reads are repeated one at a time, and may outlast the plan's de
   assert.deepEqual((await probe(1, { ...options, members })).failures, []);
 });
 
+test("a list is repeated with its own deadline, for which an interrupt does not wait", async () => {
+  const interrupt = new AbortController();
+  const timeouts: number[] = [];
+  const unary = (_method, _request, { timeoutMs }) => {
+    timeouts.push(timeoutMs);
+    interrupt.abort();
+  };
+  const members = [{ name: "n2", link: { connection: { unary } } }];
+  await probe(1, { shapes: [], reads: [{ ...FAILED_PAGE, deadlineMs: 60_000 }], members, signal: interrupt.signal });
+  assert.deepEqual(timeouts, [60_000]);
+});
+
 test("a failure has the most frequent error as well as the last", async () => {
   let requests = 0;
   const { failures } = await probe(1, { shapes: [], reads: [FAILED_PAGE] }, () =>

@@ -8,7 +8,7 @@ import { relistWarnings, unansweredListWarnings } from "../../../src/harness/run
 function warnings(unanswered: number): readonly string[] {
   const plan = { keys: { count: 150_000 }, clients: { deadlineMs: 2000 } } as Plan;
   const events = Array(unanswered).fill({ atNs: 0, kind: "list-unanswered", member: "n1" });
-  return unansweredListWarnings(plan, events).map(({ summary }) => summary);
+  return unansweredListWarnings(plan, {} as Samples, events).map(({ summary }) => summary);
 }
 
 test("unpaginated lists that time out draw a warning", () => {
@@ -18,9 +18,27 @@ test("unpaginated lists that time out draw a warning", () => {
 
 test("a relist in which no list completed draws a warning", () => {
   const summaries = (completed: number): string =>
-    relistWarnings({} as Plan, { relists: { started: 12, completed } } as Samples)
+    relistWarnings({} as Plan, { relists: { started: 12, completed } } as Samples, [])
       .map(({ summary }) => summary)
       .join();
   assert.match(summaries(0), /^No list of the relist completed/);
   assert.equal(summaries(1), "");
+});
+
+test("timeouts name the setting with a value that is longer and allowed, unless faults may explain them", () => {
+  const warning = (listDeadlineMs: number | undefined, timeouts: number, relists?: Samples["relists"]): string => {
+    const plan = { clients: { deadlineMs: 3000 }, kubernetes: { listDeadlineMs } } as Plan;
+    const event = { atNs: 0, kind: "lists-timed-out", timeouts, lists: 10 } as const;
+    return unansweredListWarnings(plan, { relists } as Samples, [event])[0]?.summary ?? "";
+  };
+  assert.match(warning(undefined, 5), /^5 of 10 lists .* deadline of 3.*--set kubernetes.listDeadline=60s/);
+  assert.match(warning(200_000, 5), /listDeadline=300s/);
+  assert.match(warning(300_000, 5), /: lower `keys.count`/);
+  assert.equal(warning(60_000, 4), "");
+  assert.match(warning(60_000, 1, { started: 7, completed: 6 }), /listDeadline=120s/);
+});
+
+test("a relist that outlasts the load asks for a longer phase", () => {
+  const event = { atNs: 2, kind: "relist-ended", apiServers: 6, completed: 4, stoppedNs: 1 } as const;
+  assert.match(relistWarnings({} as Plan, {} as Samples, [event])[0].summary, /lengthen the last phase/);
 });

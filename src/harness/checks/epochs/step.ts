@@ -8,7 +8,7 @@ import type { ArchiveEntry } from "./archive.ts";
 import type { Epoch, EpochTimes } from "./epoch.ts";
 import { doubtedAsLate, hasLateResponse, hasLateRevision } from "./late.ts";
 import { type ModelCarry, ModelEpoch, type ModelEpochOptions } from "./model-epoch.ts";
-import type { Segment } from "./window.ts";
+import { MARGINS, type Segment } from "./window.ts";
 
 /** How long, beyond a request's deadline, it may take until a term, a stall or a failed injection is recorded. */
 const SETTLING_MS = 60_000;
@@ -45,11 +45,12 @@ export function checkEpoch(
   const identities = [...(carry?.identities ?? []), ...(recorded.identities ?? [])];
   const custom = [...(carry?.clockRates ?? []), ...(recorded.custom ?? [])];
   const segment = { ...recorded, identities, custom, events: usableEvents(recorded.events) };
-  const { archive, margins } = options;
+  const { archive, margins = MARGINS, listDeadlineMs = 0 } = options;
   const model = new ModelEpoch(carry?.model ?? null, segment, {
     ...analysisOptionsOf(segment, options),
     archive,
-    margins,
+    // A list is recorded at its end, when its revision may long have been compacted.
+    margins: { ...margins, inFlightNs: margins.inFlightNs + listDeadlineMs * 1e6 },
   });
   const times = timesOf(carry, segment, options);
   const states = { ...carry?.checks };
@@ -74,9 +75,10 @@ export function checkEpoch(
   };
 }
 
-function timesOf(carry: Carry | null, { untilNs, isLast }: Segment, { liveness }: RunChecksOptions): EpochTimes {
-  const { deadlineMs = 0, electionTimeoutMs = 0 } = liveness ?? {};
-  const settlingNs = (deadlineMs + Math.max(SETTLING_MS, SETTLING_ELECTIONS * electionTimeoutMs)) * 1e6;
+function timesOf(carry: Carry | null, { untilNs, isLast }: Segment, options: RunChecksOptions): EpochTimes {
+  const { deadlineMs = 0, electionTimeoutMs = 0 } = options.liveness ?? {};
+  const longestMs = Math.max(deadlineMs, options.listDeadlineMs ?? 0);
+  const settlingNs = (longestMs + Math.max(SETTLING_MS, SETTLING_ELECTIONS * electionTimeoutMs)) * 1e6;
   return {
     untilNs,
     isLast,

@@ -23,6 +23,8 @@ export interface AccountantOptions {
   readonly nowNs: () => number;
   /** The plan's request timeout. */
   readonly deadlineMs: number;
+  /** The timeout of the workload's reads. Default: `deadlineMs`. */
+  readonly readDeadlineMs?: number | undefined;
   /** Whether faultline does not know what the workload expects, so that any rejection may be intended. */
   readonly mayProvokeErrors?: boolean;
   /** Whether an error with this message is expected too. */
@@ -92,7 +94,8 @@ export class Accountant {
 
   /** Ends a request that its client no longer waits for. It timed out if the store had its time to respond. */
   abandoned(request: OpenRequest): void {
-    const { nowNs, deadlineMs } = this.#options;
+    const { nowNs, deadlineMs: planDeadlineMs, readDeadlineMs = planDeadlineMs } = this.#options;
+    const deadlineMs = readMethodOf(request.path, request.shape) === null ? planDeadlineMs : readDeadlineMs;
     const endNs = Math.min(nowNs(), request.startNs + deadlineMs * 1e6);
     // A client's own timer may start before this request does, so it does not always wait for the whole timeout.
     const isTimeout = endNs - request.startNs >= deadlineMs * 0.9e6 && !mayBeSilent(request.shape);
@@ -134,6 +137,8 @@ export class Accountant {
     if (method === null) return;
     const request = message as FailedRead["request"];
     const mayBeRejected = this.#options.mayProvokeErrors === true;
-    this.#failedReads.set(`${shape} ${member}`, { member, method, request, mayBeRejected });
+    const { readDeadlineMs: deadlineMs } = this.#options;
+    const read = { member, method, request, mayBeRejected, ...(deadlineMs !== undefined && { deadlineMs }) };
+    this.#failedReads.set(`${shape} ${member}`, read);
   }
 }

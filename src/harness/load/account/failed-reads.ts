@@ -10,6 +10,8 @@ export interface FailedRead {
   readonly request: RangeRequest | TxnRequest;
   /** Whether its workload may have meant the store to reject it. */
   readonly mayBeRejected: boolean;
+  /** Its timeout, if that was not the plan's. */
+  readonly deadlineMs?: number;
 }
 
 /** Whether a request with this error says anything about how the store serves such requests. */

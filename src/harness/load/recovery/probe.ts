@@ -144,16 +144,25 @@ export async function probeRecovery(options: RecoveryProbeOptions): Promise<Prob
 
 /**
  * A read may have failed only because it is too large for the plan's deadline, or for the store to serve many at once.
- * So each is sent alone, and may take the whole time limit.
+ * So each is sent alone, and may take the whole time limit, or its own deadline if that is longer.
  */
 async function repeatReads(prober: Prober, options: RecoveryProbeOptions): Promise<void> {
-  const deadlineMs = Math.max(options.deadlineMs, options.timeoutMs);
   for (const read of options.reads) {
+    const deadlineMs = Math.max(options.deadlineMs, options.timeoutMs, read.deadlineMs ?? 0);
     const member = options.members.find(({ name }) => name === read.member) ?? options.members[0];
     if (member === undefined) return;
-    const probe: RecoveryProbe = (attempt) => repeatRead(attempt, read);
+    const probe: RecoveryProbe = (attempt) => untilAborted(repeatRead(attempt, read), options.signal);
     await prober.complete([{ probe, member, length: 1, key: firstKeyOf(read.request), deadlineMs }]);
   }
+}
+
+/** An interrupt does not wait for a long deadline. Closing the connection ends the request. */
+function untilAborted(request: Promise<void>, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => resolve();
+    signal.addEventListener("abort", stop);
+    void request.then(resolve, reject).finally(() => signal.removeEventListener("abort", stop));
+  });
 }
 
 /**

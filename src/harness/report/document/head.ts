@@ -139,7 +139,11 @@ export function caveatSection(head: Head): ResultSection {
 export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
   const [first] = outcome.reasons;
   const advice = first?.kind === "crash" && isOfLogs(first) ? LOGGED : ADVICE[first?.kind ?? "pass"];
-  return advice === undefined ? causesOf(outcome).map((cause) => ({ text: DOUBTS[cause].advice })) : [{ text: advice }];
+  if (advice !== undefined) return [{ text: advice }];
+  const texts = causesOf(outcome).flatMap((cause) =>
+    outcome.reasons.filter((reason) => reason.cause === cause).map((reason) => reason.advice ?? DOUBTS[cause].advice),
+  );
+  return [...new Set(texts)].map((text) => ({ text }));
 }
 
 /** The document's own caveats, and those of the thresholds that have decided its outcome. */

@@ -53,7 +53,8 @@ export function eventText(event: RunEvent): string {
       return `expired leases revoked, from the members' counters: ${formatCounts(event.counts)}`;
     case "relist-started":
     case "relist-ended":
-      return relistText(event);
+    case "lists-timed-out":
+      return listsText(event);
     case "metadata-compared":
       return event.mismatches.map(mismatchText)[0] ?? "no mismatch in the members' metadata";
     case "audited":
@@ -157,9 +158,10 @@ function exitText(event: Extract<RunEvent, { kind: "member-exited" }>): string {
   return `${event.member} ${ended}${event.crashed ? `: crashed${reason}` : event.planned ? reason : " (not planned)"}`;
 }
 
-function relistText(event: Extract<RunEvent, { apiServers: number }>): string {
+function listsText(event: Extract<RunEvent, { apiServers: number } | { lists: number }>): string {
+  if (event.kind === "lists-timed-out") return `${event.timeouts} of ${plural(event.lists, "list")} timed out`;
   if (event.kind === "relist-started") return `relist by ${plural(event.apiServers, "API server")} begins`;
-  return `relist ends: ${event.completed} of ${plural(event.apiServers, "list")} completed`;
+  return `relist ends: ${event.completed} of ${plural(event.apiServers + (event.laterLists ?? 0), "list")} completed`;
 }
 
 function preloadText({ keys, startNs, atNs, failure }: Extract<RunEvent, { kind: "preloaded" }>): string {

@@ -9,7 +9,7 @@ import { ERRORS_MIN } from "../../checks/liveness/error-limits.ts";
 import { seeksCapacity } from "../../checks/liveness/error-rates.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { standardName } from "../../model/metric.ts";
-import type { Phase, Plan } from "../../model/plan.ts";
+import { listDeadlineMsOf, type Phase, type Plan } from "../../model/plan.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import type { ShrinkOptions } from "./shrink.ts";
 
@@ -59,6 +59,7 @@ function plannedRequests({ phases }: Plan): number {
 
 function demandsMore(plan: Plan, original: Plan): boolean {
   if (plan.clients.deadlineMs < original.clients.deadlineMs) return true;
+  if (plan["kubernetes"] != null && listDeadlineMsOf(plan) < listDeadlineMsOf(original)) return true;
   if (effectiveSettings(plan).electionTimeoutMs < effectiveSettings(original).electionTimeoutMs) return true;
   return plan.phases.some((phase) => holdsRampRate(phase, original));
 }

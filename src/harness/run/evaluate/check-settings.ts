@@ -14,6 +14,7 @@ import {
   isFileTarget,
   isIdle,
   occurrencesOf,
+  ownListDeadlineMsOf,
   type Plan,
   type PlannedFault,
 } from "../../model/plan.ts";
@@ -62,6 +63,7 @@ export function checkSettingsOf(plan: Plan, registry: Registry, measured: Measur
       cpuSaturation,
       dbBytes,
     },
+    listDeadlineMs: ownListDeadlineMsOf(plan),
     interruptedBy: events.find((event) => event.kind === "interrupted")?.signal ?? null,
   };
 }

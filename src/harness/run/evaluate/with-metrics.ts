@@ -11,7 +11,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { skippedAuditWarnings } from "./audit-warnings.ts";
 import { faultWarnings } from "./fault-warnings.ts";
 import { afterInterrupt, beforeEnd, gate } from "./gate.ts";
-import { relistWarnings, unansweredListWarnings } from "./list-warnings.ts";
+import { relistWarnings, unansweredListWarnings, withListAdvice } from "./list-warnings.ts";
 import { missWarnings } from "./misses.ts";
 import { isExplainedByStall, stabilityWarnings } from "./stability.ts";
 
@@ -36,11 +36,11 @@ export function withMetrics(checked: Verdict, run: MeasuredRun, measured: Sample
   else if (mayBeCutShort) results = afterInterrupt(results, plan, intervals);
   const stability = { ...run, recoveryNs: RECOVERY_ELECTIONS * run.electionTimeoutMs * 1e6 };
   return gate(
-    amendVerdict(checked, [
+    amendVerdict(withListAdvice(checked, plan, events), [
       ...faultWarnings(events),
       ...missWarnings(plan, samples, events),
-      ...(run.isUnfinished ? [] : relistWarnings(plan, samples)),
-      ...unansweredListWarnings(plan, events),
+      ...(run.isUnfinished ? [] : relistWarnings(plan, samples, events)),
+      ...unansweredListWarnings(plan, samples, events),
       ...skippedAuditWarnings(events),
       ...stabilityWarnings(stability),
     ]),

@@ -148,10 +148,12 @@ export const EVENT: Format<StoredEvent> = format(
     event.extend({
       kind: z.literal("relist-ended"),
       apiServers: number,
+      laterLists: number.optional(),
       completed: number,
       stoppedNs: number.optional(),
     }),
     event.extend({ kind: z.literal("list-unanswered"), member: text }),
+    event.extend({ kind: z.literal("lists-timed-out"), timeouts: number, lists: number }),
     event.extend({
       kind: z.literal("recovery-probed"),
       startNs: number,

@@ -86,6 +86,7 @@ const evidence = z.object({
   stuck: text.optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),
+  advice: text.optional(),
   isRemark: z.literal(true).optional(),
   caveats: texts.optional(),
   rewording: z.object({ stored: text, shown: text }).optional(),

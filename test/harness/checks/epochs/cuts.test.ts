@@ -24,6 +24,7 @@ class Script {
   isExclusive = true;
   traits: StoreTraits | undefined;
   margins = TINY_MARGINS;
+  listDeadlineMs: number | undefined;
   readonly #events: RunEvent[] = [];
   readonly #delayed = new Map<HistoryRecord, number>();
   readonly #records: HistoryRecord[] = [];
@@ -67,6 +68,15 @@ class Script {
     const request = { from: "x", to: "y", limit: 0, revision, countOnly: false, stream: false };
     const outcome = { kind: "ok", revision: this.revision, count: 1, more: false, kvs: [{ key: "x", ...kv }] } as const;
     this.#records.push({ type: "list", request, outcome, ...this.#step() });
+  }
+
+  /** Streams the key x at the current revision. The response arrives after `meanwhile`. */
+  listSlowly(kv: ObservedKeyValue, meanwhile: () => void): void {
+    const request = { from: "x", to: "y", limit: 0, revision: 0, countOnly: false, stream: true };
+    const outcome = { kind: "ok", revision: this.revision, count: 1, more: false, kvs: [{ key: "x", ...kv }] } as const;
+    const { startNs } = this.#step();
+    meanwhile();
+    this.#records.push({ type: "list", request, outcome, ...this.#step(), startNs });
   }
 
   lease(action: LeaseRecord["action"], ttlSeconds: number, revision?: number): void {
@@ -126,7 +136,13 @@ class Script {
       ...(this.traits && { traits: this.traits }),
     } as const;
     const history = historyOfRecords({ header, events: this.#events }, this.#records);
-    const compared = compare({ history, epochs: this.#records.length, margins: this.margins, delayed: this.#delayed });
+    const compared = compare({
+      history,
+      epochs: this.#records.length,
+      margins: this.margins,
+      delayed: this.#delayed,
+      options: { listDeadlineMs: this.listDeadlineMs },
+    });
     equal(`${compared.whole} ${compared.inEpochs}`, `${whole} ${inEpochs}`, describe(compared));
     ok(compared.cuts > 0, "no cut was made");
     return compared;
@@ -240,6 +256,20 @@ test("the log stays for a member that has not applied the compactions", () => {
     script.member = "n2";
     script.get("x", kv, 2, true);
     script.expect(verdict);
+  }
+});
+
+test("the log stays for a list in flight, as long as the lists' deadline says", () => {
+  for (const [listDeadlineMs, kv, whole, inEpochs] of [
+    [120, FIRST, "valid", "valid"],
+    [120, stateOfX("b", 2, 1), "invalid", "invalid"],
+    [undefined, FIRST, "valid", "released"],
+  ] as const) {
+    const script = started();
+    script.listDeadlineMs = listDeadlineMs;
+    script.listSlowly(kv, () => script.pass());
+    script.pass();
+    ok(script.expect(whole, inEpochs).floors > 0);
   }
 });
 

@@ -38,6 +38,7 @@ async function start(t: TestContext, count: number, settings: Partial<Kubernetes
       return {};
     },
   };
+  const interrupt = new AbortController();
   const driver = await LoadDriver.open({
     members: [{ name: "n1", address: await server.listen() }],
     plan: {
@@ -52,7 +53,7 @@ async function start(t: TestContext, count: number, settings: Partial<Kubernetes
     originMs: nodeClock.monotonicMs(),
     openMs: LONG_MS,
     prng: new Prng(1),
-    signal: new AbortController().signal,
+    signal: interrupt.signal,
     onEvent: () => {},
   });
   const context = contexts[0] as WorkloadContext;
@@ -88,7 +89,7 @@ async function start(t: TestContext, count: number, settings: Partial<Kubernetes
     await workload.during?.(phase, ended.signal);
   };
   const cancelWatch = (): void => listeners[0]?.({ reason: "canceled: ", wasOpen: true, isCompacted: true });
-  return { server, context, workload, events, emitter, runUntil, cancelWatch };
+  return { server, context, workload, events, emitter, runUntil, cancelWatch, interrupt };
 }
 
 test("a relist resumes in the next phase with its next page, at its first page's revision", async (t) => {
@@ -144,3 +145,43 @@ for (const [keys, reported] of [
     await workload.during?.(0, ended.signal);
     assert.equal(events.filter(({ kind }) => kind === "list-unanswered").length, reported);
   });
+
+test("a store without RangeStream is listed in pages, not in one response", async (t) => {
+  const { context, events, runUntil } = await start(t, 7, { relistAfterMs: 0, streamRelists: true });
+  await runUntil(0, () => true);
+  const { lists } = context.recorder.lists();
+  assert.ok(lists.length >= 3 && lists.every(({ request }) => request.limit === 2 && !request.stream));
+  assert.deepEqual(
+    events.map(({ kind }) => kind),
+    ["note"],
+  );
+});
+
+/** Runs a phase until a periodic list has reached the member, which never responds. */
+async function hangingList(t: TestContext, listDeadlineMs: number) {
+  const started = await start(t, 7, { listEveryMs: 50, listDeadlineMs });
+  const ended = new AbortController();
+  started.server.onRange = () => new Promise(() => ended.abort());
+  await started.workload.during?.(0, ended.signal);
+  return started;
+}
+
+test("a list ends at its own deadline, and is reported", async (t) => {
+  const { context, workload, events } = await hangingList(t, 200);
+  await workload.finish?.();
+  const { lists } = context.recorder.lists();
+  assert.ok(lists.every(({ startNs, endNs }) => endNs - startNs < LONG_MS * 0.9e6));
+  assert.ok(events.some((event) => event.kind === "lists-timed-out" && event.timeouts === event.lists));
+});
+
+test("neither the end of a phase nor an interrupt waits for a list's own deadline", async (t) => {
+  const { context, workload, events, interrupt } = await hangingList(t, LONG_MS);
+  assert.deepEqual(context.recorder.lists().lists, []);
+  interrupt.abort();
+  await workload.finish?.();
+  assert.deepEqual(
+    context.recorder.lists().lists.map(({ outcome }) => outcome.reason),
+    ["cancelled: cancelled by the caller"],
+  );
+  assert.deepEqual(events, []);
+});

@@ -2,37 +2,23 @@
 
 import type { Clock } from "../../../../env/clock.ts";
 import { pollUntil } from "../../../../env/poll.ts";
-import { GrpcError, StatusCode } from "../../../../grpc/status.ts";
-import {
-  LeaseGrantRequest,
-  type LeaseGrantResponse,
-  RangeRequest,
-  type TxnResponse,
-} from "../../../../proto/gen/etcdserverpb.ts";
+import { GrpcError } from "../../../../grpc/status.ts";
+import { LeaseGrantRequest, type LeaseGrantResponse, type TxnResponse } from "../../../../proto/gen/etcdserverpb.ts";
 import { Lease } from "../../../../proto/gen/rpc.ts";
-import type { Recorder } from "../../../history/recorder.ts";
 import { isCompacted } from "../../../model/etcd-errors.ts";
-import type { ListRecord } from "../../../model/history.ts";
 import type { Profile } from "../../../model/store-traits.ts";
 import type { Timing } from "../../../model/timings.ts";
 import { compact } from "../../compact.ts";
-import type { Keys } from "../../keys.ts";
 import { type KvWorkload, UPDATE } from "../../kv.ts";
 import { type Connection, Link, type LinkOptions } from "../../link.ts";
 import { MissedTurns } from "../../missed-turns.ts";
-import { CancelledInFlight, outcomeOf, reasonOf, timedOutcome } from "../../outcomes.ts";
+import { outcomeOf, reasonOf, timedOutcome } from "../../outcomes.ts";
 import { leaseName } from "../../values.ts";
 import type { Watcher } from "../../watch.ts";
+import type { BackoffName } from "./backoff.ts";
 import { type Claim, CompactKey } from "./compact-key.ts";
-import {
-  type EncodedList,
-  type ListDecoder,
-  type ListSummary,
-  UNDECODED_RANGE,
-  UNDECODED_RANGE_STREAM,
-} from "./list-decoder.ts";
+import { ListClient, type ListClientOptions, type ListQuery } from "./list-client.ts";
 import { ListTimer } from "./list-timer.ts";
-import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
 import type { RelistResult } from "./relists.ts";
 
 /** Leases outlast the planned phases by this much, so that no key expires during a preload or a long recovery. */
@@ -44,7 +30,6 @@ const PROGRESS_EVERY_MS = 100;
 /** How often the first API server looks whether its lease is full, if the plan has no `listEvery`. */
 const LEASE_CHECK_EVERY_MS = 1000;
 const POLL_MS = 20;
-const decoder = new TextDecoder();
 
 /**
  * The settings of the `kubernetes` workload. The operation mix does not touch the run's last key, which stands in for
@@ -58,9 +43,20 @@ export interface KubernetesPlan {
   readonly listEveryMs?: number | undefined;
   /** For how long an API server retries a watch without a leader before it lists again. Default: forever. */
   readonly relistAfterMs?: number | undefined;
+  /** Default: the plan's request timeout. */
+  readonly listDeadlineMs?: number | undefined;
+  /** Default: the API servers whose relists failed list again together. */
+  readonly relistBackoff?: BackoffName | undefined;
+  /** Default: false. */
+  readonly streamRelists?: boolean | undefined;
   readonly compactEveryMs: number;
   /** The number of the mix's transactional puts that share one lease. The leases outlive the run. */
   readonly keysPerLease: number;
+}
+
+/** Whether lists stay in flight when a phase ends. Waiting for a long deadline would leave the store without load. */
+export function outlastsPhases({ listDeadlineMs }: KubernetesPlan): boolean {
+  return listDeadlineMs !== undefined;
 }
 
 /** The next page of a paginated list. `revision` is 0 for the first one. */
@@ -75,32 +71,21 @@ type PagesResult =
   | { readonly kind: "paused"; readonly next: Page }
   | { readonly kind: "compacted" | "failed" };
 
-interface ApiServerOptions {
+interface ApiServerOptions extends ListClientOptions {
   readonly plan: KubernetesPlan;
   /** Default: etcd. */
   readonly profile?: Profile | undefined;
   /** The index of this API server. Only the first one grants leases. */
   readonly index: number;
-  /** The member to which `link` currently leads. */
-  readonly member: string;
   readonly link: Omit<LinkOptions, "opened">;
   readonly clock: Clock;
-  readonly nowNs: () => number;
   readonly deadlineMs: number;
   readonly plannedMs: number;
-  readonly keys: Keys;
   readonly kv: KvWorkload;
-  readonly listedKeys: ListedKeys;
-  readonly listDecoder: ListDecoder;
   /** Aborted when the run is interrupted. */
   readonly signal: AbortSignal;
-  readonly recorder: Recorder;
   /** A watcher of all keys on the same member, or null if there is none. */
   readonly watcher: Watcher | null;
-  /** Reports that the member lacks a feature, which is then no longer used. */
-  readonly note: (text: string) => void;
-  /** Called for each unpaginated list that times out or breaks off. */
-  readonly onUnanswered: (member: string) => void;
 }
 
 /**
@@ -113,11 +98,11 @@ export class ApiServer {
   readonly #link: Link;
   /** Null if the last key stands in for it. */
   readonly #compactKey: CompactKey | null;
-  /** Set once the member has responded that it does not implement RangeStream. */
-  #lacksRangeStream = false;
+  readonly #lists: ListClient;
+  readonly #allKeys: ListQuery;
+  #periodicLists: Promise<void> = Promise.resolve();
   /** The revision at the previous compaction round, which is the target of the next compaction. */
   #nextCompaction = 0;
-  #newest = 0;
   #compacted = 0;
   /** Set while a relist waits for the next phase. */
   #pausedRelist: Page | undefined;
@@ -129,14 +114,16 @@ export class ApiServer {
   constructor(options: ApiServerOptions) {
     this.#options = options;
     this.#link = new Link(options.link);
+    this.#lists = new ListClient(options);
+    this.#allKeys = { from: options.keys.text(0), limit: 0, revision: 0, countOnly: false };
     this.#missedLists = new MissedTurns(options.plan.listEveryMs ?? 0);
     this.#compactKey = options.profile === "kubernetes" ? new CompactKey(options) : null;
   }
 
-  /** Runs until `ended` aborts, and resolves when its last request has finished. */
+  /** Runs until `ended` aborts, and resolves when its last request has finished, but see `outlastsPhases`. */
   async run(phase: number, ended: AbortSignal): Promise<void> {
     this.#phase = phase;
-    this.#running = !ended.aborted;
+    this.#running = !ended.aborted && !this.#options.signal.aborted;
     ended.addEventListener("abort", () => {
       this.#running = false;
     });
@@ -144,26 +131,26 @@ export class ApiServer {
     const { listEveryMs } = plan;
     const leaseCheckEveryMs = listEveryMs ?? LEASE_CHECK_EVERY_MS;
     await Promise.all([
-      listEveryMs === undefined
-        ? this.#listAtStart()
-        : this.#repeat(
-            listEveryMs,
-            (connection) => this.#list(connection),
-            () => this.#countMissedList(),
-          ),
+      listEveryMs === undefined ? this.#listAtStart() : this.#listPeriodically(listEveryMs),
       this.#repeat(plan.compactEveryMs, (connection) => this.#compact(connection)),
       ...(index === 0 ? [this.#repeat(leaseCheckEveryMs, (connection) => this.#renewLease(connection))] : []),
     ]);
   }
 
+  /** Resolves when a periodic list that has outlasted its phase has finished. */
+  async idle(): Promise<void> {
+    await this.#periodicLists;
+  }
+
   /**
-   * Lists all keys as the watch cache does: in pages, or in one response if their revision is compacted meanwhile.
-   * The end of a phase pauses it between two pages, and the next call continues there.
+   * Lists all keys as the watch cache does. If a compaction overtakes the pages, it lists in one response. The end of a
+   * phase pauses it between two pages, and the next call continues there.
    */
   async relist(): Promise<RelistResult> {
+    if (this.#options.signal.aborted) return "paused";
     if (this.#link.connection === null) this.#relistTimer.add(this.#unsent());
     const result = await this.#relist(this.#relistTimer);
-    if (result !== "paused") this.#relistTimer.end("list", this.#options.recorder);
+    if (result !== "paused") this.#endList("list", this.#relistTimer);
     return result;
   }
 
@@ -172,18 +159,43 @@ export class ApiServer {
     const start = this.#pausedRelist;
     this.#pausedRelist = undefined;
     if (connection === null) return "failed";
-    const listed = await this.#pages(connection, () => this.#running, timer, start);
+    const listed = await this.#fillCache(connection, () => this.#running, timer, start);
     if (listed.kind === "paused") this.#pausedRelist = listed.next;
     if (listed.kind !== "compacted") return listed.kind;
     if (!this.#running) return "paused";
-    const whole = { from: this.#options.keys.text(0), limit: 0, revision: 0, countOnly: false, stream: false };
-    return (await this.#range(connection, whole, timer)).kind === "ok" ? "completed" : "failed";
+    return (await this.#lists.range(connection, this.#allKeys, timer)).kind === "ok" ? "completed" : "failed";
+  }
+
+  /** The watch cache of Kubernetes 1.37 asks for one stream without a limit, and for pages if the store has none. */
+  async #fillCache(
+    connection: Connection,
+    goesOn: () => boolean,
+    timer: ListTimer,
+    start?: Page,
+  ): Promise<PagesResult> {
+    const { streamRelists = false } = this.#options.plan;
+    const streamed = streamRelists ? await this.#lists.stream(connection, this.#allKeys, timer) : null;
+    if (streamed === null) return await this.#pages(connection, goesOn, timer, start);
+    return streamed.kind === "ok" ? { kind: "completed", revision: streamed.revision } : { kind: "failed" };
+  }
+
+  #endList(subject: "list" | "list-unpaged", timer: ListTimer): void {
+    const { tally, signal, recorder } = this.#options;
+    tally.lists++;
+    // An interrupt cancels the list, which is no error of the store.
+    if (!signal.aborted) timer.end(subject, recorder);
+  }
+
+  /** Cancels the lists in flight, so that an interrupt does not wait for their deadline. */
+  interrupt(): void {
+    this.#running = false;
+    this.#lists.cancelAll();
   }
 
   /** Stands for the restart that an API server needs after a restore. */
   forgetRevisions(): void {
     this.#nextCompaction = 0;
-    this.#newest = 0;
+    this.#lists.newest = 0;
     this.#compacted = 0;
     this.#relistTimer = new ListTimer();
     this.#pausedRelist = undefined;
@@ -237,43 +249,58 @@ export class ApiServer {
     if (index !== 0 || this.#phase !== 0) return;
     while (this.#running && this.#link.connection === null) await this.#pause(POLL_MS);
     const { connection } = this.#link;
-    if (connection !== null) await this.#pages(connection, () => !signal.aborted);
+    if (connection === null || signal.aborted) return;
+    await this.#fillCache(connection, () => !signal.aborted, new ListTimer());
+    this.#options.tally.lists++;
+  }
+
+  async #listPeriodically(everyMs: number): Promise<void> {
+    // A round that has outlasted its phase carries its loop into this one, and the new loop then finds it over.
+    this.#periodicLists = this.#periodicLists.then(() =>
+      this.#repeat(
+        everyMs,
+        (connection) => this.#list(connection),
+        () => this.#countMissedList(),
+      ),
+    );
+    if (!outlastsPhases(this.#options.plan)) await this.#periodicLists;
   }
 
   async #list(connection: Connection): Promise<void> {
-    const { plan, keys, watcher, recorder } = this.#options;
-    const first = keys.text(0);
+    const { plan, watcher, signal } = this.#options;
+    // After the load, each further request could take another long deadline.
+    const goesOn = (): boolean => (outlastsPhases(plan) ? this.#running : !signal.aborted);
     const paged = new ListTimer();
     const listed = await this.#pages(connection, () => this.#running, paged);
-    if (listed.kind !== "paused") paged.end("list", recorder);
+    if (listed.kind !== "paused") this.#endList("list", paged);
     if (listed.kind === "completed" && watcher !== null) await this.#catchUp(watcher, listed.revision);
+    if (!goesOn()) return;
     const unpaged = new ListTimer();
-    const whole = { from: first, limit: 0, revision: 0, countOnly: false, stream: !this.#lacksRangeStream };
-    await this.#range(connection, whole, unpaged);
-    unpaged.end("list-unpaged", recorder);
-    await this.#range(connection, { from: first, limit: 0, revision: 0, countOnly: true, stream: false });
-    const outOfRange = { from: first, limit: plan.pageKeys, countOnly: false, stream: !this.#lacksRangeStream };
-    if (this.#compacted > 1) await this.#range(connection, { ...outOfRange, revision: this.#compacted - 1 });
-    if (this.#newest > 0)
-      await this.#range(connection, { ...outOfRange, revision: this.#newest + FUTURE_REVISIONS, stream: false });
+    await this.#lists.streamOrRange(connection, this.#allKeys, unpaged);
+    this.#endList("list-unpaged", unpaged);
+    if (goesOn()) await this.#lists.range(connection, { ...this.#allKeys, countOnly: true });
+    const page = { ...this.#allKeys, limit: plan.pageKeys };
+    if (goesOn() && this.#compacted > 1)
+      await this.#lists.streamOrRange(connection, { ...page, revision: this.#compacted - 1 });
+    if (goesOn() && this.#lists.newest > 0)
+      await this.#lists.range(connection, { ...page, revision: this.#lists.newest + FUTURE_REVISIONS });
   }
 
   /** Lists the keys in pages at the first page's revision, for as long as `goesOn` is true. */
-  async #pages(connection: Connection, goesOn: () => boolean, timer?: ListTimer, start?: Page): Promise<PagesResult> {
+  async #pages(connection: Connection, goesOn: () => boolean, timer: ListTimer, start?: Page): Promise<PagesResult> {
     const limit = this.#options.plan.pageKeys;
     let page = start ?? { from: this.#options.keys.text(0), revision: 0 };
     for (;;) {
-      const { from } = page;
-      const query = { from, limit, revision: page.revision, countOnly: false, stream: false };
-      const outcome = await this.#range(connection, query, timer);
+      const query = { from: page.from, limit, revision: page.revision, countOnly: false };
+      const outcome = await this.#lists.range(connection, query, timer);
       if (outcome.kind !== "ok") return { kind: isCompacted(outcome.reason) ? "compacted" : "failed" };
       const revision = page.revision === 0 ? outcome.revision : page.revision;
       const last = outcome.kvs.at(-1);
       if (!outcome.more || last === undefined) return { kind: "completed", revision };
       page = { from: `${last.key}\0`, revision };
-      if (!goesOn()) return { kind: "paused", next: page };
       // Pause between pages, as a real consumer does, so that writes interleave.
       await this.#wait(1);
+      if (!goesOn()) return { kind: "paused", next: page };
     }
   }
 
@@ -286,68 +313,6 @@ export class ApiServer {
       watcher.requestProgress();
       await this.#wait(PROGRESS_EVERY_MS);
     }
-  }
-
-  async #range(
-    connection: Connection,
-    query: Omit<ListRecord["request"], "to">,
-    timer?: ListTimer,
-  ): Promise<ListRecord["outcome"]> {
-    const { keys, nowNs, recorder, member, listDecoder, listedKeys } = this.#options;
-    const rangeEnd = keys.rangeEnd();
-    const request = { ...query, to: decoder.decode(rangeEnd) };
-    const startNs = nowNs();
-    const message = RangeRequest.create({
-      key: new TextEncoder().encode(query.from),
-      rangeEnd,
-      limit: query.limit,
-      revision: query.revision,
-      countOnly: query.countOnly,
-    });
-    const encoded = await (query.stream ? this.#stream(connection, message) : this.#unary(connection, message));
-    const endNs = nowNs();
-    if (encoded instanceof GrpcError && query.stream && encoded.code === StatusCode.UNIMPLEMENTED) {
-      if (!this.#lacksRangeStream)
-        this.#options.note(`${member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
-      this.#lacksRangeStream = true;
-      return await this.#range(connection, { ...query, stream: false }, timer);
-    }
-    if (query.limit === 0 && !query.countOnly && isUnanswered(encoded)) this.#options.onUnanswered(member);
-    const outcome = await recorder.list({ type: "list", member, request, startNs, endNs }, async () => {
-      const listed: ListedResponse = { kvs: [], sharedKeys: 0 };
-      const result =
-        encoded instanceof GrpcError ? encoded : await listDecoder.decode(encoded, (kv) => listedKeys.add(listed, kv));
-      if (!(result instanceof GrpcError) && result.header !== null)
-        recorder.identity(member, result.header, startNs, nowNs());
-      return { outcome: listOutcome(result, listed), sharedKeys: listed.sharedKeys };
-    });
-    timer?.add({ member, startNs, endNs, outcome });
-    if (outcome.kind === "ok") this.#newest = Math.max(this.#newest, outcome.revision);
-    return outcome;
-  }
-
-  #unary(connection: Connection, request: RangeRequest): Promise<EncodedList | GrpcError> {
-    return new Promise((resolve) => {
-      connection.unary(UNDECODED_RANGE, request, { timeoutMs: this.#options.deadlineMs }, (error, response) =>
-        resolve(error ?? { messages: [response as Uint8Array], isStream: false }),
-      );
-    });
-  }
-
-  #stream(connection: Connection, request: RangeRequest): Promise<EncodedList | GrpcError> {
-    return new Promise((resolve) => {
-      const messages: Uint8Array[] = [];
-      const stream = connection.stream(
-        UNDECODED_RANGE_STREAM,
-        { timeoutMs: this.#options.deadlineMs },
-        {
-          message: (message) => void messages.push(message),
-          closed: (error) => resolve(error ?? { messages, isStream: true }),
-        },
-      );
-      stream.send(request);
-      stream.end();
-    });
   }
 
   /**
@@ -407,15 +372,4 @@ export class ApiServer {
     kv.lease = granted.id;
     kv.leased = 0;
   }
-}
-
-/** A request that faultline has cancelled itself does not count. */
-function isUnanswered(result: EncodedList | GrpcError): boolean {
-  if (!(result instanceof GrpcError) || result instanceof CancelledInFlight) return false;
-  return outcomeOf(result) === "unknown" && result.code !== StatusCode.CANCELLED;
-}
-
-function listOutcome(result: ListSummary | GrpcError, { kvs }: ListedResponse): ListRecord["outcome"] {
-  if (result instanceof GrpcError) return { kind: outcomeOf(result), reason: reasonOf(result) };
-  return { kind: "ok", revision: result.header?.revision ?? 0, count: result.count, more: result.more, kvs };
 }

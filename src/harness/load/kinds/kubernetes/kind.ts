@@ -5,14 +5,15 @@ import type { Amounts } from "../../../history/limits.ts";
 import { LISTED_KEY_BYTES, SHARED_KEY_BYTES } from "../../../history/record-lists.ts";
 import { meanValueBytes } from "../../../model/data-set.ts";
 import { RELIST } from "../../../model/metric.ts";
-import { FULL_LIST_KEYS_MAX, MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
+import { FULL_LIST_KEYS_MAX, LIST_DEADLINE_MAX_MS, MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { ValidationError } from "../../../plan/text.ts";
 import type { LoadMember, WorkloadKind } from "../../kind.ts";
 import type { Watcher } from "../../watch.ts";
-import { ApiServer, type KubernetesPlan } from "./api-server.ts";
-import { ListDecoder } from "./list-decoder.ts";
+import { ApiServer, type KubernetesPlan, outlastsPhases } from "./api-server.ts";
+import { BACKOFF_NAMES, newBackoff } from "./backoff.ts";
+import { DecodingTurns } from "./list-decoder.ts";
 import { ListedKeys } from "./listed-keys.ts";
 import { Relists } from "./relists.ts";
 
@@ -36,17 +37,39 @@ const settings: z.ZodType<KubernetesPlan> = z
         "An API server lists all keys again if its watch was cancelled for lack of a leader for this long, or for a compacted revision. Default: never.",
       )
       .optional(),
+    listDeadline: duration
+      .refine((ms) => ms <= LIST_DEADLINE_MAX_MS, { message: `must be at most ${LIST_DEADLINE_MAX_MS / 60_000}m` })
+      .describe(
+        "Timeout of each page, stream or unpaginated list, up to 5m. With it, a phase does not wait for lists in flight. Default: `clients.deadline`.",
+      )
+      .optional(),
+    relistBackoff: z
+      .enum(BACKOFF_NAMES)
+      .describe(
+        "Each API server repeats a failed relist on its own: after 1 s, as the watch cache of `kube-apiserver` does, or like a reflector of `client-go`, after a pause that doubles from 0.8 to 30 s, plus up to 100 % of jitter. Without it, they wait for each other and for 2 s.",
+      )
+      .optional(),
+    streamRelists: z
+      .boolean()
+      .describe(
+        "A relist is one RangeStream if the store has that, as in Kubernetes 1.37, and otherwise has pages. Default: false.",
+      )
+      .optional(),
     compactEvery: duration.describe("Pause between an API server's compaction rounds."),
     keysPerLease: z.int().min(1).max(100_000).describe("Number of `update` operations that share one lease."),
   })
-  .transform(({ listEvery, relistAfter, compactEvery, ...rest }, context): KubernetesPlan => {
+  .transform(({ listEvery, relistAfter, listDeadline, compactEvery, ...rest }, context): KubernetesPlan => {
     for (const [name, ms] of Object.entries({ listEvery, compactEvery }))
       if (ms !== undefined && ms < LIST_MIN_MS)
         context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
     if (listEvery === undefined && relistAfter === undefined)
       context.addIssue({ code: "custom", path: ["listEvery"], message: "required without `relistAfter` (a duration)" });
+    for (const name of ["relistBackoff", "streamRelists"] as const)
+      if (rest[name] && relistAfter === undefined)
+        context.addIssue({ code: "custom", path: [name], message: "has no effect without `relistAfter`" });
     return {
       ...rest,
+      ...(listDeadline !== undefined && { listDeadlineMs: listDeadline }),
       ...(listEvery !== undefined && { listEveryMs: listEvery }),
       ...(relistAfter !== undefined && { relistAfterMs: relistAfter }),
       compactEveryMs: compactEvery,
@@ -57,11 +80,11 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   name: "kubernetes",
   description:
     "Simulated Kubernetes API servers, which list, count, request watch progress and compact during the phases. " +
-    "They list all keys, so `keys.count` can be at most 500,000, and each page or unpaginated list must end within `clients.deadline`. Above 5,000 keys, a warning counts the unpaginated ones that do not.",
+    "They list all keys, so `keys.count` can be at most 500,000.",
   settings,
   recordsPerSecond,
-  // Each API server may hold a response with all values.
-  bytesPerKey: ({ apiServers }, { keys }) => LISTED_KEY_MEMORY_BYTES + apiServers * meanValueBytes(keys),
+  bytesPerKey,
+  readDeadlineMs: ({ listDeadlineMs }) => listDeadlineMs,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {
     settings: (draw) => ({
@@ -119,7 +142,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     const { members, prng, watchers, nowNs, onEvent } = context;
     const isLarge = context.keys.count > FULL_LIST_KEYS_MAX;
     const listedKeys = new ListedKeys(context.keys, context.kv, isLarge);
-    const listDecoder = new ListDecoder();
+    const turns = new DecodingTurns();
+    const tally = { lists: 0, timeouts: 0 };
     const watcherOf = (index: number): Watcher | null => watchers[index % members.length] ?? null;
     // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
@@ -130,7 +154,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         plan,
         index,
         listedKeys,
-        listDecoder,
+        turns,
+        tally,
+        listDeadlineMs: plan.listDeadlineMs ?? context.deadlineMs,
         get member() {
           return member.name;
         },
@@ -143,27 +169,44 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         },
       });
     });
-    const { relistAfterMs } = plan;
+    const { relistAfterMs, relistBackoff } = plan;
     const listers = apiServers.flatMap((apiServer, index) => {
       const watcher = watcherOf(index);
-      return watcher === null ? [] : { watcher, relist: () => apiServer.relist() };
+      const backoff = relistBackoff === undefined ? undefined : newBackoff(relistBackoff, prng.fork());
+      return watcher === null ? [] : { watcher, backoff, relist: () => apiServer.relist() };
     });
-    const relists = relistAfterMs === undefined ? null : new Relists(listers, { ...context, relistAfterMs });
+    const options = { ...context, outlastsPhases: outlastsPhases(plan) };
+    const relists = relistAfterMs === undefined ? null : new Relists(listers, { ...options, relistAfterMs });
+    const interrupt = (): void => {
+      for (const apiServer of apiServers) apiServer.interrupt();
+    };
+    context.signal.addEventListener("abort", interrupt);
     return {
       async during(phase, ended) {
         await Promise.all([...apiServers.map((one) => one.run(phase, ended)), relists?.run(ended)]);
       },
-      finish: async () => relists?.endStorm(),
+      async finish() {
+        relists?.endStorm();
+        await Promise.all([...apiServers.map((one) => one.idle()), relists?.idle()]);
+        if (tally.timeouts > 0) onEvent({ atNs: nowNs(), kind: "lists-timed-out", ...tally });
+      },
       restartAt: () => {
         for (const apiServer of apiServers) apiServer.forgetRevisions();
       },
       close: () => {
+        context.signal.removeEventListener("abort", interrupt);
         relists?.endStorm();
         for (const apiServer of apiServers) apiServer.close();
       },
     };
   },
 };
+
+/** Without RangeStream, which only a run shows, each API server holds a page, or all values for a periodic list. */
+function bytesPerKey({ apiServers, pageKeys, listEveryMs }: KubernetesPlan, { keys }: Plan): number {
+  const heldShare = listEveryMs === undefined ? Math.min(1, pageKeys / keys.count) : 1;
+  return LISTED_KEY_MEMORY_BYTES + apiServers * heldShare * meanValueBytes(keys);
+}
 
 function recordsPerSecond({ apiServers, listEveryMs }: KubernetesPlan, { keys, phases }: Plan): Partial<Amounts> {
   // Relists have no rate.

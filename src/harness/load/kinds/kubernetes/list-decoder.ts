@@ -25,49 +25,70 @@ export const UNDECODED_RANGE_STREAM: Method<RangeRequest, Uint8Array> = { ...KV.
 /** A response without its keys. */
 export type ListSummary = Omit<RangeResponse, "kvs">;
 
-/** The messages of one response. */
-export interface EncodedList {
-  readonly messages: readonly Uint8Array[];
-  readonly isStream: boolean;
+/** All API servers share one, so that a turn of the event loop has one further slice however many of them list. */
+export class DecodingTurns {
+  /** Resolves in the turn of the latest slice that is waiting. */
+  #latest: Promise<void> = Promise.resolve();
+
+  next(): Promise<void> {
+    this.#latest = this.#latest.then(() => nextTurn());
+    return this.#latest;
+  }
 }
 
-/** All API servers share one, so that a turn of the event loop has one further slice however many of them list. */
+/** Decodes the messages of one response in order, and keeps none that it has decoded. */
 export class ListDecoder {
-  /** Resolves in the turn of the latest slice that is waiting. */
-  #latestTurn: Promise<void> = Promise.resolve();
+  readonly #turns: DecodingTurns;
+  readonly #isStream: boolean;
+  readonly #onKey: (kv: KeyValue) => void;
+  /** Resolves once the latest message is decoded. */
+  #decoded: Promise<void> = Promise.resolve();
+  #result: ListSummary | GrpcError | null = null;
+  #keys = 0;
 
-  /** Passes each key to `onKey`, in order. Of a stream, the last message has the header, the count and `more`. */
-  async decode(list: EncodedList, onKey: (kv: KeyValue) => void): Promise<ListSummary | GrpcError> {
-    const keys = keysOf(list);
+  constructor(turns: DecodingTurns, isStream: boolean, onKey: (kv: KeyValue) => void) {
+    this.#turns = turns;
+    this.#isStream = isStream;
+    this.#onKey = onKey;
+  }
+
+  /** Resolves once `onKey` has had the message's keys. */
+  add(message: Uint8Array): Promise<void> {
+    this.#decoded = this.#decoded.then(() => this.#decode(message));
+    return this.#decoded;
+  }
+
+  /** Of a stream, the last message has the header, the count and `more`. */
+  async end(): Promise<ListSummary | GrpcError> {
+    await this.#decoded;
+    return this.#result ?? new GrpcError(StatusCode.INTERNAL, "the stream ended without a response");
+  }
+
+  async #decode(message: Uint8Array): Promise<void> {
+    if (this.#result instanceof GrpcError) return;
+    const reader = new Reader(message);
+    const keys = this.#isStream ? keysOfChunk(reader) : keysOfRange(reader);
     try {
-      for (let count = 0; ; count++) {
-        const next = keys.next();
-        if (next.done) return next.value ?? new GrpcError(StatusCode.INTERNAL, "the stream ended without a response");
-        if (count > 0 && count % KEYS_PER_SLICE === 0) await this.#ownTurn();
-        onKey(next.value);
+      let next = keys.next();
+      for (; !next.done; next = keys.next()) {
+        if (this.#keys > 0 && this.#keys % KEYS_PER_SLICE === 0) await this.#turns.next();
+        this.#keys++;
+        this.#onKey(next.value);
       }
+      this.#result = next.value ?? this.#result;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
-      return new GrpcError(StatusCode.INTERNAL, `malformed response: ${error.message}`);
+      this.#result = new GrpcError(StatusCode.INTERNAL, `malformed response: ${error.message}`);
     }
-  }
-
-  #ownTurn(): Promise<void> {
-    this.#latestTurn = this.#latestTurn.then(() => nextTurn());
-    return this.#latestTurn;
   }
 }
 
-function* keysOf({ messages, isStream }: EncodedList): Generator<KeyValue, ListSummary | null> {
+function* keysOfChunk(reader: Reader): Generator<KeyValue, ListSummary | null> {
   let summary: ListSummary | null = null;
-  for (const message of messages) {
-    const reader = new Reader(message);
-    if (!isStream) summary = yield* keysOfRange(reader);
-    while (reader.more()) {
-      const tag = reader.tag();
-      if (tag === TAGS.rangeResponse) summary = yield* keysOfRange(new Reader(reader.bytes()));
-      else reader.skip(tag);
-    }
+  while (reader.more()) {
+    const tag = reader.tag();
+    if (tag === TAGS.rangeResponse) summary = yield* keysOfRange(new Reader(reader.bytes()));
+    else reader.skip(tag);
   }
   return summary;
 }

@@ -9,8 +9,9 @@ import { pause } from "../../../../env/poll.ts";
 import { ETCD_MESSAGES } from "../../../model/etcd-errors.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import type { Watcher } from "../../watch.ts";
+import type { Backoff } from "./backoff.ts";
 
-/** The pause before each attempt to list. The watch cache waits for a second or more, which grows with its failures. */
+/** The pause before a storm. The watch cache waits for a second before it lists again. */
 export const RELIST_PAUSE_MS = 2000;
 const POLL_MS = 20;
 
@@ -21,12 +22,21 @@ interface Lister {
   readonly watcher: Pick<Watcher, "open" | "listen">;
   /** Lists all keys, or the rest of them after a pause. */
   relist(): Promise<RelistResult>;
+  /**
+   * With a back-off, the API server keeps its own time: it retries within a storm, and joins one that has begun.
+   * Without one, it waits for the next storm.
+   */
+  readonly backoff?: Backoff | undefined;
 }
 
-/** The lists that began together. They may span several phases. */
+/** Where one API server stands in a storm. */
+type Progress = "due" | "listing" | RelistResult | { readonly retryAtNs: number };
+
+/** The lists that began together, and those that joined them. They may span several phases. */
 interface Storm {
   readonly apiServers: number;
-  readonly unfinished: Set<Lister>;
+  readonly unfinished: Map<Lister, Progress>;
+  laterLists: number;
   completed: number;
   /** When the end of a phase stopped the unfinished lists. Undefined while they run. */
   stoppedNs?: number | undefined;
@@ -35,6 +45,8 @@ interface Storm {
 interface RelistsOptions {
   /** For how long a watch is retried while its member has no leader. */
   readonly relistAfterMs: number;
+  /** Whether requests stay in flight at the end of a phase, which otherwise waits for them. Default: false. */
+  readonly outlastsPhases?: boolean;
   readonly clock: Clock;
   readonly nowNs: () => number;
   readonly onEvent: (event: RunEvent) => void;
@@ -44,31 +56,48 @@ export class Relists {
   readonly #options: RelistsOptions;
   /** The API servers that have given up their cache, and have not completed a list since. */
   readonly #stale = new Set<Lister>();
+  readonly #inFlight = new Set<Promise<void>>();
   #storm: Storm | null = null;
+  #isRunning = false;
 
   constructor(listers: readonly Lister[], options: RelistsOptions) {
     this.#options = options;
     for (const lister of listers) this.#follow(lister);
   }
 
-  /** Runs until `ended` aborts, and resolves when its last request has finished. */
+  /** Runs until `ended` aborts. */
   async run(ended: AbortSignal): Promise<void> {
+    const { clock, nowNs, outlastsPhases = false } = this.#options;
+    this.#isRunning = true;
+    if (this.#storm !== null) this.#storm.stoppedNs = undefined;
+    this.#takeResults();
     while (!ended.aborted) {
       this.#storm ??= await this.#startIfDue(ended);
-      if (this.#storm !== null) await this.#continue(this.#storm);
+      if (this.#storm === null) continue;
+      this.#sendDueLists(this.#storm);
+      await pause(clock, POLL_MS, ended);
     }
+    if (!outlastsPhases) await this.idle();
+    this.#isRunning = false;
+    if (this.#storm !== null) this.#storm.stoppedNs = nowNs();
+  }
+
+  /** Resolves when the requests in flight have finished. */
+  async idle(): Promise<void> {
+    await Promise.all(this.#inFlight);
   }
 
   /** Reports the end of the storm, if there is one. Call it after the last phase, which may leave lists unfinished. */
   endStorm(): void {
     if (this.#storm === null) return;
     const { nowNs, onEvent } = this.#options;
-    const { apiServers, completed, stoppedNs } = this.#storm;
+    const { apiServers, laterLists, completed, stoppedNs } = this.#storm;
     this.#storm = null;
     onEvent({
       atNs: nowNs(),
       kind: "relist-ended",
       apiServers,
+      ...(laterLists > 0 && { laterLists }),
       completed,
       ...(stoppedNs !== undefined && { stoppedNs }),
     });
@@ -84,14 +113,26 @@ export class Relists {
     // A cancellation during the list calls for another.
     for (const lister of listers) this.#stale.delete(lister);
     onEvent({ atNs: nowNs(), kind: "relist-started", apiServers: listers.length });
-    return { apiServers: listers.length, unfinished: new Set(listers), completed: 0 };
+    const unfinished = new Map<Lister, Progress>(listers.map((lister) => [lister, "due"]));
+    return { apiServers: listers.length, unfinished, laterLists: 0, completed: 0 };
   }
 
-  async #continue(storm: Storm): Promise<void> {
-    storm.stoppedNs = undefined;
-    await Promise.all([...storm.unfinished].map((lister) => this.#relist(lister, storm)));
+  #sendDueLists(storm: Storm): void {
+    for (const [lister, progress] of storm.unfinished) {
+      if (progress === "due" || progress === "paused") this.#send(lister, storm);
+      else if (typeof progress === "object" && progress.retryAtNs <= this.#options.nowNs()) {
+        // It joins again below, unless its member is gone, which must not keep the storm open.
+        storm.unfinished.delete(lister);
+        this.#stale.add(lister);
+      }
+    }
+    for (const lister of this.#ready()) {
+      if (lister.backoff === undefined || storm.unfinished.has(lister)) continue;
+      this.#stale.delete(lister);
+      storm.laterLists++;
+      this.#send(lister, storm);
+    }
     if (storm.unfinished.size === 0) this.endStorm();
-    else storm.stoppedNs = this.#options.nowNs();
   }
 
   /** A member without a leader can serve no list. That it has accepted the watch again shows that it has one. */
@@ -99,12 +140,29 @@ export class Relists {
     return [...this.#stale].filter(({ watcher }) => watcher.open);
   }
 
-  async #relist(lister: Lister, storm: Storm): Promise<void> {
-    const result = await lister.relist();
-    if (result === "paused") return;
-    storm.unfinished.delete(lister);
-    if (result === "completed") storm.completed++;
-    else this.#stale.add(lister);
+  #send(lister: Lister, storm: Storm): void {
+    storm.unfinished.set(lister, "listing");
+    const sent = lister.relist().then((result) => {
+      this.#inFlight.delete(sent);
+      storm.unfinished.set(lister, result);
+      // A list that ends after the last phase has not completed in the time that the run has measured.
+      if (this.#isRunning) this.#takeResults();
+    });
+    this.#inFlight.add(sent);
+  }
+
+  #takeResults(): void {
+    const storm = this.#storm;
+    if (storm === null) return;
+    const nowNs = this.#options.nowNs();
+    for (const [lister, progress] of storm.unfinished) {
+      if (progress !== "completed" && progress !== "failed") continue;
+      storm.unfinished.delete(lister);
+      if (progress === "completed") storm.completed++;
+      else if (lister.backoff === undefined) this.#stale.add(lister);
+      else storm.unfinished.set(lister, { retryAtNs: nowNs + lister.backoff(nowNs / 1e6) * 1e6 });
+    }
+    if (storm.unfinished.size === 0) this.endStorm();
   }
 
   #follow(lister: Lister): void {

@@ -1,0 +1,55 @@
+# A relist storm with pods of a real size. A partition leaves every member without a leader, so they cancel the watches
+# of Kubernetes' API servers, which then all list all pods. The interval `relist` shows what that does to the other
+# clients, and to the members' memory.
+name: pod-storm
+description: A relist storm as Kubernetes 1.37 makes it, with pods of 8.6 kB and a minute for each list.
+target: ts
+members: 3
+
+keys:
+  prefix: /registry/pods/
+  count: 20000
+  # The least size of the pod in Kubernetes' own benchmark.
+  valueBytes: 8600
+  preload: true
+
+clients:
+  connectionsPerMember: 2
+  deadline: 3s
+  watchersPerMember: 1
+
+kubernetes:
+  apiServers: 6
+  streamRelists: true
+  # The page size of kube-apiserver's watch cache, for a store without RangeStream.
+  pageKeys: 10000
+  # The default of kube-apiserver's --request-timeout.
+  listDeadline: 60s
+  relistBackoff: kube-apiserver
+  # Kubernetes retries a watch for 30 s first. Leaving that out lets a short partition cause the same storm.
+  relistAfter: 0s
+  compactEvery: 5m
+  keysPerLease: 500
+
+leases: { count: 200, ttl: 60s, keepAliveEvery: 1s, abandon: false }
+
+phases:
+  - name: warm-up
+    open: { ratePerSecond: 200, arrivals: poisson }
+    duration: 3s
+    mix: { get-linearizable: 50, update: 50 }
+    measured: false
+  - name: steady
+    open: { ratePerSecond: 200, arrivals: poisson }
+    duration: 45s
+    mix: { get-linearizable: 50, update: 50 }
+
+# A leader without a quorum steps down within two election timeouts, and a member cancels watches after three more.
+faults:
+  - name: partition
+    partition: { isolate: majority }
+    phase: steady
+    at: 8s
+    duration: 7s
+
+checks: [linearizable, watch, converged, lists, lease]
