@@ -22,7 +22,7 @@ export const UNDECODED_MAX_BYTES: number = 16 * 1024 * 1024;
 
 /** A read from a key to the end of the run's keys. */
 export type ListQuery = Omit<ListRecord["request"], "to" | "stream">;
-export type ListOutcome = ListRecord["outcome"];
+type ListOutcome = ListRecord["outcome"];
 
 export interface ListClientOptions {
   /** The member to which the API server is currently connected. */
