@@ -102,7 +102,7 @@ export function httpResult(
   const { command } = request;
   const { outcome, measurements } = result;
   const rates = outcome.notes.map(({ summary }) => summary).join("; ");
-  const headline = headlineOf(outcome, `Reads through the JSON gateway of ${rates}`);
+  const headline = headlineOf(outcome, `Reads through the JSON gateway of ${rates}`, "shown");
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;

@@ -9,13 +9,13 @@ import type { Fact, ResultSection, TextBlock } from "../../harness/report/docume
 import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
 import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
+import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
 import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
-import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 
 export function detailSections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
   const late = indicativeText(samples);
@@ -29,7 +29,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...restoreFacts(samples),
     ...failoverFacts(samples),
     ...named("stale", stalenessTexts(verdict)),
-    ...named("note", [...environmentRemarks(samples).notes, late && `some latencies are ${late}`]),
+    ...named("note", [...environmentRemarks(samples.environment).notes, late && `some latencies are ${late}`]),
     ...droppedFacts(samples),
     ...named("proxy", [samples.environment.proxy]),
     ...named("build", [labelledBuildText(samples.environment)]),

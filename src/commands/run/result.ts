@@ -15,8 +15,8 @@ import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
 import { brokenRunLimit, runCaveats } from "../../harness/report/run/caveats.ts";
+import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { PATH_TEXTS } from "../../harness/report/text/method.ts";
-import { environmentRemarks } from "../../harness/report/text/warnings.ts";
 import type { RunResult } from "../../harness/run/options.ts";
 import { detailSections } from "./detail.ts";
 import { leaseLines } from "./lease-text.ts";
@@ -39,7 +39,7 @@ export function resultOf(
     ...document,
     outcome: detailedOutcome(verdict, samples),
     ...(verdict.outcome.status === "PASS" && { next: [{ text: "Open the report for the charts and the details." }] }),
-    warnings: [...(document.warnings ?? []), ...environmentRemarks(samples).warnings],
+    warnings: [...(document.warnings ?? []), ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     report: reportPath,
     command: samples.command,

@@ -1,6 +1,7 @@
 /** Renders a result document for the terminal, where it ends on its head. */
 
 import type { Evidence, Outcome } from "../../harness/model/outcome.ts";
+import { asShown } from "../../harness/model/wording.ts";
 import {
   allEvidence,
   caveatSection,
@@ -10,7 +11,6 @@ import {
   headOf,
 } from "../../harness/report/document/head.ts";
 import { type ResultDocument, sectionsFor, styled, withShortTargets } from "../../harness/report/document/result.ts";
-import { briefText } from "../../harness/report/text/rewording.ts";
 import { besideStatus } from "../../harness/report/text/status.ts";
 import { blockLines, hanging, NAME_WIDTH_MIN } from "./layout.ts";
 import { paint } from "./table.ts";
@@ -114,8 +114,8 @@ function statusPrefix(status: Head["status"]): string {
 }
 
 /** A result in one line, such as "FAIL  n2 crashed". */
-export function statusLine({ status, reasons }: Outcome, headline: string): string {
-  return statusPrefix(status) + besideStatus(status, briefText(headline, reasons));
+export function statusLine({ status }: Outcome, headline: string): string {
+  return statusPrefix(status) + besideStatus(status, headline);
 }
 
 /** An indented entry for each piece of evidence: its status, subject, summary and details. */
@@ -126,7 +126,7 @@ export function evidenceLines(evidence: readonly Evidence[], width: number = Num
     const padded = label.padEnd(labelWidth);
     return [
       ...hanging(`  ${label === "NOTE" ? padded : paint(padded, COLOURS[label])}  `, evidenceText(one), width),
-      ...detailLines(ownDetails(one, evidence[i + 1]), width),
+      ...detailLines(ownDetails(asShown(one), evidence[i + 1]), width),
     ];
   });
 }

@@ -12,6 +12,7 @@ import {
   type EvidenceKind,
   mapEvidence,
   type Outcome,
+  withDetails,
   withEvidence,
 } from "../../harness/model/outcome.ts";
 import { annotationsOf } from "../../harness/report/ci/github.ts";
@@ -187,7 +188,7 @@ function announce(summary: ResultDocument, { github }: OutputOptions): void {
 
 function withCommand({ outcome, command }: ResultDocument): Outcome {
   if (command === undefined) return outcome;
-  return mapEvidence(outcome, (one) => ({ ...one, details: [...(one.details ?? []), `repeat: ${command}`] }));
+  return mapEvidence(outcome, (one) => withDetails(one, [`repeat: ${command}`]));
 }
 
 function write(file: string, text: string, how: (file: string, text: string) => void = writeFileSync): string[] {

@@ -3,6 +3,7 @@ import type { Doubt } from "../model/doubts.ts";
 import { type LoggedFailure, loggedFailures, type RunEvent } from "../model/events.ts";
 import { loggedText } from "../model/exit-texts.ts";
 import type { Evidence } from "../model/outcome.ts";
+import { withPrefix } from "../model/outcome.ts";
 import { loggedWith } from "../policy/identify.ts";
 
 export function loggedEvidence(event: LoggedFailure): Evidence {
@@ -21,5 +22,5 @@ export function evidenceOfLogs(target: string, events: readonly RunEvent[]): rea
   const doubts = events
     .flatMap((event) => (event.kind === "log-unchecked" ? uncheckedLogDoubt(event.reason) : []))
     .map(({ cause, text }): Evidence => ({ subject: target, kind: "inconclusive", cause, summary: text }));
-  return [...failures, ...doubts].map((one) => ({ ...one, subject: target, summary: `${target}: ${one.summary}` }));
+  return [...failures, ...doubts].map((one) => withPrefix(target, { ...one, subject: target }));
 }

@@ -10,6 +10,7 @@ import { deniedChecks, loggedFailures, type RunEvent, whyUnverified } from "../m
 import { formatCount, plural } from "../model/format.ts";
 import type { WindowSummary } from "../model/samples.ts";
 import type { Checked, CheckResult, Verdict, VerdictKind } from "../model/verdict.ts";
+import { amended, inWording, worded } from "../model/wording.ts";
 import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts";
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS, STORE_CHECKS } from "./catalogue.ts";
@@ -142,8 +143,10 @@ function ofBothHistories(merged: CheckResult, before: CheckResult, after: CheckR
   const isLacking = before.cause === "missing-data" || before.cause === "nothing-to-check";
   const unchecked = [...new Set([...(before.unchecked ?? []), ...(after.unchecked ?? [])])];
   return {
-    ...merged,
-    summary: `${isLacking ? "" : `Before the restore: ${before.summary} `}After the restore: ${after.summary}`,
+    ...amended(merged, (_, wording) => {
+      const start = isLacking ? "" : `Before the restore: ${inWording(before, wording).summary} `;
+      return { summary: `${start}After the restore: ${inWording(after, wording).summary}` };
+    }),
     judged: (before.judged ?? 0) + (after.judged ?? 0),
     ...(unchecked.length > 0 && { unchecked }),
   };
@@ -288,7 +291,13 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
   const text = `fault ${fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);
   return stalls?.explainsUnverified(event, events)
-    ? [{ cause: "host-stall", fault, text: `${text}. ${stalls.excuse.fact}` }]
+    ? [
+        {
+          cause: "host-stall",
+          fault,
+          ...worded((wording) => ({ text: `${text}. ${inWording(stalls.excuse, wording).fact}` })),
+        },
+      ]
     : [{ cause: "fault-unverified", fault, text, details: [whyUnverified(event)] }];
 }
 

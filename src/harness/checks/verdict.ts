@@ -15,6 +15,7 @@ import {
 import type { CheckName } from "../model/plan.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
+import { amended, inWording, type Wording, worded } from "../model/wording.ts";
 import { harmRank, LEAST_HARM_RANK } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
@@ -127,10 +128,9 @@ function hasStoreFailed({ checks, crashed, liveness = [] }: VerdictInput): boole
 function excused(result: CheckResult): CheckResult {
   if (result.subject === undefined || result.verdict !== "invalid") return result;
   return {
-    ...result,
+    ...amended(result, ({ summary }) => ({ summary: `The store failed, which may explain this. ${summary}` })),
     verdict: "unknown",
     cause: "store-failed",
-    summary: `The store failed, which may explain this. ${result.summary}`,
   };
 }
 
@@ -160,10 +160,13 @@ function inconclusive(check: CheckName, cause: DoubtCause, summary: string): Che
 /** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
 export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
   const outcome = withFailures(withEvidence(verdict.outcome, more), verdict);
-  return { ...verdict, ...decided(outcome, verdict.checks) };
+  return { ...inWording(verdict, "stored"), ...decided(outcome, verdict.checks) };
 }
 
-function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict, "outcome" | "headline" | "exitCode"> {
+function decided(
+  outcome: Outcome,
+  checks: readonly CheckResult[],
+): Pick<Verdict, "outcome" | "headline" | "shown" | "exitCode"> {
   const naming = (words: string, wanted: VerdictKind, among = checks): string => {
     const names = among.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
     return names.length === 0 ? "" : `${words}: ${names.join(", ")}`;
@@ -178,17 +181,22 @@ function decided(outcome: Outcome, checks: readonly CheckResult[]): Pick<Verdict
   const isStoreAtFault =
     ofStore.some(({ verdict }) => verdict === "invalid") ||
     reasons.some(({ kind }) => kind === "crash" || kind === "liveness");
-  const sentences = [
+  const sentences = (wording: Wording): readonly string[] => [
     ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
     naming("Consistency violation", "invalid", ofStore),
     naming("The application failed", "invalid", ofApps),
-    headlineOf({ ...outcome, reasons: others }, ""),
+    headlineOf({ ...outcome, reasons: others }, "", wording),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
     status === "PASS"
       ? naming("All checks passed", "valid") || "The cluster served afterwards; no requests were checked"
       : "",
   ];
-  return { outcome, headline: sentences.filter((text) => text !== "").join(". "), exitCode };
+  const texts = worded((wording) => ({
+    headline: sentences(wording)
+      .filter((text) => text !== "")
+      .join(". "),
+  }));
+  return { outcome, ...texts, exitCode };
 }
 
 function checkEvidence(result: CheckResult): readonly Evidence[] {
@@ -206,14 +214,17 @@ function checkEvidence(result: CheckResult): readonly Evidence[] {
   ];
 }
 
-function verdictEvidence({ check, subject, verdict, cause = "unrecorded", summary }: CheckResult): Evidence {
+function verdictEvidence(result: CheckResult): Evidence {
+  const { check, subject, verdict, cause = "unrecorded" } = result;
+  const summaryAfter = (start: string) =>
+    worded((wording) => ({ summary: start + inWording(result, wording).summary }));
   const topic = about("check", check);
-  if (verdict === "valid") return { ...topic, kind: "pass", summary };
+  if (verdict === "valid") return { ...topic, kind: "pass", ...summaryAfter("") };
   if (verdict === "invalid") {
     const failure = subject === undefined ? "Consistency violation" : "The application failed";
-    return { ...topic, kind: "violation", summary: `${failure} (${check}): ${summary}` };
+    return { ...topic, kind: "violation", ...summaryAfter(`${failure} (${check}): `) };
   }
-  const doubt = { ...topic, summary: `Inconclusive (${check}): ${summary}` };
+  const doubt = { ...topic, ...summaryAfter(`Inconclusive (${check}): `) };
   return cause === "store-failed"
     ? waive("failed-store", { ...doubt, kind: "violation" })
     : { ...doubt, kind: "inconclusive", cause };
@@ -232,11 +243,11 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
     ...(crashed.length > 0 ? [{ ...ABOUT_RUN, kind: "crash", summary: crash } as const] : []),
     ...interruptEvidence(ABOUT_RUN, interruptedBy),
     ...doubts.map(
-      ({ cause, fault, text, details }): Evidence => ({
+      ({ cause, fault, details, ...doubt }): Evidence => ({
         ...ABOUT_RUN,
         kind: "inconclusive",
         cause,
-        summary: `Inconclusive: ${text}`,
+        ...worded((wording) => ({ summary: `Inconclusive: ${inWording(doubt, wording).text}` })),
         ...(details && { details }),
         ...(fault !== undefined && { fault }),
       }),

@@ -16,7 +16,7 @@ export function conformanceHead(
   if (outcome.status === "PASS") return headOfPass(result);
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
-    return { headline: headlineOf(outcome, ""), ...stepsAfterDoubt(result) };
+    return { headline: headlineOf(outcome, "", "shown"), ...stepsAfterDoubt(result) };
   const rows = failing.flatMap((one) =>
     failedRows(one).map(
       ({ id, title, status, detail }) => `"${title}" (${id}) is ${statusText(status)} on ${one.target}: ${detail}`,

@@ -1,5 +1,6 @@
 /** Decides whether something other than the store limited the metrics of an interval. */
 import { sum } from "../../base/sum.ts";
+import type { EnvironmentQualifier, Saturation } from "../model/qualifiers.ts";
 import type { Environment, IntervalSummary, Samples, Starvation } from "../model/samples.ts";
 import type { Span } from "./intervals.ts";
 import { SpanSet } from "./span-set.ts";
@@ -13,16 +14,31 @@ const STALLED_SHARE_MIN = 0.01;
 /** The cores that the load generator must have used to be blamed while CPU was short. */
 const GENERATOR_CORES_MIN = 0.5;
 
-/** Whether the load generator was the bottleneck in any of these phases. */
-export function wasSaturated(phases: readonly string[], { saturated = [] }: Pick<Environment, "saturated">): boolean {
-  return saturated.some(({ phase }) => phases.includes(phase));
+export function saturationsOf({ qualifiers = [] }: Pick<Environment, "qualifiers">): readonly Saturation[] {
+  return qualifiers.filter((one) => one.kind === "generator-saturated");
+}
+
+/** Whether the load generator was the bottleneck in any of these phases, for whatever cause. */
+export function wasSaturated(phases: readonly string[], environment: Pick<Environment, "qualifiers">): boolean {
+  return saturationsOf(environment).some(({ phase }) => phases.includes(phase));
+}
+
+/** Records for each saturated phase whether the generator lacked CPU, which only the summarized intervals tell. */
+export function withSaturationCauses(samples: Samples): Samples {
+  const { environment } = samples;
+  if (environment.qualifiers === undefined) return samples;
+  const qualifiers = environment.qualifiers.map(
+    (one): EnvironmentQualifier =>
+      one.kind === "generator-saturated" && lackedCpu(one.phase, samples) ? { ...one, lackedCpu: true } : one,
+  );
+  return { ...samples, environment: { ...environment, qualifiers } };
 }
 
 /**
  * Whether the load generator spent most of a phase waiting for a core. Its event loop counts that as busy time, so it
  * looks saturated, but more workers would not help.
  */
-export function wasGeneratorStarved(phase: string, { stretches = [] }: Pick<Samples, "stretches">): boolean {
+function lackedCpu(phase: string, { stretches = [] }: Pick<Samples, "stretches">): boolean {
   const own = stretches.filter((interval) => interval.phase === phase);
   const shortNs = sum(own.map(({ stalledNs = 0, cpuSaturatedNs = 0 }) => Math.max(stalledNs, cpuSaturatedNs)));
   if (shortNs <= sum(own.map(({ durationNs }) => durationNs)) / 2) return false;

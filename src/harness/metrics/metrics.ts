@@ -1,8 +1,9 @@
 /** Turns a run's samples into a flat list of metrics named SUBJECT.INTERVAL.MEASURE. */
 import { assert } from "../../base/assert.ts";
-import { STORED_CAVEATS } from "../model/caveats.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
 import type { Plan } from "../model/plan.ts";
+import type { ValueQualifier } from "../model/qualifiers.ts";
+import { metricFields } from "../model/released.ts";
 import type { Samples } from "../model/samples.ts";
 import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
@@ -37,28 +38,32 @@ function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {
   const percentiles = Object.keys({ ...latency?.percentilesNs, ...withTimeoutsNs });
   return measuresOf(scope, percentiles).flatMap(([measure, row]) => {
     const { read, unit, better } = row;
-    const { value, samples = 1, interval, caveat: ownCaveat } = read(scope, measure, timeoutNs) ?? {};
+    const { value, samples = 1, interval, qualifier } = read(scope, measure, timeoutNs) ?? {};
     if (value === undefined) return [];
     // No stall has made a perfect value worse.
     const isPerfect = value === 0 && better === "lower";
-    const lowerBound = row.whyLowerBound?.(scope) && STORED_CAVEATS.lowerBound;
-    const caveat = [ownCaveat, lowerBound, isPerfect ? undefined : stallCaveat(row, scope)].filter(Boolean).join("; ");
+    const qualifiers: ValueQualifier[] = qualifier === undefined ? [] : [qualifier];
+    if (row.whyLowerBound?.(scope)) qualifiers.push({ kind: "lower-bound" });
+    if (!isPerfect) qualifiers.push(...stallQualifiers(row, scope));
     const name = joinMetricName({ ...scope, measure });
-    const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...(caveat && { caveat }) };
+    const metric = { name, value, unit, samples, better, ...(interval && { interval }), ...metricFields(qualifiers) };
     const alias = aliasName(name);
     return alias === null ? [metric] : [metric, { ...metric, name: alias, aliasOf: name }];
   });
 }
 
-function stallCaveat({ isTimed, isLatency, only }: Measure, { run, interval, population }: Scope): string | undefined {
-  if (!isTimed) return undefined;
+function stallQualifiers(
+  { isTimed, isLatency, only }: Measure,
+  { run, interval, population }: Scope,
+): readonly ValueQualifier[] {
+  if (!isTimed) return [];
   const { stalledNs = 0, durationNs = 0 } = interval ?? {};
-  if (stalledNs > durationNs / 2) return STORED_CAVEATS.mostlyStalled;
+  if (stalledNs > durationNs / 2) return [{ kind: "host-stall", isMostOfInterval: true }];
   // A request can outlast its interval, and what only the run has is also measured after the load.
   const isStalledLater = isLatency
     ? population?.latency.outsideStalls !== undefined
     : only === "run" && (run.starvation ?? []).length > 0;
-  return stalledNs > 0 || isStalledLater ? STORED_CAVEATS.stalled : undefined;
+  return stalledNs > 0 || isStalledLater ? [{ kind: "host-stall", isMostOfInterval: false }] : [];
 }
 
 /** A metric with the unit and the direction of its measure. */

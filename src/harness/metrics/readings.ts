@@ -1,18 +1,19 @@
 /** Reads the values of measures from a run's samples, for the rows of the table of measures that need several steps. */
 
 import { sum } from "../../base/sum.ts";
-import { STORED_CAVEATS } from "../model/caveats.ts";
 import { plural } from "../model/format.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
-import { usedAllCores, wasSaturated } from "./limits.ts";
+import type { ValueQualifier } from "../model/qualifiers.ts";
+import { saturationsOf, usedAllCores, wasSaturated } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import type { Scope } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
 
 /** A measure's value in one scope. `samples` is 1 by default. */
-export interface Reading extends Partial<Pick<Metric, "samples" | "interval" | "caveat">> {
+export interface Reading extends Partial<Pick<Metric, "samples" | "interval">> {
   readonly value: number | undefined;
+  readonly qualifier?: ValueQualifier | undefined;
 }
 
 export function shareOf(part: number, whole: number): Reading {
@@ -23,12 +24,12 @@ export function readThroughput({ population, run, where, interval }: Scope): Rea
   if (population === undefined) return undefined;
   const { stretches = [], healthy, environment } = run;
   const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
-  const phases = (where === WHOLE_RUN ? (environment.saturated ?? []) : own).map(({ phase }) => phase);
+  const phases = (where === WHOLE_RUN ? saturationsOf(environment) : own).map(({ phase }) => phase);
   const isSaturated = wasSaturated(phases, environment);
   return {
     value: population.perSecond,
     samples: population.ok,
-    ...(isSaturated && { caveat: STORED_CAVEATS.saturated }),
+    ...(isSaturated && { qualifier: { kind: "generator-saturated" } }),
   };
 }
 
@@ -42,9 +43,11 @@ export function readUntimedErrors({ population }: Scope): number | undefined {
 export function readLatency({ population, interval }: Scope, measure: string, timeoutNs?: number): Reading | undefined {
   if (population === undefined) return undefined;
   const { latency, timeouts = 0 } = population;
-  const caveat = latency.indicative?.includes(measure) ? { caveat: STORED_CAVEATS.late } : limitCaveat(interval);
-  if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, ...caveat };
-  return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, ...caveat };
+  const qualifier: Reading["qualifier"] = latency.indicative?.includes(measure)
+    ? { kind: "generator-late" }
+    : limitOf(interval);
+  if (timeoutNs === undefined) return { value: latenciesOf(latency).get(measure), samples: latency.count, qualifier };
+  return { value: latencyWithTimeouts(measure, population, timeoutNs), samples: latency.count + timeouts, qualifier };
 }
 
 export function missingEventsText({ subject, side }: Scope): string | null {
@@ -53,10 +56,10 @@ export function missingEventsText({ subject, side }: Scope): string | null {
 }
 
 /** Stalls of the host are no caveat, because thresholds and series already account for them. */
-function limitCaveat(interval: Scope["interval"]): Pick<Reading, "caveat"> {
-  if (interval === undefined) return {};
-  if (usedAllCores(interval)) return { caveat: STORED_CAVEATS.allCores };
-  return interval.warmingRatio === undefined ? {} : { caveat: STORED_CAVEATS.warmingUp };
+function limitOf(interval: Scope["interval"]): ValueQualifier | undefined {
+  if (interval === undefined) return undefined;
+  if (usedAllCores(interval)) return { kind: "all-cores" };
+  return interval.warmingRatio === undefined ? undefined : { kind: "warming-up" };
 }
 
 /** Combines one field of each member's serializable reads. */
@@ -75,7 +78,7 @@ export function readCpu({ interval }: Scope): Reading | undefined {
   return {
     value: interval.serverCpuMicrosPerOperation * 1e3,
     samples: sum(interval.classes.map(({ ok }) => ok)),
-    ...(interval.warmingRatio !== undefined && { caveat: STORED_CAVEATS.warmingUp }),
+    ...(interval.warmingRatio !== undefined && { qualifier: { kind: "warming-up" } }),
   };
 }
 

@@ -2,6 +2,7 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { sum } from "../../base/sum.ts";
 import type { RunEvent } from "../model/events.ts";
+import type { EnvironmentQualifier } from "../model/qualifiers.ts";
 import type { IntervalSummary, Samples } from "../model/samples.ts";
 import type { ServerSamples } from "../model/server.ts";
 import { type Interval, lengthOf, type Span } from "./intervals.ts";
@@ -112,11 +113,9 @@ export class WarmUp {
   }
 }
 
-/** One warning for each measured interval that was still warming up. */
-export function warmingWarnings({ stretches = [] }: Pick<Samples, "stretches">): readonly string[] {
+/** One qualifier for each measured interval that was still warming up. */
+export function warmingQualifiers({ stretches = [] }: Pick<Samples, "stretches">): readonly EnvironmentQualifier[] {
   return stretches.flatMap(({ name, warmingRatio }) =>
-    warmingRatio === undefined
-      ? []
-      : `${name} was still warming up: a request took ${warmingRatio.toFixed(1)} times as much CPU in its first half as in its second`,
+    warmingRatio === undefined ? [] : { kind: "warming-up", interval: name, cpuRatio: warmingRatio },
   );
 }

@@ -117,6 +117,8 @@ export interface CapacityResult {
   readonly command: string;
   readonly outcome: Outcome;
   readonly headline: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly headline?: string };
   readonly plan: string;
   /** The phase whose mix was sent. */
   readonly phase: string;

@@ -38,6 +38,8 @@ export interface Doubt {
   readonly fault?: string;
   readonly cause: DoubtCause;
   readonly text: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly text?: string };
   readonly details?: readonly string[];
 }
 

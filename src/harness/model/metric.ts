@@ -1,4 +1,5 @@
 /** Metrics: the numbers of a run, and the grammar of their names. */
+import type { ValueQualifier } from "./qualifiers.ts";
 
 /** One number of a run, under a stable name: thresholds, comparisons and trends refer to it. */
 export interface Metric {
@@ -19,6 +20,8 @@ export interface Metric {
   /** Set on the copy of a metric under its older spelling (`put.steady.rate`): the standard name. Tables skip these. */
   readonly aliasOf?: string;
   /** Why the value may describe the load generator or the host, not the store. It is shown wherever the value is. */
+  readonly qualifiers?: readonly ValueQualifier[];
+  /** `qualifiers` as one text. */
   readonly caveat?: string;
 }
 

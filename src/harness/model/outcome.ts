@@ -3,12 +3,15 @@
  * INCONCLUSIVE. A pass needs evidence for everything that was expected; the absence of a failure is not enough.
  */
 
+import type { CaveatName } from "./caveats.ts";
 import type { AvailabilityCoverage } from "./coverage.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { ErrorClass } from "./etcd-errors.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, type Prerequisite, SIGNAL_EXITS } from "./exit.ts";
 import { distinctFailures, type Failure, isLogged } from "./failure.ts";
+import type { ValueQualifier } from "./qualifiers.ts";
+import { amended, inWording, type Wording } from "./wording.ts";
 
 export type Status = "PASS" | "FAIL" | "INCONCLUSIVE";
 
@@ -116,9 +119,15 @@ export type Evidence = Classification & {
   readonly advice?: string;
   /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
   readonly isRemark?: true;
-  /** A phrase of the summary that JSON and JUnit keep as it was released, and the one that people are shown instead. */
+  /** For a warning: it is about the measurement, so it is displayed as this caveat. */
+  readonly asCaveat?: CaveatName;
+  /** What qualifies the value of a threshold. */
+  readonly qualifiers?: readonly ValueQualifier[];
+  /** What people are shown instead, which leaves out `qualifiers`. Change any of these texts with `amended`. */
+  readonly shown?: { readonly subject?: string; readonly summary?: string; readonly details?: readonly string[] };
+  /** A phrase of the summary, and the one that `shown` has instead. Only scripts read it. */
   readonly rewording?: { readonly stored: string; readonly shown: string };
-  /** The phrases of the summary or the details that only qualify a value. Each follows a "; ". Absent up to 0.4.0. */
+  /** The phrases of the summary or the details that state `qualifiers`. Only scripts read it. Absent up to 0.4.0. */
   readonly caveats?: readonly string[];
   /** Set by `waive`: the waiver, the kind that it lowered, and the number of occurrences (default: 1). */
   readonly waived?: { readonly by: WaiverName; readonly kind: EvidenceKind; readonly count?: number };
@@ -276,6 +285,16 @@ export function mapEvidence(outcome: Outcome, describe: (evidence: Evidence) => 
   return { ...outcome, reasons: outcome.reasons.map(describe), notes: outcome.notes.map(describe) };
 }
 
+/** The evidence with `prefix` and a colon before its summary. */
+export function withPrefix(prefix: string, evidence: Evidence): Evidence {
+  return amended(evidence, ({ summary }) => ({ summary: `${prefix}: ${summary}` }));
+}
+
+/** The evidence with `more` after its own details. */
+export function withDetails(evidence: Evidence, more: readonly string[]): Evidence {
+  return amended(evidence, ({ details = [] }) => ({ details: [...details, ...more] }));
+}
+
 /** Evidence that a signal cut `subject` short; none if `signal` is null. */
 export function interruptEvidence(subject: string | Topic, signal: StopSignal | null): readonly Evidence[] {
   const topic = typeof subject === "string" ? { subject } : subject;
@@ -283,9 +302,10 @@ export function interruptEvidence(subject: string | Topic, signal: StopSignal | 
 }
 
 /** A one-line summary of an outcome: its first reason and the number of further ones, or `ifPassed` for a pass. */
-export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: string): string {
+export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: string, wording: Wording): string {
   if (first === undefined) return ifPassed;
-  return rest.length === 0 ? first.summary : `${first.summary} (and ${rest.length} more)`;
+  const { summary } = inWording(first, wording);
+  return rest.length === 0 ? summary : `${summary} (and ${rest.length} more)`;
 }
 
 /**
@@ -298,12 +318,8 @@ export function evidenceOfPart(
 ): readonly Evidence[] {
   const { subject, details = [], durationMs } = part;
   const kept = [...reasons, ...notes.filter(isNotable)].map(
-    ({ source: _source, durationMs: _durationMs, ...evidence }): Evidence => ({
-      ...evidence,
-      subject,
-      summary: `${subject}: ${evidence.summary}`,
-      details: [...(evidence.details ?? []), ...details],
-    }),
+    ({ source: _source, durationMs: _durationMs, ...evidence }) =>
+      withDetails(withPrefix(subject, { ...evidence, subject }), details),
   );
   const all: Evidence[] = reasons.length === 0 ? [{ subject, kind: "pass", summary: part.summary }, ...kept] : kept;
   return all.map((one, i) => (i === 0 && durationMs !== undefined ? { ...one, durationMs } : one));

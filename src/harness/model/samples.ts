@@ -4,6 +4,7 @@ import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
+import type { EnvironmentQualifier } from "./qualifiers.ts";
 import type { RestoreCost } from "./restore.ts";
 import type { Side } from "./sides.ts";
 
@@ -329,11 +330,14 @@ export interface MachineEnvironment {
   readonly filesystem: string;
   /** The p99 fsync latency, measured in the data directory before the run. */
   readonly fsyncP99Ns: number | null;
+  /** The circumstances that qualify the run. Absent if there are none. */
+  readonly qualifiers?: readonly EnvironmentQualifier[];
+  /** A sentence for each of `qualifiers`. */
   readonly warnings: readonly string[];
 }
 
 export interface Environment extends MachineEnvironment {
-  /** The measured phases in which the load generator was the bottleneck. Each has a warning. Absent if none. */
+  /** The phases of the qualifiers `generator-saturated`. Absent if none. Only scripts read it. */
   readonly saturated?: readonly { readonly phase: string; readonly busyPercent: number }[];
   readonly faultlineVersion: string;
   readonly target: string;

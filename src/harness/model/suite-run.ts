@@ -7,6 +7,7 @@ import type { PlanChange } from "./fit.ts";
 import type { MetricUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
 import type { NetworkPath } from "./proxies.ts";
+import type { ValueQualifier } from "./qualifiers.ts";
 import type { Threshold } from "./threshold.ts";
 
 /**
@@ -124,6 +125,8 @@ export interface SuiteEntry {
   readonly outcome: "passed" | "failed" | "known" | "inconclusive" | "skipped";
   readonly exitCode: number;
   readonly headline: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly headline?: string };
   /** The command that reproduces this run. */
   readonly command: string;
   /** Path of the HTML report, relative to history.jsonl; null if it was not kept. */
@@ -171,7 +174,7 @@ export interface SuiteEntry {
 }
 
 /** An attempt that a retry has replaced. Its evidence is among that of its entry. */
-export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "report"> {
+export interface SupersededRun extends Pick<SuiteEntry, "seed" | "headline" | "shown" | "report"> {
   readonly tookMs: number;
 }
 
@@ -224,9 +227,7 @@ export interface SuiteMetric {
   readonly revision?: number;
   /** The run's path, if it affects the value and may differ from that of release 0.4.0. It too has its own series. */
   readonly path?: NetworkPath;
-  /** As `Metric.caveat`. */
+  /** These two are as in `Metric`. */
+  readonly qualifiers?: readonly ValueQualifier[];
   readonly caveat?: string;
 }
-
-/** The stored subject of the note that lists the runs which were timed on a shared node. */
-export const SHARED_NODE_SUBJECT = "noisy node";

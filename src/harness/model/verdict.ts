@@ -112,6 +112,8 @@ export interface CheckResult {
   readonly cause?: DoubtCause;
   /** A one-sentence summary for display. */
   readonly summary: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly summary?: string };
   /** The first findings, at most 20. `findingsTotal` counts all. */
   readonly findings: readonly Finding[];
   readonly findingsTotal: number;
@@ -176,6 +178,8 @@ export interface Verdict extends HasTraits {
   /** The outcome of the whole run, and the source of `headline` and `exitCode`. */
   readonly outcome: Outcome;
   readonly headline: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly headline?: string };
   readonly exitCode: number;
   readonly interrupted: boolean;
   /** Members that crashed. Absent in verdicts of release 0.1.0. */

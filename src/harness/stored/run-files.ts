@@ -24,7 +24,8 @@ import { PLAN_OUTLINE } from "./formats/plan.ts";
 import { ACCOUNT_ENTRY, SAMPLES, SERVER } from "./formats/samples.ts";
 import { VERDICT } from "./formats/verdict.ts";
 import { RunFileError } from "./run-file-error.ts";
-import { typedEvent, typedSamples, typedVerdict } from "./upgrade/causes.ts";
+import { typedEvent, typedVerdict } from "./upgrade/causes.ts";
+import { typedSamples } from "./upgrade/qualifiers.ts";
 
 /** The names of the files in a run folder, from which every stage after the load can be repeated. */
 export const RUN_FILES = {

@@ -14,6 +14,7 @@ import { UNFINISHED_HEADER, type UnfinishedHeader } from "./formats/samples.ts";
 import { HistoryError } from "./reader.ts";
 import { isUnfinished, jsonLines, RUN_FILES } from "./run-files.ts";
 import { typedEvent } from "./upgrade/causes.ts";
+import { typedEnvironment } from "./upgrade/qualifiers.ts";
 
 export interface UnfinishedRun {
   readonly header: UnfinishedHeader;
@@ -58,5 +59,6 @@ export function readUnfinished(folder: string): UnfinishedRun {
   const [first = "", ...rest] = readFileSync(path, "utf8").split("\n").slice(0, -1);
   const header = parseStored(first, UNFINISHED_HEADER, `${path}:1`);
   const events = rest.map((line, i) => typedEvent(parseStored(line, EVENT, `${path}:${i + 2}`)));
-  return { header, events: events.sort((a, b) => a.atNs - b.atNs) };
+  const environment = typedEnvironment(header.environment);
+  return { header: { ...header, environment }, events: events.sort((a, b) => a.atNs - b.atNs) };
 }

@@ -14,6 +14,7 @@ import {
 } from "../metrics/trends/standing.ts";
 import { formatChange, formatMetric, plural } from "../model/format.ts";
 import type { Evidence } from "../model/outcome.ts";
+import { rephrased } from "../model/released.ts";
 import {
   type BaselineThreshold,
   type HistoryGate,
@@ -21,6 +22,7 @@ import {
   type SuiteEntry,
   type SuiteRun,
 } from "../model/suite-run.ts";
+import type { Wording } from "../model/wording.ts";
 import { waive } from "../policy/waivers.ts";
 import { methodChangeText } from "../report/text/method.ts";
 import {
@@ -184,17 +186,23 @@ function regressionEvidence(
   const { first, before, after } = regression;
   const levels = `${levelText(regression, "before")} to ${levelText(regression, "after")}`;
   const change = formatChange(after / before);
-  const size = `${change} (${levels})`;
+  const size = { stored: `${change} (${levels})`, shown: `${levels} (${change})` };
   const doubt = doubtText(regression);
   const day = dateOf(first.suiteRun);
   const unmeasured = unmeasuredText(run, series.metric);
   const measured = unmeasured === null ? run : regression.latest.run;
-  const opening = unmeasured === null ? "Regression" : `${unmeasured}, so an earlier regression stays open`;
+  const opening = (wording: Wording): string =>
+    unmeasured === null
+      ? "Regression"
+      : `${unmeasuredText(run, series.metric, wording)}, so an earlier regression stays open`;
   const evidence: Evidence = {
     subject: seriesSubject(series),
     kind: "regression",
-    summary: `${opening} in ${series.metric} of ${runSubject(measured)}: ${size} since ${day}, ${onsetText(regression)}${doubt}`,
-    rewording: { stored: size, shown: `${levels} (${change})` },
+    ...rephrased(
+      size,
+      (text, wording) =>
+        `${opening(wording)} in ${series.metric} of ${runSubject(measured)}: ${text} since ${day}, ${onsetText(regression)}${doubt}`,
+    ),
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),
       `repeat: ${measured.command}`,

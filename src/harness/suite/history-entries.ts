@@ -8,7 +8,9 @@ import { hashedBuildText } from "../model/build.ts";
 import { EXIT } from "../model/exit.ts";
 import { fitWarning, unfitText } from "../model/fit.ts";
 import { ABOUT_RUN, about, type Evidence, headlineOf, sourceName } from "../model/outcome.ts";
+import { evidenceFields } from "../model/released.ts";
 import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
+import { amended, inWording, type Wording, worded } from "../model/wording.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
 import { commandAtCommit } from "../targets/source/tested.ts";
@@ -105,7 +107,10 @@ function comparedEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const replaced = job.previous.flatMap((one) => replacedBuild(one, facts.attempts)).slice(0, 1);
   const line = measuredEntry(job, job.ended, facts, [...previousEvidence(job, against, facts.whyNotRun), ...replaced]);
   const remark = line.outcome === "passed" ? previousRemark(job, against) : "";
-  return { ...line, headline: line.headline + remark, previous: previousBuildOf(job, against, facts.reportOf) };
+  return {
+    ...amended(line, ({ headline }) => ({ headline: headline + remark })),
+    previous: previousBuildOf(job, against, facts.reportOf),
+  };
 }
 
 /** The entry for one run. `ended` holds that run and the reruns that measured it again. */
@@ -137,16 +142,15 @@ function thresholdEvidence(ended: readonly Attempt[]): readonly Evidence[] {
   return [...new Set(ended.flatMap(({ missed }) => missed))].flatMap((text): readonly Evidence[] => {
     const misses = ended.filter(({ missed }) => missed.includes(text));
     const results = misses.flatMap(({ evidence }) => evidence.filter((one) => sourceName(one, "threshold") === text));
-    const details = results.map(({ summary }) => summary);
-    const caveats = [...new Set(results.flatMap((one) => one.caveats ?? []))];
-    const topic = { ...about("threshold", text), ...(caveats.length > 0 && { caveats }) };
+    const topic = {
+      ...about("threshold", text),
+      ...evidenceFields(results.flatMap(({ qualifiers = [] }) => qualifiers)),
+      ...worded((wording) => ({ details: results.map((one) => inWording(one, wording).summary) })),
+    };
     const summary = `${text}: missed in ${misses.length} of ${ended.length} runs`;
-    if (misses.length >= MAJORITY) return details.length > 0 ? [{ ...topic, kind: "threshold", summary, details }] : [];
-    if (ended.length >= MEASUREMENTS_MAX)
-      return [waive("measured-again", { ...topic, kind: "threshold", summary, details })];
-    return [
-      { ...topic, kind: "inconclusive", cause: "too-few-runs", summary: `${summary}, and not measured again`, details },
-    ];
+    if (misses.length >= MAJORITY) return results.length > 0 ? [{ ...topic, kind: "threshold", summary }] : [];
+    if (ended.length >= MEASUREMENTS_MAX) return [waive("measured-again", { ...topic, kind: "threshold", summary })];
+    return [{ ...topic, kind: "inconclusive", cause: "too-few-runs", summary: `${summary}, and not measured again` }];
   });
 }
 
@@ -174,7 +178,9 @@ function entryOf(
   const { part, entry } = job;
   const { plan, target, version, build, seed, command, broken } = shown;
   const outcome = outcomeOfEntry(evidence);
-  const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
+  const known = evidence.filter(({ kind }) => kind === "known");
+  const ifPassed = (wording: Wording): string =>
+    known.map((one) => inWording(one, wording).summary).join("; ") || inWording(shown, wording).headline;
   const passed = known.length > 0 ? "known" : "passed";
   const superseded = job.superseded.filter((attempt) => part !== "search" || attempt.seed === seed);
   const figures = medianMetrics(ended);
@@ -193,7 +199,7 @@ function entryOf(
     command: commandAtCommit(command, target, build ?? undefined),
     outcome: ({ PASS: passed, FAIL: "failed", INCONCLUSIVE: "inconclusive" } as const)[outcome.status],
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
-    headline: headlineOf(outcome, known.join("; ") || shown.headline),
+    ...worded((wording) => ({ headline: headlineOf(outcome, ifPassed(wording), wording) })),
     evidence: [...evidence, ...superseded.flatMap((attempt) => attempt.evidence)],
     broken,
     report: reportOf(shown),
@@ -207,8 +213,8 @@ function entryOf(
   };
 }
 
-function supersededRun({ seed, tookMs, headline }: Attempt, report: string | null): SupersededRun {
-  return { seed, tookMs, headline, report };
+function supersededRun({ seed, tookMs, headline, shown }: Attempt, report: string | null): SupersededRun {
+  return { seed, tookMs, headline, ...(shown && { shown }), report };
 }
 
 function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {
@@ -263,12 +269,16 @@ function selfCheckEntry(job: Job, facts: SuiteRunFacts): SuiteEntry {
   const evidence =
     found === undefined ? [{ ...ABOUT_RUN, kind: "inconclusive", cause: "bug-undetected", summary } as const] : [];
   const line = entryOf(job, found ?? (ended.at(-1) as Attempt), ended, evidence, facts);
-  return { ...line, broken: [], headline: found ? `The deliberate bug was detected: ${found.headline}` : summary };
+  return amended({ ...line, broken: [] }, (_, wording) => ({
+    headline: found ? `The deliberate bug was detected: ${inWording(found, wording).headline}` : summary,
+  }));
 }
 
 /** Notes each known failure that did not occur, because its entry in the suite file may be out of date. */
 function withAbsentKnown(line: SuiteEntry, { known }: Suite): SuiteEntry {
   const absent = line.outcome === "passed" ? knownOf(known, line) : [];
   if (absent.length === 0) return line;
-  return { ...line, headline: `${line.headline} (known failure not seen: ${absent.map(knownText).join("; ")})` };
+  return amended(line, ({ headline }) => ({
+    headline: `${headline} (known failure not seen: ${absent.map(knownText).join("; ")})`,
+  }));
 }

@@ -4,7 +4,7 @@ import type { OwnerProcess } from "../host/owner.ts";
 import { DOUBT_CAUSES } from "../model/doubts.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import { type Format, fileName, format, number, text, texts, timestamp } from "../stored/formats/format.ts";
-import { BUILD, EVIDENCE, FAILURE } from "../stored/formats/shared.ts";
+import { BUILD, EVIDENCE, FAILURE, SHOWN_HEADLINE } from "../stored/formats/shared.ts";
 import { HOST, SUITE_METRIC } from "../stored/formats/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
@@ -57,6 +57,7 @@ const attempt = z.object({
   tookMs: number,
   exitCode: z.int(),
   headline: text,
+  shown: SHOWN_HEADLINE.optional(),
   command: text,
   version: text.nullable(),
   build: BUILD.nullish(),

@@ -10,6 +10,8 @@ import { redact } from "../secrets/known.ts";
 import { type ConfinedPath, findConfined, requireConfined } from "../stored/confined-path.ts";
 import { parseAppended } from "../stored/formats/format.ts";
 import { evidenceOfExitCode, typedEvidence } from "../stored/upgrade/causes.ts";
+import { typedMetric } from "../stored/upgrade/qualifiers.ts";
+import { withShownHeadline } from "../stored/upgrade/wording.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { JOURNAL_LINE, type JournalHeader, type JournalLine, type StoredAttempt } from "./journal-format.ts";
@@ -137,7 +139,8 @@ function linesOf(file: ConfinedPath): readonly JournalLine[] {
 
 function attemptOf(stored: StoredAttempt): Attempt {
   const { evidence = stored.exitCode === EXIT.pass ? [] : [evidenceOfExitCode(stored)] } = stored;
-  return { build: null, rules: {}, crashes: [], ...stored, evidence: evidence.map(typedEvidence) };
+  const typed = { ...stored, evidence: evidence.map(typedEvidence), figures: stored.figures.map(typedMetric) };
+  return withShownHeadline({ build: null, rules: {}, crashes: [], ...typed }, evidence);
 }
 
 /** Appends a line to the journal. The newline comes first, to terminate a previous line that may be torn. */

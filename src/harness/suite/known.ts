@@ -10,6 +10,7 @@ import {
   type Violation,
 } from "../model/failure.ts";
 import { about, type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../model/outcome.ts";
+import { amended } from "../model/wording.ts";
 import { watchRulesOf } from "../policy/known-issues.ts";
 import { type FailurePattern, matchesAny } from "../policy/match.ts";
 import { waive } from "../policy/waivers.ts";
@@ -80,8 +81,8 @@ function matchFinding(finding: Evidence, entries: readonly KnownFailure[], regis
   if (matches.length === 0 || !isFailure(finding.kind)) return finding;
   const unlisted = symptoms.filter((symptom) => !matches.some((entry) => coversFailure(entry, symptom, registry)));
   if (unlisted.length === 0) return asKnown(finding, matches);
-  const summary = `${finding.summary} (not listed as known: ${unlisted.map(failureText).join("; ")})`;
-  return { ...finding, kind: severestKind(unlisted), summary };
+  const note = `not listed as known: ${unlisted.map(failureText).join("; ")}`;
+  return { ...amended(finding, ({ summary }) => ({ summary: `${summary} (${note})` })), kind: severestKind(unlisted) };
 }
 
 /** Whether the entry names the failure, whichever rule that may be of. */
@@ -143,7 +144,7 @@ function matchViolation(
       [rule ?? [], isByClass ? name : []].flat().join(", "),
     );
     const summary = `Consistency violation (${check}: ${[...new Set(names)].join("; ")}), which is not listed as known`;
-    return [{ ...violation, summary, details: [violation.summary, ...(violation.details ?? [])] }];
+    return [amended(violation, (own) => ({ summary, details: [own.summary, ...(own.details ?? [])] }))];
   }
   const matches = entries.filter((entry) => found.some((failure) => coversFailure(entry, failure, registry)));
   const needsRule = rulesOfCheck(check, registry).length > 0 && !RULE_IS_OPTIONAL.includes(check);
@@ -197,5 +198,8 @@ function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence 
   if (entries.length === 0) return failure;
   const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
   const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
-  return waive("known-failure", { ...failure, summary: `${failure.summary} (${note})` });
+  return waive(
+    "known-failure",
+    amended(failure, ({ summary }) => ({ summary: `${summary} (${note})` })),
+  );
 }

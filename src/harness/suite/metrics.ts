@@ -2,6 +2,7 @@
 
 import { methodOf } from "../metrics/method.ts";
 import { withTimeouts } from "../metrics/metrics.ts";
+import { metricFields } from "../model/released.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { RunReport } from "./child.ts";
@@ -31,13 +32,13 @@ export function trackedValues(
   const names = trackedMetrics(entry);
   return withTimeouts(figures, samples, entry.plan)
     .filter(({ name }) => names.includes(name))
-    .map(({ name, value, unit, better, caveat }) => ({
+    .map(({ name, value, unit, better, qualifiers }) => ({
       name,
       value,
       unit,
       better,
       ...methodOf(name, { plan: entry.plan, samples }),
-      ...(caveat === undefined ? {} : { caveat }),
+      ...metricFields(qualifiers),
     }));
 }
 

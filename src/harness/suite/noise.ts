@@ -3,6 +3,8 @@ import { MEASURES } from "../metrics/measures.ts";
 import { parseThreshold } from "../metrics/thresholds.ts";
 import { joinMetricName, type MetricUnit, WHOLE_RUN } from "../model/metric.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
+import { PHRASES } from "../model/released.ts";
+import { amended } from "../model/wording.ts";
 import { covers, waive } from "../policy/waivers.ts";
 import type { Attempt } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
@@ -41,8 +43,14 @@ export function asNoisy(attempt: Attempt): Attempt {
     return !isOnStability(threshold) && !missed.includes(threshold);
   };
   if (!attempt.evidence.some(isTiming)) return { ...attempt, isNoisy: true };
-  const evidence = attempt.evidence.map((found) =>
-    isTiming(found) ? waive("noisy-node", { ...found, summary: `${found.summary} (on a noisy node)` }) : found,
-  );
+  const evidence = attempt.evidence.map((found) => (isTiming(found) ? onSharedNode(found) : found));
   return { ...attempt, isNoisy: true, evidence, missed, exitCode: outcomeOfEntry(evidence).exitCode };
+}
+
+/** Waives a result that depends on timing, and says why. */
+export function onSharedNode(evidence: Evidence): Evidence {
+  const explained = amended(evidence, ({ summary }, wording) => ({
+    summary: `${summary} (on a ${PHRASES.sharedNode[wording]})`,
+  }));
+  return waive("noisy-node", explained);
 }

@@ -13,8 +13,11 @@ import {
   isNotable,
   kindOfExitCode,
   type Outcome,
+  withPrefix,
 } from "../model/outcome.ts";
-import { runSubject, SHARED_NODE_SUBJECT, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
+import { PHRASES } from "../model/released.ts";
+import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
+import { type Wording, worded } from "../model/wording.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
 
@@ -39,22 +42,32 @@ export function decideSuiteRun(
     [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...unfitEvidence(suiteRun), ...noiseWarning(runs)],
   );
   const warnings = outcome.notes.filter(({ kind }) => kind === "warning");
-  return { ...suiteRun, exitCode: outcome.exitCode, headline: suiteHeadline(runs, outcome, warnings.length), outcome };
+  return {
+    ...suiteRun,
+    exitCode: outcome.exitCode,
+    headline: suiteHeadline(runs, outcome, warnings.length, "stored"),
+    outcome,
+  };
 }
 
 /** The stored headline counts all `warnings`, and the displayed one those that are displayed. */
-export function suiteHeadline(runs: readonly SuiteEntry[], outcome: Outcome, warnings: number): string {
+export function suiteHeadline(
+  runs: readonly SuiteEntry[],
+  outcome: Outcome,
+  warnings: number,
+  wording: Wording,
+): string {
   const counts = countsText(runs, warnings);
-  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome).replace(/\.$/, "")}; ${counts}`;
+  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome, wording).replace(/\.$/, "")}; ${counts}`;
 }
 
 /** After a regression, "and 1 more" reads as another one. Entries are left to the counts that follow. */
-function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome): string {
+function reasonsText(runs: readonly SuiteEntry[], outcome: Outcome, wording: Wording): string {
   const { reasons } = outcome;
-  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "");
+  if (reasons[0]?.kind !== "regression") return headlineOf(outcome, "", wording);
   const entries = new Set(runs.map(runSubject));
   const others = reasons.filter(({ kind, subject }) => kind !== "regression" && !entries.has(subject));
-  const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "");
+  const text = headlineOf({ ...outcome, reasons: reasons.filter(({ kind }) => kind === "regression") }, "", wording);
   return others.length === 0 ? text : `${text}; ${plural(others.length, "other problem")}`;
 }
 
@@ -104,8 +117,12 @@ export function mostlySkipped(
 
 function noiseWarning(runs: readonly SuiteEntry[]): readonly Evidence[] {
   const noisy = new Set(runs.filter(({ noisyFigures }) => noisyFigures !== undefined).map(runSubject));
-  const summary = `Timed on a noisy node, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`;
-  return noisy.size === 0 ? [] : [{ subject: SHARED_NODE_SUBJECT, kind: "warning", summary }];
+  if (noisy.size === 0) return [];
+  const texts = worded((wording) => ({
+    subject: PHRASES.sharedNode[wording],
+    summary: `Timed on a ${PHRASES.sharedNode[wording]}, so thresholds on timing do not gate and metrics enter no baseline: ${[...noisy].join(", ")}`,
+  }));
+  return [{ ...texts, kind: "warning", asCaveat: "shared-node" }];
 }
 
 function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
@@ -142,7 +159,7 @@ function searchEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
   );
   const count = `${series.inconclusive} of ${series.total} search runs were inconclusive`;
   return (series.runs[entries.indexOf(run)]?.evidence ?? []).map((evidence) =>
-    evidence.cause === undefined ? evidence : { ...evidence, summary: `${count}: ${evidence.summary}` },
+    evidence.cause === undefined ? evidence : withPrefix(count, evidence),
   );
 }
 

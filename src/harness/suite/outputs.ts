@@ -19,7 +19,7 @@ import {
 } from "../report/text/baselines.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
-import { isSuiteCaveat, suiteCaveats } from "../report/text/suite-caveats.ts";
+import { suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
@@ -37,12 +37,12 @@ export function suiteRunResult(
 ): ResultDocument {
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const builds = buildsText(suiteRun);
-  const warnings = distinctWarnings(outcome.notes.filter((note) => !isSuiteCaveat(note)));
+  const warnings = distinctWarnings(outcome.notes.filter(({ asCaveat }) => asCaveat === undefined));
   const standings = shownStandings(suiteRun, historyIn(baselineDir));
   return {
     name: suite,
     outcome,
-    headline: suiteHeadline(runs, outcome, warnings.length),
+    headline: suiteHeadline(runs, outcome, warnings.length, "shown"),
     caveats: suiteCaveats(suiteRun),
     json: suiteRun,
     exported: exportedOf(suiteRun),

@@ -7,9 +7,10 @@ import { formatMetric, plural } from "../model/format.ts";
 import { splitMetricName } from "../model/metric.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { PairedMetric, PreviousBuild } from "../model/suite-run.ts";
-import { waive } from "../policy/waivers.ts";
+import { inWording, type Wording, worded } from "../model/wording.ts";
 import type { Attempt } from "./attempt.ts";
 import { notCleared, worseInAll } from "./grossly-worse.ts";
+import { onSharedNode } from "./noise.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
 
 type Pairs = PreviousComparison["pairs"];
@@ -32,19 +33,26 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
     const summary = `Grossly worse than the previous build in ${PAIRS} of ${PAIRS} runs: ${worstText(names, pairs, against)}`;
     const failure: Evidence = { subject, kind: "regression", summary, details };
     const isNoisy = runs.ended.some((run) => run.isNoisy === true);
-    return [
-      isNoisy ? waive("noisy-node", { ...failure, summary: `${summary} (on a noisy node)` }) : failure,
-      ...warnings,
-    ];
+    return [isNoisy ? onSharedNode(failure) : failure, ...warnings];
   }
   const open =
     names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against)}; not confirmed`;
-  const inconclusive = (cause: "not-comparable" | "too-few-runs", reason: string): readonly Evidence[] => [
-    { subject, kind: "inconclusive", cause, summary: `${open}: ${reason}`, details },
+  const inconclusive = (
+    cause: "not-comparable" | "too-few-runs",
+    reason: (wording: Wording) => string,
+  ): readonly Evidence[] => [
+    {
+      subject,
+      kind: "inconclusive",
+      cause,
+      ...worded((wording) => ({ summary: `${open}: ${reason(wording)}` })),
+      details,
+    },
   ];
-  if (state === "no-baseline") return inconclusive("not-comparable", whyNoBaseline(runs, pairs));
-  if (state === "not-measured-again") return inconclusive("not-comparable", "a later pair of runs lacks that metric");
-  return inconclusive("too-few-runs", whyNotRun);
+  if (state === "no-baseline") return inconclusive("not-comparable", (wording) => whyNoBaseline(runs, pairs, wording));
+  if (state === "not-measured-again")
+    return inconclusive("not-comparable", () => "a later pair of runs lacks that metric");
+  return inconclusive("too-few-runs", () => whyNotRun);
 }
 
 /** What the headline of an entry that passed says about the comparison. Empty if there was none. */
@@ -75,11 +83,11 @@ export function previousBuildOf(
   };
 }
 
-function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs): string {
+function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs, wording: Wording): string {
   const last = previous.at(-1);
   assert(last !== undefined, "the previous build is given up only after a run");
   if (previous.filter(isBaseline).length > pairs.length) return "the runs share no interval with enough requests";
-  return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${last.headline}`;
+  return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${inWording(last, wording).headline}`;
 }
 
 function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {
@@ -96,8 +104,10 @@ function failedBaselines({ previous }: BothBuilds, pairs: Pairs, against: string
   const failed = previous.find(({ exitCode }) => exitCode !== EXIT.pass);
   if (failed === undefined || pairs.length === 0) return [];
   const fate = isBaseline(failed) ? "was compared all the same" : "was left out";
-  const summary = `A run on ${against} did not pass, and ${fate}: ${failed.headline}`;
-  return [{ subject, kind: "warning", summary, details: [`previous build: ${failed.command}`] }];
+  const texts = worded((wording) => ({
+    summary: `A run on ${against} did not pass, and ${fate}: ${inWording(failed, wording).headline}`,
+  }));
+  return [{ subject, kind: "warning", ...texts, details: [`previous build: ${failed.command}`] }];
 }
 
 /** Names the intervals of which nothing was compared, such as that of a fault which only one build took. */

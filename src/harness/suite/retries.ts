@@ -2,7 +2,7 @@
  * Decides which runs of a suite are repeated because the host stalled. Everything follows from the order and the seeds
  * of the finished runs, so a resumed suite run, a shard and a pod need no state of their own.
  */
-import { type Evidence, statusOf } from "../model/outcome.ts";
+import { type Evidence, statusOf, withPrefix } from "../model/outcome.ts";
 import { covers, WAIVER_LIMITS, waive } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import type { Part } from "./suite.ts";
@@ -69,8 +69,6 @@ function retriesOf({ seed }: Attempt, superseded: readonly Attempt[]): number {
 
 function withStallWaived(attempt: Attempt, label: string): Attempt {
   const waived = (evidence: Evidence): Evidence =>
-    covers("retried-run", evidence)
-      ? waive("retried-run", { ...evidence, summary: `${label}: ${evidence.summary}` })
-      : evidence;
+    covers("retried-run", evidence) ? waive("retried-run", withPrefix(label, evidence)) : evidence;
   return { ...attempt, evidence: attempt.evidence.map(waived) };
 }

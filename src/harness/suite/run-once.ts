@@ -16,6 +16,7 @@ import {
   type Outcome,
   statusOf,
 } from "../model/outcome.ts";
+import { amended, worded } from "../model/wording.ts";
 import { detailedOutcome } from "../report/ci/run-result.ts";
 import { failuresOf } from "../reproduce/trials/problems.ts";
 import type { Interruption } from "../run/hooks.ts";
@@ -106,7 +107,14 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
   if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };
   if (!("pairs" in report)) return base;
-  return { ...base, headline: report.headline, version: report.b.label, build: report.b.build, folder: report.run };
+  return {
+    ...base,
+    headline: report.headline,
+    ...(report.shown && { shown: report.shown }),
+    version: report.b.label,
+    build: report.b.build,
+    folder: report.run,
+  };
 }
 
 /** The child's notable evidence. Its exit code counts even where its JSON is missing or says less. */
@@ -114,7 +122,9 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
   const outcome = outcomeIn(report);
   const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(isNotable)
-    .map(({ durationMs: _, details = [], ...kept }) => ({ ...kept, details: details.slice(0, DETAILS_MAX) }));
+    .map(({ durationMs: _, ...kept }) =>
+      amended(kept, ({ details = [] }) => ({ details: details.slice(0, DETAILS_MAX) })),
+    );
   if (outcome?.exitCode === exitCode) return evidence;
   // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.
   const kind = kindOfExitCode(exitCode);
@@ -136,6 +146,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
   const isOneBuild = job.part !== "upgrades";
   return {
     headline: verdict.headline,
+    ...(verdict.shown && { shown: verdict.shown }),
     version: isOneBuild ? buildName : null,
     build: isOneBuild ? build : null,
     folder: verdict.run,
@@ -158,7 +169,7 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
     symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
   ]);
   return {
-    headline: headlineOf(outcome, "Nothing found"),
+    ...worded((wording) => ({ headline: headlineOf(outcome, "Nothing found", wording) })),
     broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
     causes: Object.fromEntries(causes),
   };
@@ -166,7 +177,7 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
 
 function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
   return {
-    headline: headlineOf(outcome, `Rows: ${targets.map(countsText).join("; ")}`),
+    headline: headlineOf(outcome, `Rows: ${targets.map(countsText).join("; ")}`, "stored"),
     folder: report === null ? null : basename(dirname(report)),
   };
 }

@@ -3,6 +3,8 @@
 import { EXIT } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import { headlineOf } from "../model/outcome.ts";
+import { asShown } from "../model/wording.ts";
+import { shownSummary } from "../report/text/caveats.ts";
 import { besideStatus } from "../report/text/status.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
@@ -21,12 +23,12 @@ export function attemptText(attempt: Attempt): string {
 
 /** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */
 function reasonOf(attempt: Attempt): string {
-  const { evidence, headline, missed } = attempt;
-  const known = evidence.filter(({ kind }) => kind === "known").map(({ summary }) => summary);
+  const { evidence, headline, missed } = asShown(attempt);
+  const known = evidence.filter(({ kind }) => kind === "known").map(shownSummary);
   if (known.length === 0) return headline;
   // A hunt that waived its known bugs has passed, so its headline names none of them.
   const ifKnown = attempt.exitCode === EXIT.pass ? known.join("; ") : headline;
-  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || ifKnown);
+  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || ifKnown, "shown");
 }
 
 function wordOf(attempt: Attempt): string {

@@ -5,9 +5,8 @@ import { test } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
-import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
-import { valueCaveats } from "../../../src/harness/report/text/caveats.ts";
-import { briefText } from "../../../src/harness/report/text/rewording.ts";
+import { caveatOf } from "../../../src/harness/model/caveats.ts";
+import { asShown } from "../../../src/harness/model/wording.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { failedCheck, STALE_READ } from "../../harness/report/partitioned-run.ts";
@@ -46,7 +45,7 @@ test("every outcome fits 80 by 30, and the lines that scripts read stay whole", 
   const command = `faultline run steady${" --set members=5".repeat(5)}`;
   for (const verdict of [...Object.values(VERDICTS), many]) {
     const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
-    const headline = briefText(verdict.headline, verdict.outcome.reasons).replace(/^Inconclusive: /, "");
+    const headline = asShown(verdict).headline.replace(/^Inconclusive: /, "");
     assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${headline}`));
     assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
   }
@@ -117,7 +116,7 @@ test("the closing block says why a fault could not be verified", () => {
 
 test("--verbose does not recommend itself", () => {
   const checks = [failedCheck("linearizable", [STALE_READ])];
-  const caveats = valueCaveats([{ name: "put p50", phrases: [STORED_CAVEATS.beforeFaults] }]);
+  const caveats = [caveatOf("before-faults", "put p50: it covers only the first.")];
   const document = { ...checkDocument(verdictOf({ checks }), null), caveats };
   assert.match(terminalText(document), /--verbose has the details.*`--verbose` lists every finding/s);
   assert.doesNotMatch(terminalText(document, { verbose: true }), /--verbose/);

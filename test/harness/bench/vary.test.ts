@@ -159,10 +159,10 @@ faults: [{ kill: { member: n1 }, phase: s, at: 1s, duration: 1s }]`;
 
 test("the caveat of one run marks the mean, and is explained", () => {
   const measured = { name: METRIC, value: 2e6, unit: "ns", better: "lower" } as const;
-  const metrics = summarize([METRIC], [[[measured], [{ ...measured, caveat: "started late" }]]]);
+  const metrics = summarize([METRIC], [[[measured], [{ ...measured, qualifiers: [{ kind: "lower-bound" }] }]]]);
   assert.match(JSON.stringify(repeatTable(metrics)), /"~2.00 ms"/);
   assert.deepEqual(metricCaveats(metrics), [
-    { effect: "Some values may mislead", detail: "put.run.mean: started late." },
+    { name: "lower-bound", effect: "A value is only a lower bound", detail: "put.run.mean: a lower bound." },
   ]);
 });
 

@@ -121,7 +121,7 @@ test("a saturated load generator is reported for measured phases only", () => {
     busy: name === "calm" ? 0.7 : 0.987,
   }));
   const limits = saturatedPhases([phase("warm-up", false), phase("steady", true), phase("calm", true)], runs);
-  assert.deepEqual(limits, [{ phase: "steady", busyPercent: 98 }]);
+  assert.deepEqual(limits, [{ kind: "generator-saturated", phase: "steady", busyPercent: 98 }]);
 });
 
 test("a Zipfian picker chooses key i in proportion to 1 / (i + 1)^0.99", () => {

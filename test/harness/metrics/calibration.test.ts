@@ -248,7 +248,11 @@ test("a threshold on an unknown place, or on a measure that has none, is rejecte
 
 test("a value that the load generator may have set has a caveat", () => {
   const serve = ({ dueNs }: Request): number => dueNs + 10 * MS;
-  const { metrics } = simulate({ serve, lateNs: 5 * MS, load: { saturated: [{ phase: "steady", busyPercent: 99 }] } });
+  const { metrics } = simulate({
+    serve,
+    lateNs: 5 * MS,
+    load: { saturated: [{ kind: "generator-saturated", phase: "steady", busyPercent: 99 }] },
+  });
   assert.match(metrics.get("put@west.cut.p50")?.caveat ?? "", /scheduling delay/);
   assert.match(metrics.get("put.cut.throughput")?.caveat ?? "", /lower bound/);
   assert.ok([...simulate({ serve }).metrics.values()].every(({ caveat }) => caveat === undefined));

@@ -1,7 +1,7 @@
 /** What a measured stall of the host does to a run's metrics and thresholds. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { capacityCaveatIn } from "../../../src/harness/bench/compare/samples.ts";
+import { capacityQualifiersIn } from "../../../src/harness/bench/compare/samples.ts";
 import { evaluateOverRuns } from "../../../src/harness/metrics/thresholds.ts";
 import { concludeThreshold } from "../../../src/harness/run/evaluate/gate.ts";
 import { BUSY, gated, MS, RATE, type Request, type Scenario, SECOND, simulate } from "./simulated-store.ts";
@@ -24,7 +24,7 @@ test("a stall is a caveat of the timed measures of its own intervals", () => {
   for (const name of ["put.steady.p50", "put@n1.steady.outage", "request.steady.cpu", "watch.healthy.max"])
     assert.match(metrics.get(name).caveat, /stalls of the host affected most/, name);
   assert.match(metrics.get("put.run.throughput").caveat, /stall of the host, which need not be the cause/);
-  assert.match(capacityCaveatIn(samples), /stall of the host/);
+  assert.deepEqual(capacityQualifiersIn(samples), [{ kind: "host-stall", isMostOfInterval: false }]);
   for (const name of ["put.after-cut.p50", "member.steady.memory", "put.steady.errors"])
     assert.equal(metrics.get(name).caveat, undefined, name);
 });

@@ -5,8 +5,8 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { capacityDocument } from "../../../src/harness/bench/capacity/report/document.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
-import { STORED_CAVEATS } from "../../../src/harness/model/caveats.ts";
 import { decideOutcome, evidenceOfPart, headlineOf } from "../../../src/harness/model/outcome.ts";
+import { qualifierText } from "../../../src/harness/model/released.ts";
 import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
 import { leadOf, suiteHead } from "../../../src/harness/report/dashboard/head.ts";
@@ -19,32 +19,30 @@ import { waivedLines } from "../../../src/harness/report/text/policy.ts";
 import { suiteCaveats } from "../../../src/harness/report/text/suite-caveats.ts";
 import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
+import { decideSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { queue, simulate } from "../bench/capacity/simulated.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 import { generatedHistory } from "./dashboard/generated.ts";
 import { partitionedRun } from "./partitioned-run.ts";
 
-const { stalled, mostlyStalled, late } = STORED_CAVEATS;
+const STALLED = { kind: "host-stall", isMostOfInterval: false };
+const LATE = { kind: "generator-late" };
+const [stalled, late] = [STALLED, LATE].map(qualifierText);
 const PASSED = verdictOf({ checks: VERDICTS["a pass"].checks });
 const [MISSED] = VERDICTS["a missed threshold"].thresholds;
 const HEADLINE = "Threshold missed: put.steady.p50 < 5ms, measured: 6.01 ms (n = 480)";
 const SLOWED = "The store may be faster than measured";
-const QUALIFIED = gate(PASSED, [MISSED], () => false, [{ name: MISSED.figure, caveat: `${late}; ${stalled}` }]);
+const QUALIFIED = gate(PASSED, [MISSED], () => false, [{ name: MISSED.figure, qualifiers: [LATE, STALLED] }]);
 
 test("the line says each cause once, however many values have it", () => {
   const caveats = valueCaveats([
-    { name: "a", phrases: [stalled, mostlyStalled] },
-    { name: "b", phrases: [late, stalled, stalled] },
+    { name: "a", qualifiers: [STALLED, { ...STALLED, isMostOfInterval: true }] },
+    { name: "b", qualifiers: [LATE, STALLED, STALLED] },
   ]);
   assert.equal(caveatLine(caveats), `Caveat: ${SLOWED}, because the host stalled and the load generator was late.`);
   assert.equal(caveats[0].detail, `a, b: ${stalled}.`);
   assert.equal(caveatLine([]), null);
-});
-
-test("every stored phrase has an effect of its own", () => {
-  const caveats = valueCaveats([{ name: "a", phrases: Object.values(STORED_CAVEATS) }]);
-  assert.doesNotMatch(caveatLine(caveats), /may mislead/);
 });
 
 test("a missed threshold has a short headline, and every output keeps the details", async () => {
@@ -73,7 +71,7 @@ test("a series moves the caveats of its runs' thresholds to its own line", () =>
   const runs = ["run 1", "run 2"];
   const evidence = runs.flatMap((subject) => evidenceOfPart({ subject, summary: "" }, QUALIFIED.outcome));
   const outcome = decideOutcome(runs, evidence);
-  const { sentence, reasons, caveatDetails } = headOf({ outcome, headline: headlineOf(outcome, "") });
+  const { sentence, reasons, caveatDetails } = headOf({ outcome, headline: headlineOf(outcome, "", "shown") });
   assert.equal(sentence, `run 1: ${HEADLINE} (and 1 more)`);
   assert.deepEqual(
     reasons.map(({ text }) => text),
@@ -84,7 +82,7 @@ test("a series moves the caveats of its runs' thresholds to its own line", () =>
 
 test("a stall that leaves a threshold undecided is the reason, and no caveat", () => {
   const verdict = gate(PASSED, [{ ...MISSED, onlyInStalls: true }]);
-  const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", phrases: [stalled] }]) });
+  const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", qualifiers: [STALLED] }]) });
   assert.equal(head.sentence, `${HEADLINE}, but the host stalled`);
   assert.match(head.proof.join(), /too few samples outside its stalls/);
   assert.doesNotMatch(head.caveat, /stall/);
@@ -104,7 +102,13 @@ test("a warning about the store keeps its own line, and one about the measuremen
 test("a capacity that was measured in memory says so as a caveat, also in the terminal", async () => {
   const result = await simulate(queue(5000));
   const [search] = result.searches;
-  const environment = { ...search.environment, warnings: [STORED_CAVEATS.inMemory, "the disk is slow"] };
+  const environment = {
+    ...search.environment,
+    qualifiers: [
+      { kind: "in-memory", filesystem: "tmpfs" },
+      { kind: "legacy", text: "the disk is slow" },
+    ],
+  };
   const document = capacityDocument({ ...result, searches: [{ ...search, environment }] }, ".");
   assert.match(terminalText(document), /Caveat: A disk would be slower, because the data was in memory\./);
   assert.deepEqual(
@@ -114,15 +118,17 @@ test("a capacity that was measured in memory says so as a caveat, also in the te
 });
 
 test("a suite tells a change of speed, a shared node and a stall apart", () => {
-  const outcome = decideOutcome([], [{ subject: "noisy node", kind: "warning", summary: "Timed on a noisy node" }]);
+  const entry = { plan: "steady", target: "ts", outcome: "passed", headline: "", noisyFigures: [] };
+  const { outcome } = decideSuiteRun({ runs: [entry] }, [], []);
   const caveats = suiteCaveats({
     outcome,
     machine: { probes: [{ name: "cpu", ratio: 1.5, beforeNs: 1, afterNs: 1 }] },
-    runs: [{ part: "plans", plan: "steady", target: "ts", figures: [{ name: "put.run.p50", caveat: stalled }] }],
+    runs: [{ part: "plans", plan: "steady", target: "ts", figures: [{ name: "put.run.p50", qualifiers: [STALLED] }] }],
   });
   const head = headOf({ outcome, headline: "", caveats });
   assert.match(head.caveat, /the host's speed changed\..*their node was shared\..*the host stalled\.$/);
-  assert.deepEqual([head.warnings, head.caveatDetails[1]], [[], "Timed on a shared node"]);
+  assert.deepEqual(head.warnings, []);
+  assert.match(head.caveatDetails[1], /^Timed on a shared node, .*: steady on ts$/);
 });
 
 test("the dashboard takes the caveats out of a long headline before it cuts that", () => {

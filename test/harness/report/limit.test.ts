@@ -2,15 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { withSaturationCauses } from "../../../src/harness/metrics/limits.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { environmentRemarks } from "../../../src/harness/report/text/environment.ts";
 import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
-import { environmentRemarks } from "../../../src/harness/report/text/warnings.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
 
 const EXAMPLE = "reports/example";
-const BUSY = { saturated: [{ phase: "steady", busyPercent: 99 }] };
+const BUSY = { saturated: [{ kind: "generator-saturated", phase: "steady", busyPercent: 99 }] };
 const cores = (seconds: number) => ({ cpuSaturation: [{ startNs: 0, endNs: seconds * SECOND }] });
 const stolen = (ms: number) => ({ starvation: [{ startNs: 0, endNs: ms * MS, resource: "cpu", cause: "steal" }] });
 const limitWith = (load: object) => limitText(limitsOf(simulate({ load }).samples));
@@ -36,7 +37,7 @@ test("a generator that was busy waiting for a core is not blamed for the host", 
       ...interval,
       clientCpuMicrosPerOperation: (generatorCores * interval.durationNs) / 1000 / interval.requests.ok,
     }));
-    return { ...samples, stretches };
+    return withSaturationCauses({ ...samples, stretches });
   };
   const namesOf = (samples) => limitsOf(samples).map(({ name }) => name);
   assert.deepEqual(namesOf(using(0.15, stolen(60_000))), ["the host"]);
@@ -45,9 +46,9 @@ test("a generator that was busy waiting for a core is not blamed for the host", 
   assert.deepEqual(namesOf(using(0.15, stolen(500))), ["the load generator", "the host"]);
   assert.deepEqual(namesOf(using(0.15, {})), ["the load generator"]);
 
-  const { warnings, notes } = environmentRemarks(using(0.15, stolen(60_000)));
+  const { warnings, notes } = environmentRemarks(using(0.15, stolen(60_000)).environment);
   assert.doesNotMatch([...warnings, ...notes].join(), /bottleneck/);
-  assert.match(environmentRemarks(using(0.6, stolen(60_000))).notes.join(), /bottleneck/);
+  assert.match(environmentRemarks(using(0.6, stolen(60_000)).environment).notes.join(), /bottleneck/);
 });
 
 test("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {
@@ -99,7 +100,10 @@ test("the latencies of a limited interval carry the limit into thresholds and se
 test("every output names a generator that limited an open loop, and only marks the rate of a closed one", () => {
   const outputsWith = (phase: string): string[] => {
     const stored = readSamples(EXAMPLE);
-    const samples = { ...stored, environment: { ...stored.environment, saturated: [{ phase, busyPercent: 99 }] } };
+    const samples = {
+      ...stored,
+      environment: { ...stored.environment, qualifiers: [{ kind: "generator-saturated", phase, busyPercent: 99 }] },
+    };
     const document = runDocument(readVerdict(EXAMPLE), samples);
     return [terminalText(document), terminalText(document, { verbose: true }), resultMarkdown(document)];
   };
@@ -115,8 +119,8 @@ test("every output names a generator that limited an open loop, and only marks t
 
 test("after a violation, Markdown has the limit beside the metrics, and not as a caveat", () => {
   const stored = readSamples(EXAMPLE);
-  const saturated = [{ phase: "steady", busyPercent: 99 }];
-  const samples = { ...stored, environment: { ...stored.environment, saturated } };
+  const saturated = [{ kind: "generator-saturated", phase: "steady", busyPercent: 99 }];
+  const samples = { ...stored, environment: { ...stored.environment, qualifiers: saturated } };
   const text = resultMarkdown(runDocument(VERDICTS["a violation"], samples));
   assert.match(text, /<summary>Metrics<.*Limited by the load generator/s);
   assert.doesNotMatch(text, /may be faster/);

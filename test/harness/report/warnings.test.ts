@@ -1,9 +1,12 @@
 /** Which of a run's notes are displayed as warnings. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { warmingWarnings } from "../../../src/harness/metrics/warm-up.ts";
+import { warmingQualifiers } from "../../../src/harness/metrics/warm-up.ts";
+import { caveatOf } from "../../../src/harness/model/caveats.ts";
+import { environmentFields } from "../../../src/harness/model/released.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
-import { environmentRemarks, isActionable, saturationWarning } from "../../../src/harness/report/text/warnings.ts";
+import { environmentRemarks } from "../../../src/harness/report/text/environment.ts";
+import { isActionable } from "../../../src/harness/report/text/warnings.ts";
 import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
 
 test("missed reads are a warning in a benchmark, also under delays, but not in a fault test", () => {
@@ -24,10 +27,17 @@ test("waived evidence is a warning only if it leaves something to do", () => {
   assert.ok(!isShown("declared-deviation", "violation"));
 });
 
-test("warming up and a saturated generator are notes, and data in memory is a warning", () => {
-  const stretches = [{ name: "steady", warmingRatio: 1.3 }];
-  const saturated = [{ phase: "capacity", busyPercent: 99 }];
-  const notes = [saturationWarning(saturated[0]), ...warmingWarnings({ stretches })];
-  const environment = { saturated, warnings: ["the data is in memory", ...notes] };
-  assert.deepEqual(environmentRemarks({ environment, stretches }), { warnings: ["the data is in memory"], notes });
+test("warming up and a saturated generator are notes, data in memory is a caveat, and a kill is a warning", () => {
+  const environment = environmentFields([
+    { kind: "in-memory", filesystem: "tmpfs" },
+    { kind: "killed" },
+    { kind: "generator-saturated", phase: "capacity", busyPercent: 99 },
+    ...warmingQualifiers({ stretches: [{ name: "steady", warmingRatio: 1.3 }] }),
+  ]);
+  const [inMemory, killed, ...notes] = environment.warnings;
+  assert.deepEqual(environmentRemarks(environment), {
+    caveats: [caveatOf("in-memory", inMemory)],
+    warnings: [killed],
+    notes,
+  });
 });

@@ -7,7 +7,9 @@ import { SpanSet } from "../../metrics/span-set.ts";
 import type { Doubt } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
+import { PHRASES } from "../../model/released.ts";
 import type { CheckResult, CounterexampleStep, Finding, Situation } from "../../model/verdict.ts";
+import { inWording, type Wording, worded } from "../../model/wording.ts";
 import type { Hold } from "../metrics/holds.ts";
 import type { Lock } from "../metrics/locks.ts";
 import { type App, instanceNames } from "../model/app.ts";
@@ -76,13 +78,15 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
       });
       const checked = reports.reduce((sum, report) => sum + report.checked, 0);
       const cause = CAUSES.find((candidate) => reports.some(({ doubt }) => doubt?.cause === candidate));
-      const summary = reports.map((report) => report.summary).join(" ");
+      const texts = worded((wording) => ({
+        summary: reports.map((report) => inWording(report, wording).summary).join(" "),
+      }));
       const warnings = reports.flatMap((report) => report.warnings).slice(0, FINDINGS_SHOWN_MAX);
       const situations = reports.flatMap((report) => report.situations);
       const stepDowns = reports.flatMap((report) => report.stepDowns);
       return {
-        ...findings.result(labels, checked, cause ?? "valid", summary),
-        ...(reports.length > 0 ? { summary } : {}),
+        ...findings.result(labels, checked, cause ?? "valid", texts.summary),
+        ...(reports.length > 0 ? texts : {}),
         ...(warnings.length > 0 ? { warnings } : {}),
         ...(stepDowns[0] ? { waived: { by: "step-down", count: stepDowns.length, summary: stepDowns[0] } } : {}),
         ...(situations.length > 0 ? { situations } : {}),
@@ -95,7 +99,9 @@ export function appCheck({ requires: [key, has], check, ...labels }: AppCheck): 
 const CAUSES = ["host-stall", "missing-data", "nothing-to-check"] as const;
 
 /** One application's part of a check's result. */
-interface Conclusion extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">> {
+interface Conclusion
+  extends Required<Pick<CheckResult, "summary" | "warnings" | "situations">>,
+    Pick<CheckResult, "shown"> {
   readonly checked: number;
   readonly doubt: Doubt | undefined;
   readonly stepDowns: readonly string[];
@@ -106,17 +112,21 @@ function concluded(app: string, report: AppReport): Conclusion {
   const stepDowns = report.stepDowns ?? [];
   const missed = situations.filter(({ arose }) => !arose);
   const [doubt] = [
-    ...starved.map((span): Doubt => ({ cause: "host-stall", text: starvedText(span) })),
+    ...starved.map(stallDoubt),
     ...doubts.map((text): Doubt => ({ cause: "missing-data", text })),
     ...missed
       .filter(({ isRequired }) => isRequired)
       .map((situation): Doubt => ({ cause: "nothing-to-check", text: untestedText(situation) })),
   ];
-  const caveat = finding === undefined ? (doubt === undefined ? "" : `, but ${doubt.text}`) : `; ${finding.text}`;
+  const ending = (wording: Wording): string => {
+    if (finding !== undefined) return `; ${finding.text}`;
+    return doubt === undefined ? "" : `, but ${inWording(doubt, wording).text}`;
+  };
+  const isPass = finding === undefined && doubt === undefined;
   // Only a pass can be mistaken for proof of what was not tested.
-  const untested = caveat === "" ? missed.map((situation) => `${app}: ${untestedText(situation)}.`) : [];
+  const untested = isPass ? missed.map((situation) => `${app}: ${untestedText(situation)}.`) : [];
   return {
-    summary: `${app}: ${report.summary}${caveat}.`,
+    ...worded((wording) => ({ summary: `${app}: ${report.summary}${ending(wording)}.` })),
     checked,
     doubt,
     stepDowns,
@@ -157,8 +167,9 @@ export function exceeds(span: Span, limitNs: number, starvation: SpanSet): "yes"
   return starvation.freeNs(span) > limitNs ? "yes" : "starved";
 }
 
-function starvedText({ startNs }: Span): string {
-  return `a limit was exceeded from ${formatTimestamp(startNs)} while the host was starved`;
+function stallDoubt({ startNs }: Span): Doubt {
+  const symptom = `a limit was exceeded from ${formatTimestamp(startNs)}`;
+  return { cause: "host-stall", ...worded((wording) => ({ text: `${symptom} ${PHRASES.whileStalled[wording]}` })) };
 }
 
 export function holdStep(hold: Hold): CounterexampleStep {

@@ -2,12 +2,15 @@
 
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
+import type { CaveatName } from "../../model/caveats.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { isExternal } from "../../model/plan.ts";
+import { PHRASES } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { type Phrase, phrase, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -25,7 +28,7 @@ const STEAL_SHARE_MAX = 0.02;
 export function conclude(
   all: readonly Searched[],
   signal: StopSignal | null,
-): Pick<CapacityResult, "outcome" | "headline" | "searches"> {
+): Pick<CapacityResult, "outcome" | "headline" | "shown" | "searches"> {
   const searches = all.map(capacityOf);
   const evidence = all.flatMap((searched, i) => [
     ...(searched.failures.length > 0 ? searched.failures : evidenceOfSearch(searches[i] as Capacity, searched)),
@@ -36,7 +39,11 @@ export function conclude(
     ...evidence,
     ...warningsOf(searches.filter((_, i) => all[i]?.failures.length === 0)),
   ]);
-  return { outcome, headline: headlineOf(outcome, passText(searches)), searches };
+  return {
+    outcome,
+    ...worded((wording) => ({ headline: headlineOf(outcome, passText(searches), wording) })),
+    searches,
+  };
 }
 
 function capacityOf({ target, cell, design, steps, environment }: Searched): Capacity {
@@ -154,34 +161,47 @@ function evidenceOfRequirement(result: ThresholdResult, capacity: Capacity): Evi
 
 /** One warning for each kind of doubt, however many searches it concerns. */
 function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
-  const warning = (subject: string, applies: (one: Capacity) => boolean, text: string): Evidence[] => {
+  const warning = (
+    subject: string,
+    asCaveat: CaveatName,
+    applies: (one: Capacity) => boolean,
+    text: string | Phrase,
+  ): Evidence[] => {
     const names = searches.filter((one) => one.rate !== null && applies(one)).map(searchName);
     const which = names.length > 3 ? `${names.length} of ${searches.length} searches` : names.join("; ");
-    return names.length === 0 ? [] : [{ subject, kind: "warning", summary: `${text} (${which})` }];
+    const texts = worded((wording) => ({ summary: `${typeof text === "string" ? text : text[wording]} (${which})` }));
+    return names.length === 0 ? [] : [{ subject, kind: "warning", ...texts, asCaveat }];
   };
   return [
     ...warning(
       "lower bound",
+      "limited-by-harness",
       ({ limitedBy }) => limitedBy === "generator" || limitedBy === "proxy",
       "Only a lower bound: faultline's load generator or proxy could not keep up, so the store may sustain more",
     ),
     ...warning(
       "busy host",
+      "limited-by-host",
       ({ limitedBy }) => limitedBy === "host",
       "Only a lower bound: other programs used more CPU than the store, so repeat the search on a quiet host",
     ),
     ...warning(
       "CPU steal",
+      "limited-by-host",
       hadSteal,
       "A hypervisor withheld over 2 % of the CPU time at the limit (CPU steal), so a quiet host may sustain more",
     ),
     ...warning(
       "noisy",
+      "steps-disagree",
       ({ overlap }) => overlap !== null && overlap.to / overlap.from > OVERLAP_MAX,
-      "Noisy result: a step missed at a rate more than 10 % below one that held",
+      phrase(
+        (wording) => `${PHRASES.stepsDisagree[wording]}: a step missed at a rate more than 10 % below one that held`,
+      ),
     ),
     ...warning(
       "not confirmed",
+      "unconfirmed-capacity",
       ({ isConfirmed }) => !isConfirmed,
       "The limit was not confirmed by repeated steps; raise --budget",
     ),

@@ -2,10 +2,10 @@
 
 import type { RateStep } from "../../model/capacity.ts";
 import { formatRate } from "../../model/format.ts";
-import { type Evidence, isFailure } from "../../model/outcome.ts";
+import { type Evidence, isFailure, withDetails, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { environmentFields } from "../../model/released.ts";
 import type { Environment } from "../../model/samples.ts";
-import { saturationWarning } from "../../report/text/warnings.ts";
 import type { Progress } from "../../run/hooks.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { median } from "../../stats/median.ts";
@@ -61,9 +61,8 @@ export async function searchAll(
     if (result.verdict.interrupted && step.checks !== "FAIL") break;
     const waived = result.verdict.outcome.notes.filter((note) => note.waived !== undefined);
     for (const { source: _source, ...found } of [...checkReasons(result.verdict), ...waived]) {
-      const evidence = { ...found, subject: name, summary: `${label}: ${found.summary}` };
-      const details = [...(found.details ?? []), `repeat: ${result.samples.command}`];
-      if (isFailure(found.kind)) searched.failures.push({ ...evidence, details });
+      const evidence = withPrefix(label, { ...found, subject: name });
+      if (isFailure(found.kind)) searched.failures.push(withDetails(evidence, [`repeat: ${result.samples.command}`]));
       else if (found.cause === "near-quota") searched.failures.push(evidence);
       else searched.remarks.push({ step: searched.steps.length, evidence });
     }
@@ -71,11 +70,7 @@ export async function searchAll(
     if (step.checks !== "FAIL" && searched.failures.some(({ cause }) => cause === "near-quota")) continue;
     overheadsMs.push(tookMs - step.durationMs);
     searched.steps.push(step);
-    const { saturated = [], ...environment } = result.samples.environment;
-    // The warning about a saturated load generator concerns this step only, whose limiter records it.
-    const ofStep = saturated.filter(({ phase }) => phase === prepared.phase).map(saturationWarning);
-    const warnings = environment.warnings.filter((warning) => !ofStep.includes(warning));
-    searched.environment ??= { ...environment, warnings };
+    searched.environment ??= environmentOfSearch(result.samples.environment);
     context.progress.log(`${label}: ${stepText(step)}`);
   }
   return all;
@@ -102,4 +97,9 @@ function nextStep(
   return (
     unbounded ?? candidates.sort((a, b) => b.width - a.width || a.searched.steps.length - b.searched.steps.length)[0]
   );
+}
+
+/** A saturated load generator concerns only one step, whose limiter records it. */
+function environmentOfSearch({ saturated: _, qualifiers = [], ...ofStep }: Environment): Environment {
+  return { ...ofStep, ...environmentFields(qualifiers.filter(({ kind }) => kind !== "generator-saturated")) };
 }

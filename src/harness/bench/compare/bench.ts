@@ -11,9 +11,18 @@ import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { HistoryHeader } from "../../model/history.ts";
-import { ABOUT_RUN, type Evidence, evidenceOf, isFailure, type Outcome, statusOf } from "../../model/outcome.ts";
+import {
+  ABOUT_RUN,
+  type Evidence,
+  evidenceOf,
+  isFailure,
+  type Outcome,
+  statusOf,
+  withDetails,
+} from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MemberProfile } from "../../model/profile.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { StalenessSummary } from "../../model/verdict.ts";
 import { withTarget } from "../../plan/overrides.ts";
@@ -35,7 +44,7 @@ import { Profiler } from "../../run/observe/profiler.ts";
 import { toWriteError } from "../../run/write-error.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type EvaluatedRun, keepFailedRun } from "./failed-run.ts";
-import { capacityCaveatIn, capacityIn, measuringOnly, samplesOfLoop } from "./samples.ts";
+import { capacityIn, capacityQualifiersIn, measuringOnly, samplesOfLoop } from "./samples.ts";
 
 export interface BenchResult {
   /** Why the run is not a valid measurement: a violation, a crash, a liveness failure, or something inconclusive. */
@@ -47,7 +56,7 @@ export interface BenchResult {
   /** Successful requests per second in the measured closed-loop phase. */
   readonly capacityPerSecond: number;
   /** Why that rate may mislead: the load generator was saturated, or the host stalled. */
-  readonly capacityCaveat?: string | undefined;
+  readonly capacityQualifiers?: readonly ValueQualifier[] | undefined;
   /** The staleness of the serializable reads in the open-loop phase. */
   readonly staleness?: readonly StalenessSummary[];
   readonly durationMs: number;
@@ -157,7 +166,7 @@ export class Bench implements ClusterTarget {
     const durationMs = durationNs / 1e6;
     const logs = [`logs: ${this.#logs}`];
     if (this.#ended === null) {
-      const reasons = withDetails(events.flatMap(crashEvidence), logs);
+      const reasons = eachWithDetails(events.flatMap(crashEvidence), logs);
       return { reasons, waived: [], samples: null, capacityPerSecond: 0, durationMs };
     }
     const evaluated = this.#check(this.#ended);
@@ -175,11 +184,11 @@ export class Bench implements ClusterTarget {
     const { profiles } = this.#ended;
     return {
       ...kept,
-      reasons: withDetails(reasons, details),
+      reasons: eachWithDetails(reasons, details),
       waived,
       samples,
       capacityPerSecond,
-      capacityCaveat: capacityCaveatIn(closed),
+      capacityQualifiers: capacityQualifiersIn(closed),
       staleness: evaluated.verdict.staleness,
       durationMs,
       observed: span && { span, events, buckets, server: load.server, topology: plan.topology, profiles },
@@ -258,8 +267,8 @@ export function benchEvidence(
   return { reasons, waived: ofRun.filter(({ kind, waived }) => statusOf(kind) === "PASS" && waived !== undefined) };
 }
 
-function withDetails(reasons: readonly Evidence[], details: readonly string[]): readonly Evidence[] {
-  return reasons.map((reason) => ({ ...reason, details: [...(reason.details ?? []), ...details] }));
+function eachWithDetails(reasons: readonly Evidence[], details: readonly string[]): readonly Evidence[] {
+  return reasons.map((reason) => withDetails(reason, details));
 }
 
 /** No fault of a benchmark stops a member, so every exit is a crash, even one after which a run would go on. */

@@ -9,6 +9,7 @@ import type { Metric, MetricUnit } from "../../model/metric.ts";
 import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
+import { pairFields } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { whyPromisesLess } from "../../plan/concessions.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
@@ -34,7 +35,7 @@ import {
 } from "./qualify.ts";
 import { expectedPairMs, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
-import { leadershipCaveat } from "./work.ts";
+import { hadUnlikeLeaders } from "./work.ts";
 
 /**
  * Compares two builds and leaves a folder, which `saveComparison` completes. A crash, hang or violation in any run ends
@@ -188,8 +189,8 @@ class ComparisonRunner {
     }
     const ofA = this.#metrics(a);
     const ofB = this.#metrics(b);
-    const caveats = caveatsOf([...ofA, ...ofB], leadershipCaveat(a.observed, b.observed));
-    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), caveats });
+    const qualifiers = qualifiersOf([...ofA, ...ofB], hadUnlikeLeaders(a.observed, b.observed));
+    this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), ...pairFields(qualifiers) });
     this.#thresholdRuns.push(evaluatePairedThresholds(thresholds, b, this.#options.phase));
     return "measured";
   }
@@ -256,8 +257,9 @@ function valuesOf(metrics: readonly Metric[]): Measured {
   return Object.fromEntries(metrics.map(({ name, value }) => [name, value]));
 }
 
-/** A caveat of the whole pair overrides those of single metrics. */
-function caveatsOf(metrics: readonly Metric[], ofPair: string | null): Readonly<Record<string, string>> {
-  const caveats = metrics.map(({ name, caveat }) => [name, ofPair ?? caveat]);
-  return Object.fromEntries(caveats.filter(([, caveat]) => caveat !== undefined));
+/** Unlike leaders concern the whole pair, and override the qualifiers of single metrics. */
+function qualifiersOf(metrics: readonly Metric[], areLeadersUnlike: boolean): NonNullable<Pair["qualifiers"]> {
+  const ofPair: Metric["qualifiers"] = areLeadersUnlike ? [{ kind: "unlike-leaders" }] : undefined;
+  const entries = metrics.map(({ name, qualifiers }) => [name, ofPair ?? qualifiers]);
+  return Object.fromEntries(entries.filter(([, qualifiers]) => qualifiers !== undefined));
 }

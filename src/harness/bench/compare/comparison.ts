@@ -7,6 +7,7 @@ import type { BuildIdentity } from "../../model/build.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
 /** How much worse B may be than A in one metric. */
@@ -36,7 +37,9 @@ export interface Pair {
   readonly seed: number;
   readonly a: Measured;
   readonly b: Measured;
-  /** The caveat of each metric that has one in either run. Absent in the results of releases up to 4da1c54c. */
+  /** The qualifiers of each metric that has any in either run. Absent up to 0.5.0. */
+  readonly qualifiers?: Readonly<Record<string, readonly ValueQualifier[]>>;
+  /** The same as one text for each metric. Absent in the results of releases up to 4da1c54c. */
   readonly caveats?: Readonly<Record<string, string>>;
 }
 
@@ -133,6 +136,8 @@ export interface Comparison {
   readonly thresholds: readonly ThresholdResult[];
   readonly outcome: Outcome;
   readonly headline: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly headline?: string };
   /** The exit code of `outcome`. */
   readonly exitCode: number;
   readonly interrupted: boolean;

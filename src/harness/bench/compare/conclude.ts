@@ -4,7 +4,9 @@ import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
+import { rephrased } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
+import { amended, type Wording, worded } from "../../model/wording.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { concludeThreshold, thresholdEvidence } from "../../run/evaluate/gate.ts";
@@ -38,7 +40,7 @@ export interface ComparisonFindings {
   readonly pairsMs: number;
 }
 
-type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "exitCode">;
+type Conclusion = Pick<Comparison, "judged" | "others" | "thresholds" | "outcome" | "headline" | "shown" | "exitCode">;
 
 /** The subject that is reported as missing if no pair was measured. */
 const PERFORMANCE_SUBJECT = "performance";
@@ -49,7 +51,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
   const discarded = evaluateSeries("replaced-runs", findings.discarded).runs.flatMap(({ evidence }) => evidence);
   const ofRuns = [
     ...findings.evidence,
-    ...discarded.map((doubt) => ({ ...doubt, summary: `${doubt.summary} (the pair was discarded)` })),
+    ...discarded.map((doubt) => amended(doubt, ({ summary }) => ({ summary: `${summary} (the pair was discarded)` }))),
   ];
   if (pairs.length === 0) {
     const outcome = decideOutcome([...safety, PERFORMANCE_SUBJECT], ofRuns);
@@ -99,14 +101,13 @@ export function limitSubject({ text }: Limit): string {
 
 function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]): Evidence {
   const subject = limitSubject(change.limit);
-  const text = storedChangeText(change);
-  const rewording = { stored: text, shown: changeText(change) };
-  if (change.decision === "pass") return { subject, kind: "pass", summary: text, rewording };
+  const size = { stored: storedChangeText(change), shown: changeText(change) };
+  if (change.decision === "pass") return { subject, kind: "pass", ...rephrased(size, (text) => text) };
   if (change.decision === "fail")
-    return { subject, kind: "regression", summary: `${regressionText(a, b)}: ${text}`, rewording };
+    return { subject, kind: "regression", ...rephrased(size, (text) => `${regressionText(a, b)}: ${text}`) };
   const needed = change.pairs === 0 ? "" : neededText(change);
-  const summary = `Inconclusive: ${text}${needed === "" ? "" : `: ${needed} would decide it`}`;
-  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", summary, rewording };
+  const texts = rephrased(size, (text) => `Inconclusive: ${text}${needed === "" ? "" : `: ${needed} would decide it`}`);
+  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", ...texts };
   return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }
 
@@ -115,7 +116,7 @@ function withHeadline(
   outcome: Outcome,
   judged: readonly LimitResult[],
   [a, b]: ComparisonFindings["names"],
-): Pick<Conclusion, "outcome" | "headline" | "exitCode"> {
+): Pick<Conclusion, "outcome" | "headline" | "shown" | "exitCode"> {
   const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
     judged.filter((one) => one.decision === decision);
   const failed = having("fail");
@@ -124,10 +125,11 @@ function withHeadline(
   const ifPassed = `No regression in ${b} against ${a}: ${passed.join(", ")}${undecided.length === 0 ? "" : `; inconclusive: ${undecided.join(", ")}`}`;
   // Checks that did not run because of a failure are not listed as further causes.
   const causes = outcome.reasons.filter(({ kind }) => statusOf(kind) === outcome.status);
-  const headline = failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
-    ? `${regressionText(a, b)}: ${failed.map(storedChangeText).join(", ")}`
-    : headlineOf({ ...outcome, reasons: causes }, ifPassed);
-  return { outcome, headline, exitCode: outcome.exitCode };
+  const headlineIn = (wording: Wording): string =>
+    failed.some(({ limit }) => limitSubject(limit) === causes[0]?.subject)
+      ? `${regressionText(a, b)}: ${failed.map(wording === "stored" ? storedChangeText : changeText).join(", ")}`
+      : headlineOf({ ...outcome, reasons: causes }, ifPassed, wording);
+  return { outcome, ...worded((wording) => ({ headline: headlineIn(wording) })), exitCode: outcome.exitCode };
 }
 
 /** Factors are only counted: a gate has a dozen, and a metric can have one beside its percentage. */
@@ -155,10 +157,11 @@ function undecidedRuns(runs: readonly ThresholdResult[]): readonly Evidence[] {
   const undecided = runs.filter(({ verdict }) => verdict === "inconclusive");
   const [first] = undecided;
   if (first === undefined) return [];
-  const doubt = thresholdEvidence(first);
-  const summary = `${doubt.summary} (in ${undecided.length} of ${runs.length} runs)`;
+  const doubt = amended(thresholdEvidence(first), ({ summary }) => ({
+    summary: `${summary} (in ${undecided.length} of ${runs.length} runs)`,
+  }));
   return evaluateSeries("unlucky-seeds", [
-    { evidence: [{ ...doubt, summary }], times: undecided.length },
+    { evidence: [doubt], times: undecided.length },
     { evidence: [], times: runs.length - undecided.length },
   ]).runs.flatMap(({ evidence }) => evidence);
 }

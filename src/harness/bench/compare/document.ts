@@ -190,7 +190,11 @@ export function calibrationDocument(calibration: Calibration, interruptedBy: Sto
   return {
     name,
     outcome,
-    headline: headlineOf(outcome, `This host can hold CPU per request to a limit of ${percent(smallestLimit)}`),
+    headline: headlineOf(
+      outcome,
+      `This host can hold CPU per request to a limit of ${percent(smallestLimit)}`,
+      "shown",
+    ),
     proof: [{ facts }],
     ...(outcome.status === "PASS" && {
       next: [{ text: "Set no `--limit` on CPU below that, or use a quieter host." }],

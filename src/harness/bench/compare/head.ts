@@ -2,6 +2,7 @@
 
 import { shellWord } from "../../../base/shell-word.ts";
 import { formatDuration, formatRate, NO_VALUE, plural } from "../../model/format.ts";
+import { asShown } from "../../model/wording.ts";
 import { type NextStep, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
 import type { Comparison, LimitResult } from "./comparison.ts";
@@ -27,7 +28,7 @@ export type BisectCommand = (limit: string) => string;
 
 /** The displayed headline, which names the one change that matters most. */
 export function answerText(comparison: Comparison): string {
-  const { outcome, judged, headline } = comparison;
+  const { outcome, judged, headline } = asShown(comparison);
   const [a, b] = namesOf(comparison);
   const having = (decision: LimitResult["decision"]): readonly LimitResult[] =>
     judged.filter((one) => one.decision === decision);

@@ -5,6 +5,7 @@ import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
+import { metricFields } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
 import { capacityMetric } from "./limits.ts";
@@ -12,12 +13,12 @@ import { metricScopeOf, pairPlan } from "./load.ts";
 
 /** The metrics of the compared phase, with timeouts in their latencies, and its capacity. None if no load ran. */
 export function pairedMetrics(run: BenchResult, plan: Plan, phase: Phase): readonly Metric[] {
-  const { samples, capacityPerSecond, capacityCaveat } = run;
+  const { samples, capacityPerSecond, capacityQualifiers } = run;
   if (samples === null) return [];
   const capacity = metricOf(capacityMetric(phase), capacityPerSecond, 1);
   return [
     ...withTimeouts(metricsOf(samples, { staleness: [] }), samples, plan),
-    capacityCaveat === undefined ? capacity : { ...capacity, caveat: capacityCaveat },
+    { ...capacity, ...metricFields(capacityQualifiers) },
   ];
 }
 

@@ -1,6 +1,6 @@
 /** Qualifies one build for a comparison: its capacity, the sync probe and the safety run. */
 
-import { type Evidence, statusOf } from "../../model/outcome.ts";
+import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
@@ -128,20 +128,15 @@ export function untestedBuild({ text, runtime: { label, identity } }: ResolvedBu
 /** The reasons why a run did not pass, as evidence about `subject`. */
 export function reasonsIn({ reasons, durationMs }: BenchResult, subject: string): readonly Evidence[] {
   return reasons.map(({ source: _, ...reason }, i) => ({
-    ...reason,
+    ...withPrefix(subject, reason),
     subject,
-    summary: `${subject}: ${reason.summary}`,
     durationMs: i === 0 ? durationMs : 0,
   }));
 }
 
 /** What was waived in a run, as evidence about `subject`. */
 export function waivedIn({ waived }: Pick<BenchResult, "waived">, subject: string): readonly Evidence[] {
-  return waived.map(({ source: _, ...evidence }) => ({
-    ...evidence,
-    subject,
-    summary: `${subject}: ${evidence.summary}`,
-  }));
+  return waived.map(({ source: _, ...evidence }) => withPrefix(subject, { ...evidence, subject }));
 }
 
 /** No doubt about such a run is waived. */

@@ -2,6 +2,7 @@
 
 import { type Evidence, evidenceOfPart } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { amended } from "../../model/wording.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -45,7 +46,7 @@ export async function runSafety(
     if (number === ATTEMPTS_MAX || !mayRepeat(verdict) || !replaced.isConclusive)
       return { verdict, evidence: [...earlier, ...evidence] };
     for (const found of replaced.runs.flatMap((run) => run.evidence))
-      earlier.push({ ...found, summary: `${found.summary} (the run was repeated)` });
+      earlier.push(amended(found, ({ summary }) => ({ summary: `${summary} (the run was repeated)` })));
   }
 }
 

@@ -1,8 +1,9 @@
 /** The wording that the evidence, the tables and the charts share. */
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
-import { type Caveat, inComparison, phrasesOf } from "../../model/caveats.ts";
+import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
+import { qualifierText } from "../../model/released.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords, movementText } from "../../report/text/metric-change.ts";
 import { LARGE } from "./changes.ts";
@@ -100,10 +101,10 @@ export function syncText({ promises: { flushed } }: Build): string {
 /** The caveats that any pair has for these metrics. Their details count such pairs. */
 export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
   const values = changes.flatMap(({ figure }) => {
-    const phrases = pairs.flatMap((pair) => phrasesOf(pair.caveats?.[figure]));
-    return [...groupBy(phrases, (phrase) => phrase)].map(([phrase, { length }]) => ({
-      name: `${figure} (${length} of ${pairs.length} pairs)`,
-      phrases: [phrase],
+    const all = pairs.flatMap((pair) => pair.qualifiers?.[figure] ?? []);
+    return [...groupBy(all, qualifierText).values()].map((qualifiers) => ({
+      name: `${figure} (${qualifiers.length} of ${pairs.length} pairs)`,
+      qualifiers,
     }));
   });
   return valueCaveats(values).map(inComparison);

@@ -2,7 +2,6 @@
 
 import { leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
-import { STORED_CAVEATS } from "../../model/caveats.ts";
 import { formatMetric } from "../../model/format.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { classified, type Evidence } from "../../model/outcome.ts";
@@ -60,10 +59,9 @@ export function compareHitRates(pairs: readonly Pair[], phase: string, [a, b]: r
   return [{ subject: "hit rate", kind: "warning", summary }];
 }
 
-/** The caveat for the metrics of a pair whose leaders made the builds' work unlike. Null for any other pair. */
-export function leadershipCaveat(a: ObservedPhase | undefined, b: ObservedPhase | undefined): string | null {
-  if (a === undefined || b === undefined) return null;
+/** Whether the leaders of a pair made the builds' work unlike. */
+export function hadUnlikeLeaders(a: ObservedPhase | undefined, b: ObservedPhase | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
   const leadership = ({ events, span, topology }: ObservedPhase) => leadershipIn(events, [span], topology);
-  if (unlikeLeadership(leadership(a), leadership(b)) === null) return null;
-  return STORED_CAVEATS.unlikeLeaders;
+  return unlikeLeadership(leadership(a), leadership(b)) !== null;
 }

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { evidenceOfLogs } from "../../checks/logs.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { requireSockets } from "../../host/open-files.ts";
-import { BUSY_SHARE } from "../../load/saturation.ts";
+import { isSaturated } from "../../load/saturation.ts";
 import { membersCpuMicros } from "../../metrics/cpu.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
@@ -138,7 +138,7 @@ async function measureModes(
     ...tally.summary(elapsedMs * 1e6, STANDARD_PERCENTILES),
     errors: Object.fromEntries([...reasons].sort(([, a], [, b]) => b - a)),
     serverCpuMicrosPerOperation: cpuMicros === null || tally.ok === 0 ? null : cpuMicros / responses,
-    generatorWasLimit: elapsedMs > 0 && busyMs / elapsedMs >= BUSY_SHARE,
+    generatorWasLimit: elapsedMs > 0 && isSaturated(busyMs / elapsedMs),
     hostLimit: hostLimitText(starvation, spans),
   }));
 }

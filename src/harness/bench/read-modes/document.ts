@@ -89,7 +89,9 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   return {
     name: "bench read-modes",
     outcome,
-    ...(isAnswered ? answerHead(first, checked, others.length > 0) : { headline: headlineOf(outcome, checked) }),
+    ...(isAnswered
+      ? answerHead(first, checked, others.length > 0)
+      : { headline: headlineOf(outcome, checked, "shown") }),
     caveats: featured.flatMap(caveatsOf),
     json: { command, ...result },
     targets,

@@ -1,10 +1,11 @@
 /** Shows the result of `run --vary`, and the metrics of `run --repeat`. */
 
 import { measureOf } from "../../metrics/measures.ts";
-import { type Caveat, inComparison, phrasesOf } from "../../model/caveats.ts";
+import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { capitalize, formatChange, formatMetric, NO_VALUE, plural } from "../../model/format.ts";
 import { type MetricUnit, standardName } from "../../model/metric.ts";
 import { headlineOf, statusOf } from "../../model/outcome.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import {
   type Block,
@@ -52,16 +53,16 @@ export function repeatTable(metrics: readonly MetricSummary[]): TextBlock {
 }
 
 export function metricCaveats(metrics: readonly MetricSummary[]): readonly Caveat[] {
-  return valueCaveats(metrics.map((metric) => ({ name: metric.name, phrases: caveatsOf(metric) })));
+  return valueCaveats(metrics.map((metric) => ({ name: metric.name, qualifiers: qualifiersOf(metric) })));
 }
 
 /** Null if no mean has a mark. */
 export function markLegend(metrics: readonly MetricSummary[]): string | null {
-  return metrics.flatMap(caveatsOf).length === 0 ? null : CAVEAT_LEGEND;
+  return metrics.flatMap(qualifiersOf).length === 0 ? null : CAVEAT_LEGEND;
 }
 
-function caveatsOf({ estimates }: MetricSummary): readonly string[] {
-  return estimates.flatMap(({ caveats = [] }) => caveats.flatMap(phrasesOf));
+function qualifiersOf({ estimates }: MetricSummary): readonly ValueQualifier[] {
+  return estimates.flatMap(({ qualifiers = [] }) => qualifiers);
 }
 
 export function varyDocument(plan: string, result: VaryResult, command: string): ResultDocument {
@@ -74,7 +75,7 @@ export function varyDocument(plan: string, result: VaryResult, command: string):
   return {
     name: plan,
     outcome,
-    headline: headlineOf(outcome, answerText(result)),
+    headline: headlineOf(outcome, answerText(result), "shown"),
     ...(outcome.reasons.every(({ subject }) => subject === THRESHOLDS_SUBJECT) && { proof: proofOf(result) }),
     caveats: caveats.map(inComparison),
     next: stepsAfter(result),
@@ -188,7 +189,7 @@ export function varyCharts(result: VaryResult): readonly MetricChart[] {
   return metrics.map((metric) => {
     const limits = thresholds.flatMap(({ figure, limit }) => (standardName(figure) === metric.name ? limit : []));
     return {
-      title: caveatsOf(metric).length === 0 ? metric.name : `${metric.name} (see the caveat)`,
+      title: qualifiersOf(metric).length === 0 ? metric.name : `${metric.name} (see the caveat)`,
       caption: `By ${paths}; ${metric.better} is better. ${chartLegend(result)} ${measureOf(metric.name)?.definition ?? ""}`,
       spec: metricSpec(metric, names, [...new Set(limits)]),
     };
@@ -249,14 +250,18 @@ function table(result: VaryResult, paths: readonly string[]): TextBlock {
 }
 
 function estimateCells(
-  { mean, interval, values, caveats }: Estimate,
+  { mean, interval, values, qualifiers }: Estimate,
   unit: MetricUnit,
 ): readonly [string, string, string] {
   const format = (value: number): string => formatMetric({ value, unit });
   // Equal values do not show that the next one is the same, as "0 to 0" would claim.
   const range =
     interval === null ? NO_VALUE : new Set(values).size > 1 ? interval.map(format).join(" to ") : "all equal";
-  return [mean === null ? NO_VALUE : `${caveats === undefined ? "" : MARK}${format(mean)}`, range, `${values.length}`];
+  return [
+    mean === null ? NO_VALUE : `${qualifiers === undefined ? "" : MARK}${format(mean)}`,
+    range,
+    `${values.length}`,
+  ];
 }
 
 function changeCell(

@@ -8,6 +8,8 @@ import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
 import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
+import { estimateFields, metricFields } from "../../model/released.ts";
 import { PlanError } from "../../plan/error.ts";
 import type { RunResult } from "../../run/options.ts";
 import { meanMargin, welchPValue } from "../../stats/welch.ts";
@@ -19,7 +21,7 @@ export const INTERVAL_RUNS_MIN = 3;
 /** The least spread that is assumed between runs: 1 % of a positive metric, and the rounding error of a count. */
 const DEVIATION_MIN = { relative: 0.01, share: 1e-4, count: 0.3 } as const;
 
-export type Measured = Pick<Metric, "name" | "value" | "unit" | "better" | "caveat">;
+export type Measured = Pick<Metric, "name" | "value" | "unit" | "better" | "caveat" | "qualifiers">;
 
 /** One metric in the runs of one plan. */
 export interface Estimate {
@@ -30,7 +32,9 @@ export interface Estimate {
   readonly interval: readonly [low: number, high: number] | null;
   /** The indexes of the other estimates from which this one differs by more than noise. */
   readonly differsFrom: readonly number[];
-  /** The distinct caveats of the values. Absent if there are none. */
+  /** The distinct qualifiers of the values. Absent if there are none. */
+  readonly qualifiers?: readonly ValueQualifier[];
+  /** The distinct texts in the values' `caveat`. */
   readonly caveats?: readonly string[];
 }
 
@@ -91,7 +95,7 @@ export function measure({ samples, verdict }: RunResult, plan: Plan, names: read
   if (verdict.interrupted) return [];
   return withTimeouts(metricsOf(samples, verdict), samples, plan)
     .filter(({ name }) => names.includes(name))
-    .map(({ name, value, unit, better, caveat }) => ({ name, value, unit, better, ...(caveat && { caveat }) }));
+    .map(({ name, value, unit, better, qualifiers }) => ({ name, value, unit, better, ...metricFields(qualifiers) }));
 }
 
 /**
@@ -108,8 +112,8 @@ export function summarize(
     const { unit, better } = own.flat()[0] as Measured;
     const samples = own.map((metrics) => metrics.map(({ value }) => value));
     const estimates = estimatesOf(samples, { name, unit }, ALPHA / measured.length).map((estimate, i) => {
-      const caveats = [...new Set(own[i]?.flatMap(({ caveat }) => caveat ?? []))];
-      return caveats.length === 0 ? estimate : { ...estimate, caveats };
+      const ofValues = own[i]?.map(({ qualifiers = [] }) => qualifiers) ?? [];
+      return { ...estimate, ...estimateFields(ofValues) };
     });
     return { name, unit, better, estimates };
   });

@@ -40,14 +40,15 @@ export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
 }
 
 function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
-  const { verdict, cause, summary } = severityOf(earlier) > severityOf(later) ? earlier : later;
-  const { cause: _cause, unlisted: _unlisted, ...newest } = later;
+  const { verdict, cause, summary, shown } = severityOf(earlier) > severityOf(later) ? earlier : later;
+  const { cause: _cause, unlisted: _unlisted, shown: _shown, ...newest } = later;
   const warnings = later.warnings ?? earlier.warnings;
   return {
     ...newest,
     verdict,
     ...(cause === undefined ? {} : { cause }),
     summary,
+    ...(shown && { shown }),
     ...mergeFindings(earlier, later),
     ...(warnings === undefined ? {} : { warnings }),
     ...mergeTolerated([...(earlier.tolerated ?? []), ...(later.tolerated ?? [])]),

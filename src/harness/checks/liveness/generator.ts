@@ -7,7 +7,7 @@ import { type Allowances, limitOf } from "./allowances.ts";
 import type { ErrorContext } from "./batches.ts";
 import { seeksCapacity } from "./error-rates.ts";
 import type { Stalls } from "./stalls.ts";
-import { doubt, seconds } from "./texts.ts";
+import { doubt, excusedSummary, seconds } from "./texts.ts";
 
 /** The requests that the load generator dropped. */
 export interface Drops {
@@ -43,6 +43,6 @@ export function countDrops(
 export function checkGenerator({ first, count, areHalted }: Drops, stalls: Stalls): Evidence[] {
   if (first === null) return [];
   const symptom = `${plural(count, "request")} never sent, from ${seconds(first.startNs)} on (${first.reason})`;
-  if (areHalted) return [doubt(stalls.cause, `${stalls.excuse.fact}, so liveness is inconclusive: ${symptom}`)];
+  if (areHalted) return [{ ...doubt(stalls.cause, symptom), ...excusedSummary(stalls.excuse, symptom) }];
   return [doubt("generator-behind", `The load generator fell behind, so liveness is inconclusive: ${symptom}`)];
 }

@@ -12,7 +12,9 @@ import { formatCount, plural } from "../../model/format.ts";
 import { pastAndFinalMembers } from "../../model/membership.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
+import { PHRASES, rephrased } from "../../model/released.ts";
 import type { Starvation } from "../../model/samples.ts";
+import { amended, inWording } from "../../model/wording.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Epoch, WHOLE_HISTORY } from "../epochs/epoch.ts";
 import { MemberClocks } from "../member-clocks.ts";
@@ -147,10 +149,12 @@ export function checkLiveness(
   const doubts = [...mostlyFailing(rates, stalls), ...unprovenFailover(coverage)];
   if (doubts.length > 0) return [...doubts, ...notes];
   const hasLoad = coverage.requests > 0 || state.classes.length > 0;
+  const summaryWith = (ifNoneChecked: string): string =>
+    passText(rates.shapes, events, [...disruptions.lostNs.keys()], ifNoneChecked);
   return [
     {
-      ...evidence("pass", passText(rates.shapes, events, [...disruptions.lostNs.keys()])),
-      ...(!hasLoad && { rewording: { stored: NONE_CHECKED, shown: "faultline sent no measured load of its own" } }),
+      ...evidence("pass", summaryWith(PHRASES.noLoad.stored)),
+      ...(!hasLoad && rephrased(PHRASES.noLoad, summaryWith)),
     },
     ...notes,
     ...(has("recovery-probed") ? [] : unchecked(state.classes, rates.shapes)),
@@ -237,7 +241,11 @@ function withProbe(inLoad: readonly Evidence[], inProbe: readonly Evidence[]): r
   const [failed] = inLoad;
   if (failed?.kind !== "liveness") return [...inLoad, ...inProbe];
   const outages = earliestOfEach([failed, ...inProbe].flatMap((found) => found.outages ?? []));
-  return [{ ...failed, outages, details: [...(failed.details ?? []), ...inProbe.map(({ summary }) => summary)] }];
+  return [
+    amended({ ...failed, outages }, ({ details = [] }, wording) => ({
+      details: [...details, ...inProbe.map((found) => inWording(found, wording).summary)],
+    })),
+  ];
 }
 
 /** Counts the errors and delays that would fail the run if the plan did not provoke or allow them. */
@@ -275,9 +283,12 @@ function total(shapes: readonly ShapeSum[], part: "requests" | "errors" | "overl
   return shapes.reduce((sum, shape) => sum + shape[part], 0);
 }
 
-const NONE_CHECKED = "No measured request fell outside faults and their recovery time";
-
-function passText(all: readonly ShapeSum[], events: readonly RunEvent[], lost: readonly string[]): string {
+function passText(
+  all: readonly ShapeSum[],
+  events: readonly RunEvent[],
+  lost: readonly string[],
+  ifNoneChecked: string,
+): string {
   const shapes = all.filter(({ shape }) => shape !== WATCH_STREAM);
   const breaks = total(all, "errors") - total(shapes, "errors");
   const broken = breaks === 0 ? "" : `, and ${plural(breaks, "broken watch stream")}`;
@@ -288,7 +299,7 @@ function passText(all: readonly ShapeSum[], events: readonly RunEvent[], lost: r
   const when = events.some(({ kind }) => kind === "fault-injected") ? "that no fault excused" : "with no fault active";
   const errors =
     shapes.length === 0
-      ? NONE_CHECKED
+      ? ifNoneChecked
       : `${plural(total(shapes, "errors"), "error")}${overload}${full} in ${plural(total(shapes, "requests"), "request")} ${when}`;
   const probe = events.find((event) => event.kind === "recovery-probed");
   const probed = probe === undefined ? "" : ` ${plural(probe.shapes.length, "request shape")}`;

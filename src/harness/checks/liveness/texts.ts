@@ -4,6 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Evidence, Outage, WaiverName } from "../../model/outcome.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
 import { earliestOfEach } from "./outages.ts";
 
@@ -23,6 +24,13 @@ export function doubt(cause: DoubtCause, summary: string): Evidence {
 export interface Excuse {
   readonly waiver: WaiverName;
   readonly fact: string;
+  readonly shown?: { readonly fact?: string };
+}
+
+export function excusedSummary(excuse: Excuse, symptom: string): Pick<Evidence, "summary" | "shown"> {
+  return worded((wording) => ({
+    summary: `${inWording(excuse, wording).fact}, so liveness is inconclusive: ${symptom}`,
+  }));
 }
 
 /** Something that was stuck. By default, it has the text and the end of the main symptom. */
@@ -40,13 +48,12 @@ export function failure(
   heading = "Liveness failure",
 ): Evidence {
   assert(main !== undefined, "a liveness failure has a symptom");
-  const cause = excuse === null ? heading : `${excuse.fact}, so liveness is inconclusive`;
   const found = {
-    ...unidentified(`${cause}: ${main}`),
+    ...unidentified(`${heading}: ${main}`),
     details: details.slice(0, DETAILS_MAX),
     ...(span && { window: { startNs: span.startNs, endNs: span.endNs } }),
   };
-  if (excuse !== null) return waive(excuse.waiver, found);
+  if (excuse !== null) return waive(excuse.waiver, { ...found, ...excusedSummary(excuse, main) });
   assert(stuck.length > 0, "a liveness failure names what was stuck");
   const outages = stuck.map(
     ({ what, sinceNs, members, errorClass, untilNs = span?.endNs ?? sinceNs, text = main }) => ({

@@ -1,8 +1,9 @@
 /** An outcome as GitHub Actions annotations: workflow commands that the runner reads from a step's output. */
 import type { Evidence, Outcome } from "../../model/outcome.ts";
+import { asShown } from "../../model/wording.ts";
 import { trimDetails } from "../document/details.ts";
+import { shownSummary } from "../text/caveats.ts";
 import { waivedLines } from "../text/policy.ts";
-import { inPlainTerms } from "../text/rewording.ts";
 
 /** Maximum number of annotations per level that GitHub shows for a step. */
 const ANNOTATIONS_MAX = 10;
@@ -14,8 +15,9 @@ const ANNOTATIONS_MAX = 10;
 export function annotationsOf(outcome: Outcome): readonly string[] {
   const { reasons, notes } = outcome;
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
-    evidence.slice(0, ANNOTATIONS_MAX).map(({ subject, summary, details = [] }) => {
-      return annotation(level, `faultline ${subject}`, [inPlainTerms(summary), ...trimDetails(details)].join("\n"));
+    evidence.slice(0, ANNOTATIONS_MAX).map((one) => {
+      const { details = [] } = asShown(one);
+      return annotation(level, `faultline ${one.subject}`, [shownSummary(one), ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
   const waived = waivedLines(outcome);

@@ -5,7 +5,7 @@ import { type PlanVersions, planVersionsOf } from "../../metrics/trends/plan-ver
 import { Successions } from "../../metrics/trends/successions.ts";
 import { type SuiteEntry, type SuiteMetric, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
-import { inPlainTerms } from "../text/rewording.ts";
+import { shownHeadline } from "../text/caveats.ts";
 import type { ReportLinks } from "./links.ts";
 import type { DashboardData, RowData } from "./model.ts";
 import { failureAgainstHistory, type RunRow, type SuiteTable } from "./table.ts";
@@ -51,7 +51,7 @@ function rowData(
     label,
     versions: all(testedBuild),
     plans: all((run) => versionOf(run).id),
-    headlines: all((run, suiteRun) => failureAgainstHistory(run, suiteRun) ?? inPlainTerms(run.headline)),
+    headlines: all((run, suiteRun) => failureAgainstHistory(run, suiteRun) ?? shownHeadline(run, run.evidence)),
     commands: all(({ command }) => command),
     reports: all(({ report }) => (report !== null && links.has(report) ? report : null)),
     metrics: [...metrics.values()].map(({ metric: { name, unit, better }, values }) => ({

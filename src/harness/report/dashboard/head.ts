@@ -4,6 +4,7 @@ import { clip, formatChange, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { ABOUT_RUN, classified, decideOutcome, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { asShown } from "../../model/wording.ts";
 import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
@@ -18,7 +19,6 @@ import {
   regressionAdvice,
   unmeasuredText,
 } from "../text/regression.ts";
-import { briefText } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -53,9 +53,9 @@ export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteS
     run.exitCode === outcome.exitCode &&
     (latest.outcome === undefined || runSubject(run) === reason.subject);
   const row = rows.find(({ runs }) => isCause(runs[0]));
-  if (row === undefined) return { sentence: briefText(reason.summary, [reason]), next: nextStepsOf(outcome) };
+  if (row === undefined) return { sentence: asShown(reason).summary, next: nextStepsOf(outcome) };
   const run = row.runs[0] as SuiteEntry;
-  const sentence = `${row.label}: ${besideStatus(outcome.status, briefText(run.headline, run.evidence ?? []))}`;
+  const sentence = `${row.label}: ${besideStatus(outcome.status, asShown(run).headline)}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
   const advice = steps.slice(0, 1).map(({ text }) => text);

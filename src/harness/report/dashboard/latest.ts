@@ -2,11 +2,11 @@
 
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
-import { caveatDetails } from "../text/caveats.ts";
+import { caveatDetails, shownHeadline, shownSummary } from "../text/caveats.ts";
 import { UNCHECKED_SUBJECT } from "../text/regression.ts";
-import { inPlainTerms, reworded } from "../text/rewording.ts";
-import { isSuiteCaveat, suiteCaveats } from "../text/suite-caveats.ts";
+import { suiteCaveats } from "../text/suite-caveats.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
@@ -41,7 +41,7 @@ export function latestSuiteRun(
       .filter((row) => row !== lead.row && row.runs[0]?.outcome === outcome)
       .map((row) => runCard(row, suiteRuns, links));
   const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
-  const findings = findingsOf(standing).filter((one) => !isSuiteCaveat(one));
+  const findings = findingsOf(standing).filter(({ asCaveat }) => asCaveat === undefined);
   const caveats = caveatDetails(suiteCaveats(standing.latest));
   const reasons = findings.filter(({ kind }) => kind !== "warning");
   const notes = findings.filter((one) => one.kind === "warning" && !isActionable(one));
@@ -52,7 +52,7 @@ ${reasons.map(findingCard)}${cardsOf("failed")}${regressionsCard(standing, chart
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
 ${caveats.length === 0 ? null : html`<details><summary>Caveats</summary>${caveats.map((text) => html`<p>${text}</p>`)}</details>`}
-${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</summary>${notes.map(({ subject, summary }) => html`<p>${subject}: ${inPlainTerms(summary)}</p>`)}</details>`}
+${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</summary>${notes.map((note) => html`<p>${note.subject}: ${shownSummary(note)}</p>`)}</details>`}
 </header>
 `;
 }
@@ -77,10 +77,11 @@ function warningCards(warnings: readonly Evidence[]): readonly Html[] {
   });
 }
 
-function findingCard({ subject, kind, summary, details = [] }: Evidence): Html {
+function findingCard(finding: Evidence): Html {
+  const { subject, kind, details = [] } = asShown(finding);
   const word = kind === "warning" ? "Warning" : statusOf(kind);
   return html`<article class="run ${word === "FAIL" ? "failed" : "inconclusive"}"><h2>${word}: ${subject}</h2>
-<p>${summary}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}</article>
+<p>${shownSummary(finding)}</p>${details.length === 0 ? null : html`<pre>${details.join("\n")}</pre>`}</article>
 `;
 }
 
@@ -88,7 +89,7 @@ function runCard(row: RunRow, suiteRuns: readonly SuiteRun[], links: ReportLinks
   const run = row.runs[0] as SuiteEntry;
   const streak = streakText(row, suiteRuns);
   return html`<article class="run ${run.outcome}"><h2>${row.label}</h2>
-<p>${reworded(run.headline, run.evidence)} ${reportLink(run, links)} ${issueLinks([run])}</p>
+<p>${shownHeadline(run, run.evidence)} ${reportLink(run, links)} ${issueLinks([run])}</p>
 ${streak === null ? null : html`<p class="soft">${streak}</p>`}<pre>${run.command}</pre></article>
 `;
 }

@@ -1,8 +1,9 @@
 /** The dashboard's list of all suite runs. */
 import { headlineOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
-import { inPlainTerms } from "../text/rewording.ts";
+import { shownHeadline } from "../text/caveats.ts";
 import { type ReportLinks, reportLink } from "./links.ts";
 import { countsOf, durationOf, labelledTimeOf, noiseOf, suiteRunBadge } from "./text.ts";
 
@@ -31,23 +32,25 @@ ${older.length === 0 ? null : html`<details><summary>${older.length} earlier sui
 
 /** The optional end tag is left out, because a page has hundreds of items. */
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
-  const headline = suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "");
+  const headline = suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "", "shown");
   const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; ${noise}`}</span>
-${suiteRun.exitCode === 0 ? null : html`<p>${inPlainTerms(headline)}</p>`}${failed.map(
+${suiteRun.exitCode === 0 ? null : html`<p>${headline}</p>`}${failed.map(
   (
     run,
-  ) => html`<p>${runSubject(run)}: ${inPlainTerms(run.headline)} ${reportLink(run, links)}</p><pre>${run.command}</pre>
+  ) => html`<p>${runSubject(run)}: ${shownHeadline(run, run.evidence)} ${reportLink(run, links)}</p><pre>${run.command}</pre>
 `,
 )}${hidden === 0 ? null : html`<p class="soft">${hidden} more in the grid above</p>`}${retriedRuns(suiteRun, links)}`;
 }
 
 function retriedRuns({ runs }: SuiteRun, links: ReportLinks): Html | null {
   const items = runs.flatMap((run) =>
-    (run.superseded ?? []).map(
-      ({ seed, headline, report }) =>
-        html`<p>${runSubject(run)}, seed ${seed}: ${headline} ${reportLink({ report }, links)}</p>`,
-    ),
+    (run.superseded ?? [])
+      .map(asShown)
+      .map(
+        ({ seed, headline, report }) =>
+          html`<p>${runSubject(run)}, seed ${seed}: ${headline} ${reportLink({ report }, links)}</p>`,
+      ),
   );
   return items.length === 0
     ? null

@@ -13,6 +13,7 @@ import { isUnfinished, RUN_FILES, readSamples, readVerdict } from "../../stored/
 import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
+import { shownHeadline } from "../text/caveats.ts";
 import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
 import { startTimeOf } from "./text.ts";
@@ -103,7 +104,9 @@ function runRow(reportsDir: string, run: string): Row {
     return [name, html`Still running, or killed. <code>faultline report</code> on its folder checks a killed run.`];
   try {
     addSecretsOfRun(folder);
-    const { outcome, headline } = redact(readVerdict(folder));
+    const verdict = redact(readVerdict(folder));
+    const { outcome } = verdict;
+    const headline = shownHeadline(verdict, outcome.reasons);
     const samples = readSamples(folder);
     const environment = redact(samples.environment);
     return [

@@ -3,7 +3,7 @@
  * and pages begin with it. What is derived here is bounded, so that the head fits one screen.
  */
 
-import { CAVEATS, type Caveat } from "../../model/caveats.ts";
+import type { Caveat } from "../../model/caveats.ts";
 import { DOUBTS } from "../../model/doubts.ts";
 import { plural } from "../../model/format.ts";
 import {
@@ -16,9 +16,9 @@ import {
   type Status,
   statusOf,
 } from "../../model/outcome.ts";
-import { caveatDetails, caveatLine, valueCaveats } from "../text/caveats.ts";
+import { asShown } from "../../model/wording.ts";
+import { caveatDetails, caveatLine, shownSummary, valueCaveats } from "../text/caveats.ts";
 import { causesOf, itemized, policyLines } from "../text/policy.ts";
-import { briefText, inPlainTerms, shownSummary } from "../text/rewording.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
 import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
@@ -96,7 +96,7 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 export function headOf(document: HeadSource): Head {
   const { outcome, headline, proof, next = nextStepsOf(outcome), report, success = "PASS" } = document;
   const caveats = caveatsOf(document);
-  const sentence = besideStatus(outcome.status, briefText(headline, outcome.reasons));
+  const sentence = besideStatus(outcome.status, headline);
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
   const reasons = listed.filter(
@@ -149,41 +149,37 @@ export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
 /** The document's own caveats, and those of the thresholds that have decided its outcome. */
 function caveatsOf({ outcome, caveats = [] }: HeadSource): readonly Caveat[] {
   const decisive = outcome.status === "PASS" ? outcome.notes : outcome.reasons;
-  return [...caveats, ...valueCaveats(decisive.map((one) => ({ name: one.subject, phrases: one.caveats ?? [] })))];
+  return [...caveats, ...valueCaveats(decisive.map(({ subject, qualifiers }) => ({ name: subject, qualifiers })))];
 }
 
 /** A stall that has made the result inconclusive is its reason, and is not said again as a caveat. */
-function isCauseOf(outcome: Outcome, { cause }: Caveat): boolean {
-  return cause === CAVEATS["host-stall"].cause && causesOf(outcome).includes("host-stall");
+function isCauseOf(outcome: Outcome, { name }: Caveat): boolean {
+  return (name === "host-stall" || name === "limited-by-host") && causesOf(outcome).includes("host-stall");
 }
 
 /** The warnings that the user can act on, each once. */
-function warningsOf({ warnings = [], caveats = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
+function warningsOf({ warnings = [] }: HeadSource, listed: readonly Evidence[]): readonly Evidence[] {
   const given = warnings.map((summary): Evidence => ({ subject: summary, kind: "warning", summary }));
-  const details = caveatDetails(caveats);
-  return distinctWarnings([...given, ...listed].filter((one) => !details.includes(shownSummary(one))));
+  return distinctWarnings([...given, ...listed].filter(({ asCaveat }) => asCaveat === undefined));
 }
 
 function reasonOf(evidence: Evidence, sentence: string): Reason {
   const status = statusOf(evidence.kind);
-  const brief = (text: string): string => briefText(text, [evidence]);
-  const details = (evidence.details ?? []).map(brief);
+  const { summary, details = [] } = asShown(evidence);
   return {
     status,
-    text: sentence.includes(besideStatus(status, brief(evidence.summary)))
-      ? null
-      : withSubject(evidence, brief(evidence.summary)),
+    text: sentence.includes(besideStatus(status, summary)) ? null : withSubject(asShown(evidence), summary),
     details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || line.startsWith("repeat")),
   };
 }
 
 /** The summary as it is shown beside its status. It follows its subject, unless it mentions that subject. */
 export function evidenceText(evidence: Evidence): string {
-  return withSubject(evidence, shownSummary(evidence));
+  return withSubject(asShown(evidence), shownSummary(evidence));
 }
 
 function withSubject({ subject, source, kind }: Evidence, summary: string): string {
-  const name = source !== undefined && "name" in source ? source.name : inPlainTerms(subject);
+  const name = source !== undefined && "name" in source ? source.name : subject;
   const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
   return besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary);
 }

@@ -11,9 +11,9 @@ import { reportPage } from "../document/frame.ts";
 import { type Html, html } from "../document/html.ts";
 import { stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
+import { shownHeadline } from "../text/caveats.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { pathText } from "../text/method.ts";
-import { reworded } from "../text/rewording.ts";
 import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } from "./metrics.ts";
@@ -104,7 +104,7 @@ function buildOf({ samples: { environment } }: PairedRun): string {
 function runCard({ letter, verdict, samples }: PairedRun): Html {
   const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
   return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${formatTarget(samples.environment.target)}</h2>
-<p>${statusBadge(verdict.outcome.status)} ${reworded(verdict.headline, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
+<p>${statusBadge(verdict.outcome.status)} ${shownHeadline(verdict, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
 `;
 }
 

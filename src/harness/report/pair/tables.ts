@@ -2,7 +2,9 @@
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
+import { warningText } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { badge, thresholdBadge } from "../run/sections.ts";
@@ -41,7 +43,9 @@ export function checksTable(pair: RunPair): Html {
     pair.flatMap(({ verdict }) => verdict.checks).find(({ check }) => check === name)?.label;
   const cell = ({ verdict }: PairedRun, name: string): Html => {
     const result = verdict.checks.find(({ check }) => check === name);
-    return result === undefined ? dimmed("not run") : html`<div>${badge(result.verdict)} ${result.summary}</div>`;
+    return result === undefined
+      ? dimmed("not run")
+      : html`<div>${badge(result.verdict)} ${asShown(result).summary}</div>`;
   };
   return sideBySide(
     "check",
@@ -64,7 +68,7 @@ export function environmentTable(pair: RunPair): Html {
     ["host", hostOf],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
-    ["warnings", ({ samples }) => samples.environment.warnings.join("; ") || "none"],
+    ["warnings", ({ samples }) => samples.environment.qualifiers?.map(warningText).join("; ") || "none"],
     ["command", ({ samples }) => samples.command],
   ];
   return sideBySide(

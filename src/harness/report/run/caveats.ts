@@ -1,14 +1,15 @@
 /** The caveats of a run's measurements and checks. Those of its thresholds come with their evidence. */
 import { indicativeHeadlines } from "../../metrics/indicative.ts";
-import { type Caveat, caveatOf, environmentCaveats } from "../../model/caveats.ts";
+import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { environmentRemarks } from "../text/environment.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { limitCaveats, limitsOf, limitText } from "../text/limit.ts";
 
 export function runCaveats(samples: Samples, verdict: Verdict): readonly Caveat[] {
   const ofSpeed = isBroken(verdict) ? [] : [...limitCaveats(limitsOf(samples)), ...lateCaveats(samples)];
-  return [...ofSpeed, ...environmentCaveats(samples.environment.warnings), ...checkCaveats(verdict)];
+  return [...ofSpeed, ...environmentRemarks(samples.environment).caveats, ...checkCaveats(verdict)];
 }
 
 /** Beside a violation or a crash, a caveat on speed would read as a doubt about the failure. */

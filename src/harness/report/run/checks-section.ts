@@ -5,10 +5,10 @@ import { formatCount, formatDuration } from "../../model/format.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { traitNotes, traitsOf } from "../../model/store-traits.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable } from "../document/table.ts";
-import { inPlainTerms } from "../text/rewording.ts";
 import { findingText, incidentLinks } from "./incidents/finding-text.ts";
 import { checkLabel, type Incident } from "./incidents/incidents.ts";
 import { badge } from "./sections.ts";
@@ -20,7 +20,7 @@ export function checksSection(verdict: Verdict, incidents: readonly Incident[]):
   );
   const rows = checks.map((check) => [
     html`${badge(check.verdict)} ${checkLabel(check)}`,
-    html`${inPlainTerms(check.summary)} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, verdict, incidents)}`,
+    html`${asShown(check).summary} <span class="soft took">(${formatDuration(check.tookMs * 1e6)})</span>${notes(check, verdict, incidents)}`,
   ]);
   const unused = STORE_CHECKS.filter(({ name }) => !checks.some(({ check }) => check === name)).map(
     ({ name, description }, i) => html`${i === 0 ? "" : ", "}<abbr title="${description}">${name}</abbr>`,

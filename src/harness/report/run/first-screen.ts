@@ -5,17 +5,17 @@ import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
+import { environmentRemarks } from "../text/environment.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
-import { briefText, inPlainTerms } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { formatTarget } from "../text/target.ts";
-import { environmentRemarks } from "../text/warnings.ts";
 import { runCaveats } from "./caveats.ts";
 import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
@@ -57,9 +57,9 @@ export function firstScreen(
     outcome.status === "PASS" && plan.description ? html`<p class="soft">${plan.description}</p>` : null;
   const head = {
     ...shared,
-    headline: headlineOf(verdict),
+    headline: headlineOf(asShown(verdict)),
     proof: replacesProof ? [] : [...shared.proof, ...unverifiedTexts(run)],
-    warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples).warnings],
+    warnings: [...progressTexts(run), ...shared.warnings, ...environmentRemarks(samples.environment).warnings],
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
@@ -71,9 +71,9 @@ export function firstScreen(
   const said = [head.headline, ...head.proof, ...reasons.map(({ text }) => text)].join("\n");
   const unsaid = outcome.reasons
     .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
+    .map(asShown)
     .flatMap(({ kind, summary, details = [] }) =>
       [besideStatus(statusOf(kind), summary), ...details]
-        .map(inPlainTerms)
         .filter((text) => !said.includes(text))
         .map((text) => html`<p class="cause">${statusBadge(statusOf(kind))} ${text}</p>`),
     );
@@ -102,7 +102,7 @@ function interimHead({ outcome }: Verdict): Pick<HeadSource, "outcome"> & Partia
 function headlineOf({ outcome, headline }: Verdict): string {
   const [first, ...others] = outcome.reasons.filter(({ kind }) => isFailure(kind));
   const threshold = first === undefined ? null : sourceName(first, "threshold");
-  if (threshold === null) return briefText(headline, outcome.reasons);
+  if (threshold === null) return headline;
   return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
 }
 

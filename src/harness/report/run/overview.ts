@@ -18,13 +18,13 @@ import { evidenceLabel } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
+import { environmentRemarks } from "../text/environment.ts";
 import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
 import { peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
-import { environmentRemarks } from "../text/warnings.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
 import { COLUMNS, type Period, periodTitle, stalenessFacts, widePeriods } from "./periods.ts";
@@ -43,7 +43,7 @@ export function overview(samples: Samples, verdict: Verdict, scope: Scope | null
   const remarks = itemized(verdict.outcome.notes).filter(
     (one) => evidenceLabel(one) === "NOTE" && one.source?.type !== "check",
   );
-  const notes = new Set([...environmentRemarks(samples).notes, ...remarks.map(({ summary }) => summary)]);
+  const notes = new Set([...environmentRemarks(samples.environment).notes, ...remarks.map(({ summary }) => summary)]);
   return html`${scope === null ? null : metrics(samples, verdict, scope)}
 ${[...notes].map((text) => html`<p class="soft after">Note: ${text}</p>`)}`;
 }

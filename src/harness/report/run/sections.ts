@@ -16,6 +16,7 @@ import {
 } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
+import { qualifiedText } from "../../model/released.ts";
 import type { Samples } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
@@ -27,7 +28,7 @@ import { dataTable, factTable, folded } from "../document/table.ts";
 import type { Axis } from "../plot/model.ts";
 import { eventText } from "../text/event.ts";
 import { formatTarget } from "../text/target.ts";
-import { measuredText, remarksText } from "../text/threshold.ts";
+import { measuredText, qualifiersOf } from "../text/threshold.ts";
 import { nearestTo, omissionNote } from "./abridge.ts";
 import { utcTime } from "./time-axis.ts";
 
@@ -55,7 +56,7 @@ export function thresholds(samples: Samples, verdict: Verdict): Html | null {
       const note = countsTimeouts ? ` with timeouts; ${formatMetric(metric)} without` : "";
       return [
         html`${thresholdBadge(one)} <code>${one.text}</code>`,
-        html`${measuredText(one)}<span class="soft">${note}${remarksText(one, metric?.caveat)}</span>`,
+        html`${measuredText(one)}<span class="soft">${note}${qualifiedText("", qualifiersOf(one, metric?.qualifiers))}</span>`,
       ];
     });
   return dataTable(

@@ -5,10 +5,10 @@ import { clip, plural } from "../../model/format.ts";
 import { type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
 import type { NextStep, ResultDocument } from "../document/result.ts";
-import { inPlainTerms } from "../text/rewording.ts";
 import { besideStatus } from "../text/status.ts";
 import { thresholdSentence } from "../text/threshold.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
@@ -26,7 +26,7 @@ const PROOF_CHARACTERS_MAX = 900;
 
 /** `more` says where the reasons are that do not fit, as in "--verbose lists all". A pass has no proof here. */
 export function verdictHead(verdict: Verdict, more: string): VerdictHead {
-  const { outcome, headline, silentPhases = [] } = verdict;
+  const { outcome, headline, silentPhases = [] } = asShown(verdict);
   return { outcome, headline, proof: proofOf(verdict, more), warnings: silentPhases.map(unresponsiveText) };
 }
 
@@ -47,7 +47,8 @@ export function fixSteps({ knownBugs = [] }: Verdict): readonly NextStep[] {
   return newest === undefined ? [] : [{ text: `Run the plan on etcd ${newest} to confirm the ${fixes}.` }];
 }
 
-export function checkText({ check, summary }: CheckResult): string {
+export function checkText(result: CheckResult): string {
+  const { check, summary } = asShown(result);
   return `${check}: ${summary}`;
 }
 
@@ -58,8 +59,8 @@ function proofOf(verdict: Verdict, more: string): readonly string[] {
   const proofs: (readonly string[])[] = [];
   for (const reason of reasons.filter(({ kind }) => hasOnlyDoubts || isFailure(kind)).slice(0, REASONS_MAX)) {
     // A secret that was cut could no longer be redacted.
-    const lines = reasonLines(reason, verdict).map((line) =>
-      clip(inPlainTerms(redact(line)).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
+    const lines = reasonLines(asShown(reason), asShown(verdict)).map((line) =>
+      clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
     );
     if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
     proofs.push(lines);

@@ -1,6 +1,10 @@
 /** Puts all caveats of a result on one line, and lists their details. */
 import { groupBy } from "../../../base/group-by.ts";
-import { type Caveat, storedCaveat } from "../../model/caveats.ts";
+import { type Caveat, caveatNameOf, caveatOf } from "../../model/caveats.ts";
+import { decideOutcome, type Evidence } from "../../model/outcome.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
+import { qualifiedText, qualifierText } from "../../model/released.ts";
+import { asShown, type Worded } from "../../model/wording.ts";
 import { MARK } from "./indicative.ts";
 
 /** Explains the mark in a table whose result has the line of caveats. */
@@ -21,16 +25,35 @@ export function caveatDetails(caveats: readonly Caveat[]): readonly string[] {
   return [...new Set(caveats.map(({ detail }) => detail))];
 }
 
-/** A value's name, and the stored phrases that qualify it. */
 interface QualifiedValue {
   readonly name: string;
-  readonly phrases: readonly string[];
+  readonly qualifiers?: readonly ValueQualifier[] | undefined;
 }
 
-/** A caveat for each distinct phrase, which names the values that have it. */
+/** A caveat for each distinct qualifier, which names the values that have it. */
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
-  const uses = values.flatMap(({ name, phrases }) => phrases.map((phrase) => ({ name, phrase })));
-  return [...groupBy(uses, ({ phrase }) => phrase)].map(([phrase, alike]) =>
-    storedCaveat(phrase, [...new Set(alike.map(({ name }) => name))]),
-  );
+  const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
+  return [...groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
+    const [first] = alike;
+    const names = [...new Set(alike.map(({ name }) => name))];
+    return first === undefined ? [] : caveatOf(caveatNameOf(first.qualifier), `${names.join(", ")}: ${text}.`);
+  });
+}
+
+/** The notes that are stored as warnings, but displayed as caveats. */
+export function noteCaveats(notes: readonly Evidence[]): readonly Caveat[] {
+  return notes.flatMap((note) => (note.asCaveat === undefined ? [] : caveatOf(note.asCaveat, shownSummary(note))));
+}
+
+/** The summary with its qualifiers, for where no line of caveats follows. */
+export function shownSummary(evidence: Evidence): string {
+  return qualifiedText(asShown(evidence).summary, evidence.qualifiers);
+}
+
+/** Likewise a headline, with the qualifiers of the first reason among `evidence`. */
+export function shownHeadline(
+  result: Worded<{ readonly headline: string }>,
+  evidence: readonly Evidence[] = [],
+): string {
+  return qualifiedText(asShown(result).headline, decideOutcome([], evidence).reasons[0]?.qualifiers);
 }

@@ -2,13 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
-import {
-  stallsWithin,
-  usedAllCores,
-  wasGeneratorStarved,
-  wasLimitedByHost,
-  wasSaturated,
-} from "../../metrics/limits.ts";
+import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
 import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
@@ -87,9 +81,10 @@ export function limitsIn(
   // A closed loop beside an open one shows a saturated generator only in `peakText`.
   const open = loaded.filter(({ loop }) => loop === "open");
   const phases = (open.length > 0 ? open : loaded).map(({ phase }) => phase);
-  const isShortOfCpu = loadedRows.some(usedAllCores) || loadedRows.some(wasLimitedByHost);
-  const busy = samples.environment.saturated?.find(
-    ({ phase }) => phases.includes(phase) && !(isShortOfCpu && wasGeneratorStarved(phase, samples)),
+  // A generator that lacked CPU is not named beside the limit that took the CPU away.
+  const namesCause = loadedRows.some(usedAllCores) || loadedRows.some(wasLimitedByHost);
+  const busy = saturationsOf(samples.environment).find(
+    ({ phase, lackedCpu }) => phases.includes(phase) && !(lackedCpu && namesCause),
   );
   if (busy !== undefined)
     limits.push({ name: "the load generator", evidence: `it was ${busy.busyPercent} % busy in ${busy.phase}` });

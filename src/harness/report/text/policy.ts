@@ -7,7 +7,7 @@ import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/
 import { withoutRunCount } from "../../policy/series.ts";
 import { WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
-import { shownSummary } from "./rewording.ts";
+import { shownSummary } from "./caveats.ts";
 import { besideStatus } from "./status.ts";
 
 const CAUSES_MAX = 2;

@@ -6,6 +6,7 @@ import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
+import { inWording, type Wording } from "../../model/wording.ts";
 
 /** The logarithmic size, for sorting. */
 export function regressionSize({ before, after }: Pick<Regression, "before" | "after">): number {
@@ -92,9 +93,9 @@ function buildOf({ run, suiteRun }: MetricPoint): string {
 }
 
 /** Says that `run` has no value of a regressed `metric`, and why if it did not pass. Null if it has one. */
-export function unmeasuredText(run: SuiteEntry, metric: string): string | null {
+export function unmeasuredText(run: SuiteEntry, metric: string, wording: Wording = "shown"): string | null {
   if (run.figures.some(({ name }) => standardName(name) === standardName(metric))) return null;
-  const why = run.outcome === "passed" ? "" : ` (${run.headline})`;
+  const why = run.outcome === "passed" ? "" : ` (${inWording(run, wording).headline})`;
   return `${runSubject(run)} was not measured${why}`;
 }
 

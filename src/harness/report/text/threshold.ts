@@ -1,9 +1,9 @@
 /** Formats the measured value of a threshold. */
 
 import { measureOf } from "../../metrics/measures.ts";
-import { phrasesOf, STORED_CAVEATS } from "../../model/caveats.ts";
-import { formatCount, formatDuration, formatInterval, formatMetric } from "../../model/format.ts";
+import { formatCount, formatInterval, formatMetric } from "../../model/format.ts";
 import { DEGRADATION_METRIC, splitMetricName } from "../../model/metric.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { metricPhrase } from "./metric-change.ts";
 
@@ -16,20 +16,13 @@ export function measuredText({ value, unit, samples, interval, reason }: Thresho
   return reason === undefined ? measured : `${measured}, but ${reason}`;
 }
 
-/** What a reader must know of the value, as stored phrases: its `caveat`, and how much of its phase it covers. */
-export function remarksOf({ partial, value }: ThresholdResult, caveat?: string): readonly string[] {
-  const ofValue = value === null ? [] : phrasesOf(caveat);
-  if (partial === undefined) return ofValue;
-  const part = `${formatDuration(partial.coveredNs)} of its phase's ${formatDuration(partial.phaseNs)}`;
-  return [
-    ...ofValue,
-    `${STORED_CAVEATS.beforeFaults} ${part}, up to the first fault: for more, use ${partial.instead}`,
-  ];
-}
-
-/** The remarks as the end of a sentence. */
-export function remarksText(result: ThresholdResult, caveat?: string): string {
-  return ["", ...remarksOf(result, caveat)].join("; ");
+/** What a reader must know of the value: the qualifiers of its metric, and how much of its phase it covers. */
+export function qualifiersOf(
+  { partial, value }: ThresholdResult,
+  ofMetric: readonly ValueQualifier[] = [],
+): readonly ValueQualifier[] {
+  const ofValue = value === null ? [] : ofMetric;
+  return partial === undefined ? ofValue : [...ofValue, { kind: "before-faults", ...partial }];
 }
 
 const COMPARISONS = { "<": "below", "<=": "at most", ">": "above", ">=": "at least" } as const;

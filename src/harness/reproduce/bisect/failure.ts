@@ -4,6 +4,7 @@ import { basename } from "node:path";
 import { type Failure, failureText } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { surelyIncludesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
@@ -40,7 +41,8 @@ export function observationOf(trial: Trial, wanted: Failure | null, check?: stri
   if (wanted !== null && surelyIncludesFailure(trial.failures, wanted)) return { kind: "failed" };
   const evidence = waiveUnrelated(trial.evidence, wanted, check);
   const obstacle = evidence.find(({ kind }) => statusOf(kind) !== "PASS");
-  if (obstacle !== undefined) return { kind: "inconclusive", reason: obstacle.summary };
+  if (obstacle !== undefined)
+    return { kind: "inconclusive", ...worded((wording) => ({ reason: inWording(obstacle, wording).summary })) };
   const waived = evidence.filter((piece) => piece.waived !== undefined).map(({ details: _details, ...piece }) => piece);
   return { kind: "clean", ...(waived.length > 0 && { waived }) };
 }

@@ -9,6 +9,8 @@ import { redact } from "../../secrets/known.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { type Format, fileName, format, parseStored, text } from "../../stored/formats/format.ts";
 import { EVIDENCE } from "../../stored/formats/shared.ts";
+import { withTypedCaveats } from "../../stored/upgrade/qualifiers.ts";
+import { withShownReason, withShownTexts } from "../../stored/upgrade/wording.ts";
 
 const RECORD_FILE = "bisect-runs.json";
 
@@ -19,7 +21,12 @@ export type Observation =
   | { readonly kind: "failed"; readonly run?: string }
   /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
   | { readonly kind: "measured"; readonly a: number; readonly b: number; readonly waived?: readonly Evidence[] }
-  | { readonly kind: "inconclusive"; readonly reason: string; readonly run?: string }
+  | {
+      readonly kind: "inconclusive";
+      readonly reason: string;
+      readonly shown?: { readonly reason?: string };
+      readonly run?: string;
+    }
   | { readonly kind: "unbuildable"; readonly reason: string };
 
 export interface BisectionRecord {
@@ -42,7 +49,12 @@ const observation = z.discriminatedUnion("kind", [
     b: z.number().positive(),
     waived: z.array(EVIDENCE).optional(),
   }),
-  z.object({ kind: z.literal("inconclusive"), reason: text, run: fileName.optional() }),
+  z.object({
+    kind: z.literal("inconclusive"),
+    reason: text,
+    shown: z.object({ reason: text.optional() }).optional(),
+    run: fileName.optional(),
+  }),
   z.object({ kind: z.literal("unbuildable"), reason: text }),
 ]);
 
@@ -79,6 +91,15 @@ export function resumeRecord(folder: string, question: string): BisectionRecord 
       "usage",
     );
   for (const [id, { title, observations }] of Object.entries(record.builds))
-    record.builds[id] = { title, observations: observations.filter(({ kind }) => kind !== "unbuildable") };
+    record.builds[id] = {
+      title,
+      observations: observations.filter(({ kind }) => kind !== "unbuildable").map(upgraded),
+    };
   return record;
+}
+
+function upgraded(stored: Observation): Observation {
+  if (stored.kind === "inconclusive") return withShownReason(stored);
+  if (!("waived" in stored) || stored.waived === undefined) return stored;
+  return { ...stored, waived: stored.waived.map(withTypedCaveats).map(withShownTexts) };
 }

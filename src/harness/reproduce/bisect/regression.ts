@@ -13,8 +13,9 @@ import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/comp
 import { measureOf } from "../../metrics/measures.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
-import { isFailure } from "../../model/outcome.ts";
+import { isFailure, withPrefix } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
 import { median } from "../../stats/median.ts";
@@ -165,11 +166,12 @@ export class RegressionSymptom implements Symptom {
 export function discardedPair(good: Side, tested: Side): DiscardedPair | null {
   const all = [
     ...tested.reasons.map((reason) => ({ ...reason, run: tested.run })),
-    ...good.reasons.map((reason) => ({ ...reason, summary: `on the good end: ${reason.summary}`, run: good.run })),
+    ...good.reasons.map((reason) => ({ ...withPrefix("on the good end", reason), run: good.run })),
   ];
   const first = all.find(({ kind }) => isFailure(kind)) ?? all[0];
   if (first === undefined) return null;
-  return { kind: "inconclusive", reason: first.summary, ...(first.run !== undefined && { run: first.run }) };
+  const texts = worded((wording) => ({ reason: inWording(first, wording).summary }));
+  return { kind: "inconclusive", ...texts, ...(first.run !== undefined && { run: first.run }) };
 }
 
 function changeText(logRatio: number): string {

@@ -1,7 +1,8 @@
 /** What a bisection forgives: evidence that is unrelated to its failure, and runs that count for neither side. */
 import { type Failure, isPartOfRace } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
-import { type Evidence, isOfLogs } from "../../model/outcome.ts";
+import { type Evidence, isOfLogs, withPrefix } from "../../model/outcome.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { selectFailure, splitName } from "../trials/selection.ts";
@@ -41,7 +42,7 @@ export function waivedInCleanRuns(
   const all = builds.flatMap(({ title, observations }) =>
     observations
       .flatMap((observation) => ("waived" in observation ? (observation.waived ?? []) : []))
-      .map((piece) => ({ ...piece, summary: `First on ${title}: ${piece.summary}` })),
+      .map((piece) => withPrefix(`First on ${title}`, piece)),
   );
   return mergeEvidence(all);
 }
@@ -52,15 +53,16 @@ export function discardedRuns(
   observations: readonly Observation[],
   isSkipped: boolean,
 ): readonly Evidence[] {
-  const reasons = observations.flatMap((observation) => ("reason" in observation ? observation.reason : []));
-  if (reasons.length === 0) return [];
-  const action = isSkipped ? "Skipped" : `Discarded ${plural(reasons.length, "run")} of`;
-  const summary = `${action} ${title}: ${reasons.at(-1)}`;
-  const details = observations.flatMap((observation) =>
-    observation.kind === "inconclusive" && observation.run !== undefined
-      ? `kept as ${observation.run}: ${observation.reason}`
-      : [],
-  );
-  const doubt: Evidence = { subject: title, kind: "inconclusive", cause: "no-result", summary };
-  return [waive("discarded-run", { ...doubt, ...(details.length > 0 && { details }) }, reasons.length)];
+  const discarded = observations.filter((observation) => "reason" in observation);
+  if (discarded.length === 0) return [];
+  const action = isSkipped ? "Skipped" : `Discarded ${plural(discarded.length, "run")} of`;
+  const texts = worded((wording) => {
+    const own = discarded.map((one) => (one.kind === "inconclusive" ? inWording(one, wording) : one));
+    const details = own.flatMap((one) =>
+      one.kind === "inconclusive" && one.run !== undefined ? `kept as ${one.run}: ${one.reason}` : [],
+    );
+    return { summary: `${action} ${title}: ${own.at(-1)?.reason}`, ...(details.length > 0 && { details }) };
+  });
+  const doubt: Evidence = { subject: title, kind: "inconclusive", cause: "no-result", ...texts };
+  return [waive("discarded-run", doubt, discarded.length)];
 }

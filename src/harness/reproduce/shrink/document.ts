@@ -6,8 +6,8 @@ import { formatDuration, plural } from "../../model/format.ts";
 import { decideOutcome, interruptEvidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
+import { asShown } from "../../model/wording.ts";
 import type { Fact, ResultDocument } from "../../report/document/result.ts";
-import { inPlainTerms } from "../../report/text/rewording.ts";
 import { rateText } from "./shrink.ts";
 import type { ShrinkResult } from "./shrink-run.ts";
 import { stockText } from "./stock.ts";
@@ -39,7 +39,7 @@ export function shrinkDocument(
     headline,
     success: "REPRODUCED",
     proof: [{ facts }, stock === undefined ? null : stockText(stock)],
-    caveats: caveatsOf(shrunk),
+    caveats: caveatsOf(asShown(shrunk)),
     next: [
       { text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand },
       ...(stoppedBy === null ? [] : [{ text: "Shrink the new plan to continue the search." }]),
@@ -54,7 +54,7 @@ function caveatsOf({ stoppedBy, doubt }: ShrinkResult): readonly Caveat[] {
   const effect = "A smaller plan may fail too";
   return [
     ...(stoppedBy === null ? [] : [{ effect, cause: stoppedBy, detail: `The plan may not be minimal: ${stoppedBy}.` }]),
-    ...(doubt === undefined ? [] : [{ effect, cause: "some runs were inconclusive", detail: inPlainTerms(doubt) }]),
+    ...(doubt === undefined ? [] : [{ effect, cause: "some runs were inconclusive", detail: doubt }]),
   ];
 }
 

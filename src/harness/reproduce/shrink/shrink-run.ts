@@ -5,8 +5,9 @@ import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { type Failure, failureName, failureText, followedName } from "../../model/failure.ts";
 import { capitalize, plural } from "../../model/format.ts";
-import { statusOf } from "../../model/outcome.ts";
+import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { asShown, inWording, worded } from "../../model/wording.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
@@ -119,7 +120,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     });
     const shrunk = await shrinkPlan(series, failure.kind === "liveness" ? keepingAllowances(search) : search);
     const doubt = doubtOfSearch(tally.runs);
-    if (doubt !== null) series.context.progress.log(doubt);
+    if (doubt !== null) series.context.progress.log(asShown(doubt).summary);
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
@@ -128,16 +129,17 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }
     if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
-    return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...(doubt === null ? {} : { doubt }) };
+    const texts = doubt && worded((wording) => ({ doubt: inWording(doubt, wording).summary }));
+    return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...texts };
   } finally {
     if (readdirSync(folder).length === 0) rmdirSync(folder);
   }
 }
 
 /** An inconclusive run rejects a candidate as a pass does. Returns why that cannot be trusted, or null if it can. */
-export function doubtOfSearch(runs: readonly SeriesRun[]): string | null {
+export function doubtOfSearch(runs: readonly SeriesRun[]): Evidence | null {
   const evidence = summarizeSeries(evaluateSeries("generated-plans", runs));
-  return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE")?.summary ?? null;
+  return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE") ?? null;
 }
 
 /** Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. */

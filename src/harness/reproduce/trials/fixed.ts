@@ -7,6 +7,7 @@ import { type Failure, failureText, followedName } from "../../model/failure.ts"
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { asShown } from "../../model/wording.ts";
 import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
@@ -134,7 +135,7 @@ async function runOld(options: FixedOptions): Promise<Reproduction> {
     rate = rateOf(failure, runs);
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
     if (thrown.length > 0) return { failure, rate, seen: runs.flat(), thrown };
-    if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence[0]?.summary}`);
+    if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence.map(asShown)[0]?.summary}`);
     const count = `${rate.failed} of ${plural(rate.runs, "run")}`;
     log(`the old build: ${count} had the failure (at most ${plural(runsMax, "run")})`);
   }

@@ -11,6 +11,7 @@ import { WatchEvents } from "../../history/watch-events.ts";
 import type { EpochFacts, StoredEpochResult } from "../../model/epochs.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
+import { KILLED } from "../../model/released.ts";
 import type { Checked, Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import {
@@ -33,7 +34,7 @@ import {
 } from "../../stored/run-files.ts";
 import { readUnfinished } from "../../stored/unfinished.ts";
 import { checkSettingsOf } from "../evaluate/check-settings.ts";
-import { KILLED, partialSamples, readKilled } from "../evaluate/remains.ts";
+import { partialSamples, readKilled } from "../evaluate/remains.ts";
 import { toWriteError } from "../write-error.ts";
 import { EpochChain } from "./chain.ts";
 import { epochInputOf, verdictOfEpochs, withDoubt } from "./step.ts";

@@ -8,10 +8,13 @@ import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { ValueQualifier } from "../../model/qualifiers.ts";
+import { evidenceFields, PHRASES, qualifiedText, rephrased } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { amended, inWording, type Wording } from "../../model/wording.ts";
 import { waive } from "../../policy/waivers.ts";
-import { measuredText, remarksOf } from "../../report/text/threshold.ts";
+import { measuredText, qualifiersOf } from "../../report/text/threshold.ts";
 
 const STALLED = "the host stalled";
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
@@ -30,8 +33,8 @@ export function gate(
 ): Verdict {
   if (results.length === 0) return verdict;
   const checked = results.map((result) => {
-    const caveat = metrics.find(({ name }) => name === standardName(result.figure))?.caveat;
-    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, caveat });
+    const qualifiers = metrics.find(({ name }) => name === standardName(result.figure))?.qualifiers;
+    return concludeThreshold(result, { isStalled: isStalled(result), isSlowed, qualifiers });
   });
   const evidence = checked.map((threshold) => threshold.evidence);
   return { ...amendVerdict(verdict, evidence), thresholds: checked.map(({ result }) => result) };
@@ -41,29 +44,36 @@ interface Circumstances {
   readonly isStalled?: boolean;
   /** The build has the race detector. */
   readonly isSlowed?: boolean;
-  readonly caveat?: string | undefined;
+  readonly qualifiers?: readonly ValueQualifier[] | undefined;
 }
 
 /** A threshold's final result and its evidence. A miss is waived if a stalled host or a slowed build explains it. */
 export function concludeThreshold(
   result: ThresholdResult,
-  { isStalled = false, isSlowed = false, caveat }: Circumstances = {},
+  { isStalled = false, isSlowed = false, qualifiers }: Circumstances = {},
 ): { readonly result: ThresholdResult; readonly evidence: Evidence } {
   if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
   const evidence = thresholdEvidence(result);
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
-  if (!isStalled && !isMissedInStalls) return { result, evidence: withCaveats(evidence, remarksOf(result, caveat)) };
-  const reason = `${STALLED}${isMissedInStalls ? ", and too few samples outside its stalls miss the limit" : ""}`;
-  const summary = `${evidence.summary}, but ${reason}`;
-  const shortened = isMissedInStalls ? { rewording: { stored: reason, shown: STALLED } } : {};
+  if (!isStalled && !isMissedInStalls)
+    return { result, evidence: withQualifiers(evidence, qualifiersOf(result, qualifiers)) };
+  const reason = isMissedInStalls ? PHRASES.missedInStalls.stored : STALLED;
+  const summaryWith = (text: string, wording: Wording): string =>
+    `${inWording(evidence, wording).summary}, but ${text}`;
+  const excused = isMissedInStalls
+    ? { ...evidence, ...rephrased(PHRASES.missedInStalls, summaryWith) }
+    : amended(evidence, (_, wording) => ({ summary: summaryWith(reason, wording) }));
   return {
     result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive("stalled-metric", withCaveats({ ...evidence, summary, ...shortened }, remarksOf(result))),
+    evidence: waive("stalled-metric", withQualifiers(excused, qualifiersOf(result))),
   };
 }
 
-function withCaveats(evidence: Evidence, caveats: readonly string[]): Evidence {
-  return caveats.length === 0 ? evidence : { ...evidence, summary: [evidence.summary, ...caveats].join("; "), caveats };
+/** People are shown the qualifiers on a line of their own. */
+function withQualifiers(evidence: Evidence, qualifiers: readonly ValueQualifier[]): Evidence {
+  return amended({ ...evidence, ...evidenceFields(qualifiers) }, ({ summary }, wording) => ({
+    summary: wording === "stored" ? qualifiedText(summary, qualifiers) : summary,
+  }));
 }
 
 function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeThreshold> {
@@ -71,19 +81,22 @@ function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeTh
   const reason = "the race detector slows the store down";
   return {
     result: { ...result, verdict: "inconclusive", reason },
-    evidence: waive("race-detector", { ...evidence, summary: `${evidence.summary}, but ${reason}` }),
+    evidence: waive(
+      "race-detector",
+      amended(evidence, ({ summary }) => ({ summary: `${summary}, but ${reason}` })),
+    ),
   };
 }
 
 /** Converts one threshold's result into evidence for an outcome. */
 export function thresholdEvidence(result: ThresholdResult): Evidence {
-  const stored = `measured: ${measuredText(result)}`;
+  const measured = { stored: `measured: ${measuredText(result)}`, shown: measuredText(result) };
+  const summaryWith = (text: string): string => `Threshold ${result.verdict}: ${result.text}, ${text}`;
+  const isUnmeasured = result.value === null && result.verdict === "inconclusive";
   return {
     ...about("threshold", result.text),
     ...classified(KINDS[result.verdict], result.isLowerBound ? "lower-bound" : "too-few-samples"),
-    summary: `Threshold ${result.verdict}: ${result.text}, ${stored}`,
-    ...(result.value === null &&
-      result.verdict === "inconclusive" && { rewording: { stored, shown: measuredText(result) } }),
+    ...(isUnmeasured ? rephrased(measured, summaryWith) : { summary: summaryWith(measured.stored) }),
   };
 }
 

@@ -3,13 +3,10 @@ import type { RunHistory } from "../../history/run-history.ts";
 import { isRunning } from "../../host/pid.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { Plan } from "../../model/plan.ts";
+import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Samples } from "../../model/samples.ts";
 import { readUnfinished, type UnfinishedRun } from "../../stored/unfinished.ts";
 import { RunError } from "../error.ts";
-
-/** Why such a run cannot pass. */
-export const KILLED = "the run was killed or did not finish";
-const PARTIAL = `${KILLED}: the metrics end with its stored history, and requests in flight count as errors`;
 
 /** Throws `RunError` if the run is still going, or as `readUnfinished` does. */
 export function readKilled(folder: string): UnfinishedRun {
@@ -33,7 +30,7 @@ export function partialSamples(
     command,
     startedAt,
     durationNs: recordedNs,
-    environment: { ...environment, warnings: [...environment.warnings, PARTIAL] },
+    environment: withEnvironmentQualifiers(environment, [{ kind: "killed" }]),
     phases: plan.phases,
     events: events.filter(({ atNs }) => atNs <= recordedNs),
     unsent: 0,

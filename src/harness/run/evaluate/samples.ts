@@ -7,6 +7,7 @@ import { Stalls } from "../../checks/liveness/stalls.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
+import { withSaturationCauses } from "../../metrics/limits.ts";
 import { LATENCY_REVISION } from "../../metrics/method.ts";
 import { placesOf, plannedMembers } from "../../metrics/places.ts";
 import { hasCompleteWatchers } from "../../metrics/received-events.ts";
@@ -14,17 +15,16 @@ import type { SamplesSettings } from "../../metrics/run-tallies.ts";
 import { samplesOf } from "../../metrics/samples.ts";
 import type { RunFacts } from "../../metrics/summaries.ts";
 import { percentilesIn, readThresholds } from "../../metrics/thresholds.ts";
-import { warmingWarnings } from "../../metrics/warm-up.ts";
-import { STORED_CAVEATS } from "../../model/caveats.ts";
+import { warmingQualifiers } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
+import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
-import { saturationWarning } from "../../report/text/warnings.ts";
 import type { Journal } from "../journal.ts";
 import type { SystemUnderTest } from "../launch/launch.ts";
 import type { HostReadings } from "../observe/host-meter.ts";
@@ -77,13 +77,7 @@ export function environmentOf(
 ): Environment {
   const { cluster, machine, description, build, buildName } = subject;
   return {
-    ...machine,
-    warnings: [
-      ...machine.warnings,
-      ...saturated.map(saturationWarning),
-      ...(profile === true ? [STORED_CAVEATS.profiled] : []),
-    ],
-    ...(saturated.length === 0 ? {} : { saturated }),
+    ...withEnvironmentQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
     faultlineVersion: version,
     target: description,
     build,
@@ -142,9 +136,9 @@ export function measurementsOf(
 /** Completes what `summarize` computes from the history, whole or in segments. */
 export function samplesWith(measurements: Measurements, summarize: (facts: RunFacts) => Samples): Samples {
   const { starvation, cpuSaturation, realTimeNs } = measurements;
-  const samples = summarize(measurements);
-  const warnings = [...samples.environment.warnings, ...warmingWarnings(samples)];
-  return { ...samples, environment: { ...samples.environment, warnings }, starvation, cpuSaturation, realTimeNs };
+  const samples = withSaturationCauses(summarize(measurements));
+  const environment = withEnvironmentQualifiers(samples.environment, warmingQualifiers(samples));
+  return { ...samples, environment, starvation, cpuSaturation, realTimeNs };
 }
 
 /** Computes the metrics of a run that has just ended, from its whole history. */

@@ -6,12 +6,13 @@ import type { OnProgress } from "../../checks/progress.ts";
 import { runChecks } from "../../checks/run-checks.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { isIdle } from "../../model/plan.ts";
+import { KILLED } from "../../model/released.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import { RUN_FILES, readPlan, readSamples, writeEvents, writeSamples, writeVerdict } from "../../stored/run-files.ts";
 import { readRunTables } from "../evaluate/read-tables.ts";
-import { KILLED, partialSamples, readKilled } from "../evaluate/remains.ts";
+import { partialSamples, readKilled } from "../evaluate/remains.ts";
 import { sharesStore } from "../observe/load.ts";
 
 /** Whether an unfinished run got as far as its checks. Only samples that it wrote itself have the account's totals. */

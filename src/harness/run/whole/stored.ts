@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { OnProgress } from "../../checks/progress.ts";
 import { amendVerdict } from "../../checks/verdict.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
+import { KILLED } from "../../model/released.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Registry } from "../../registry.ts";
 import { readRun, samplesToEvaluate } from "../../stored/read-run.ts";
@@ -18,7 +19,6 @@ import {
 } from "../../stored/run-files.ts";
 import { checkHistory, checkTables } from "../evaluate/evaluate.ts";
 import { readRunTables } from "../evaluate/read-tables.ts";
-import { KILLED } from "../evaluate/remains.ts";
 import { toWriteError } from "../write-error.ts";
 import { checkKilledRun, isFullyRecorded } from "./killed-run.ts";
 

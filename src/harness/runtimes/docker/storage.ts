@@ -9,6 +9,7 @@ import {
   syncQuantiles,
 } from "../../host/environment.ts";
 import { isInContainer, procFile } from "../../host/pid.ts";
+import { withEnvironmentQualifiers } from "../../model/released.ts";
 import { type Engine, engineErrorText } from "./engine/engine.ts";
 import { DATA_DIR } from "./topology.ts";
 
@@ -35,11 +36,9 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
     const p99Ns = await Promise.race([measured, late]);
     return storageEnvironment(filesystem, p99Ns);
   } catch (error) {
-    const { warnings, ...storage } = storageEnvironment(filesystem, null);
-    return {
-      ...storage,
-      warnings: [...warnings, `cannot measure sync latency in ${container}: ${engineErrorText(error)}`],
-    };
+    return withEnvironmentQualifiers(storageEnvironment(filesystem, null), [
+      { kind: "sync-unmeasured", container, error: engineErrorText(error) },
+    ]);
   } finally {
     clearTimeout(timer);
   }

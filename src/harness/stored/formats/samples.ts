@@ -9,6 +9,7 @@ import { CONDITIONS, type Samples, STARVATION_CAUSES } from "../../model/samples
 import { COUNTERS, type ServerSamples } from "../../model/server.ts";
 import { SIDES } from "../../model/sides.ts";
 import { type Format, format, number, numbers, text, texts, timestamp } from "./format.ts";
+import { ENVIRONMENT_QUALIFIER } from "./qualifiers.ts";
 import { BUILD, WINDOW } from "./shared.ts";
 
 const operationClass = z.enum(OPERATION_CLASSES);
@@ -134,6 +135,7 @@ const environment = z.object({
   usableCores: number.optional(),
   filesystem: text,
   fsyncP99Ns: number.nullable(),
+  qualifiers: z.array(ENVIRONMENT_QUALIFIER).optional(),
   warnings: texts,
   saturated: z.array(z.object({ phase: text, busyPercent: number })).optional(),
   faultlineVersion: text,

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { API_ROWS } from "../../model/api-rows.ts";
 import type { BuildIdentity } from "../../model/build.ts";
+import { CAVEAT_NAMES } from "../../model/caveats.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import { ERROR_CLASSES } from "../../model/etcd-errors.ts";
 import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
@@ -12,12 +13,14 @@ import { DEVIATIONS, PROFILES, type StoreTraits } from "../../model/store-traits
 import type { Threshold } from "../../model/threshold.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
+import { VALUE_QUALIFIER } from "./qualifiers.ts";
 
 export const UNIT: Format<MetricUnit> = format(
   z.enum(["ns", "share", "per-second", "bytes", "count", "bytes-per-hour", "count-per-hour", "ns-per-hour"]),
 );
 export const COMPARISON: Format<Threshold["comparison"]> = format(z.enum(["<", "<=", ">", ">="]));
 export const WINDOW: Format<WindowSummary["name"]> = format(z.enum(["before", "during", "after"]));
+export const SHOWN_HEADLINE: Format<{ readonly headline?: string }> = format(z.object({ headline: text.optional() }));
 export const BUILD: Format<BuildIdentity> = format(
   z.object({
     version: text,
@@ -88,6 +91,9 @@ const evidence = z.object({
   coverage: coverage.optional(),
   advice: text.optional(),
   isRemark: z.literal(true).optional(),
+  asCaveat: z.enum(CAVEAT_NAMES).optional(),
+  qualifiers: z.array(VALUE_QUALIFIER).optional(),
+  shown: z.object({ subject: text.optional(), summary: text.optional(), details: texts.optional() }).optional(),
   caveats: texts.optional(),
   rewording: z.object({ stored: text, shown: text }).optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), kind, count: number.optional() }).optional(),

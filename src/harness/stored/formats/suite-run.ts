@@ -3,7 +3,8 @@ import { z } from "zod";
 import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
-import { BUILD, COMPARISON, EVIDENCE, OUTCOME, UNIT } from "./shared.ts";
+import { VALUE_QUALIFIER } from "./qualifiers.ts";
+import { BUILD, COMPARISON, EVIDENCE, OUTCOME, SHOWN_HEADLINE, UNIT } from "./shared.ts";
 
 const host = z.object({ cpu: text, cores: number, node: text, filesystem: text, usableCores: number.optional() });
 const probe = z.object({ name: text, beforeNs: number, afterNs: number, ratio: number.nullable() });
@@ -18,11 +19,20 @@ export const SUITE_METRIC: Format<SuiteMetric> = format(
     better: z.enum(["lower", "higher"]),
     revision: number.optional(),
     path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
+    qualifiers: z.array(VALUE_QUALIFIER).optional(),
     caveat: text.optional(),
   }),
 );
 
-const otherRuns = z.array(z.object({ seed: number, tookMs: number, headline: text, report: innerPath.nullable() }));
+const otherRuns = z.array(
+  z.object({
+    seed: number,
+    tookMs: number,
+    headline: text,
+    shown: SHOWN_HEADLINE.optional(),
+    report: innerPath.nullable(),
+  }),
+);
 const pairedMetric = z.object({ name: text, value: number, previous: number, limit: number });
 
 const entry = z.object({
@@ -33,6 +43,7 @@ const entry = z.object({
   outcome: z.enum(["passed", "failed", "known", "inconclusive", "skipped"]),
   exitCode: z.int(),
   headline: text,
+  shown: SHOWN_HEADLINE.optional(),
   command: text,
   report: innerPath.nullable(),
   changes: z.array(z.object({ kind: z.enum(CHANGE_KINDS), name: text, becomes: text.optional() })).optional(),

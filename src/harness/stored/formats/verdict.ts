@@ -8,7 +8,7 @@ import { SIDES } from "../../model/sides.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
-import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, TRAITS, UNIT, WINDOW } from "./shared.ts";
+import { COMPARISON, EVIDENCE, FAILURE, OUTCOME, SHOWN_HEADLINE, TRAITS, UNIT, WINDOW } from "./shared.ts";
 
 const verdict = z.enum(["valid", "invalid", "unknown"]);
 
@@ -54,6 +54,7 @@ const check = z.object({
   verdict,
   cause: z.enum(DOUBT_CAUSES).optional(),
   summary: text,
+  shown: z.object({ summary: text.optional() }).optional(),
   findings: z.array(finding),
   findingsTotal: number,
   unlisted: z.array(finding.pick({ rule: true, class: true })).optional(),
@@ -135,6 +136,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     verdict,
     outcome: OUTCOME.optional(),
     headline: text,
+    shown: SHOWN_HEADLINE.optional(),
     exitCode: z.int(),
     interrupted: z.boolean(),
     crashed: texts.optional(),

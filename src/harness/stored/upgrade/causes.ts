@@ -16,11 +16,12 @@ import {
   type Outcome,
 } from "../../model/outcome.ts";
 import type { PlannedFault } from "../../model/plan.ts";
-import type { Samples } from "../../model/samples.ts";
-import type { SuiteRun } from "../../model/suite-run.ts";
+import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { violationsAndCrashes, withFailures, withRules } from "../../policy/identify.ts";
 import { withEvidenceFacts, withPowerLoss, withVerdictFacts } from "./facts.ts";
+import { typedMetric, withTypedCaveats } from "./qualifiers.ts";
+import { withShownHeadline, withShownSummary, withShownTexts } from "./wording.ts";
 
 /** Releases up to 2d1094b stored no outcome. */
 export type StoredVerdict = Omit<Verdict, "outcome"> & Partial<Pick<Verdict, "outcome">>;
@@ -61,7 +62,8 @@ const DOUBT_PATTERNS: readonly (readonly [RegExp, DoubtCause])[] = [
 export function typedVerdict(verdict: StoredVerdict): Verdict {
   const outcome = mapEvidence(verdict.outcome ?? outcomeOfExitCode(verdict), typedEvidence);
   const checks = verdict.checks.map(typedCheck);
-  return withVerdictFacts({ ...verdict, outcome: withFailures(outcome, verdict), checks });
+  const typed = withVerdictFacts({ ...verdict, outcome: withFailures(outcome, verdict), checks });
+  return withShownHeadline(typed, outcome.reasons);
 }
 
 /** The exit code is the only evidence, so it carries all of the run's failures. */
@@ -87,17 +89,32 @@ export function evidenceOfExitCode({
 
 /** The evidence of one run, with the source that its subject names and, for a doubt, its cause. */
 export function typedEvidence(evidence: Evidence): Evidence {
-  return withEvidenceFacts(withCause(withSource(evidence)));
+  return withEvidenceFacts(withCauseAndCaveats(withSource(evidence)));
 }
 
-/** A suite run with the causes of its doubts. */
+/** A suite run with the causes of its doubts, and the qualifiers of its values. */
 export function typedSuiteRun(suiteRun: SuiteRun): SuiteRun {
   const { outcome, runs } = suiteRun;
   return {
     ...suiteRun,
-    ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, withCause) }),
-    runs: runs.map((run) => (run.evidence === undefined ? run : { ...run, evidence: run.evidence.map(withCause) })),
+    ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, withCauseAndCaveats) }),
+    runs: runs.map(typedEntry),
   };
+}
+
+function typedEntry(entry: SuiteEntry): SuiteEntry {
+  const { evidence, figures, noisyFigures, superseded } = entry;
+  return {
+    ...withShownHeadline(entry, evidence),
+    figures: figures.map(typedMetric),
+    ...(noisyFigures && { noisyFigures: noisyFigures.map(typedMetric) }),
+    ...(evidence && { evidence: evidence.map(withCauseAndCaveats) }),
+    ...(superseded && { superseded: superseded.map((run) => withShownHeadline(run, evidence)) }),
+  };
+}
+
+function withCauseAndCaveats(evidence: Evidence): Evidence {
+  return withShownTexts(withTypedCaveats(withCause(evidence)));
 }
 
 function withCause(evidence: Evidence): Evidence {
@@ -119,7 +136,7 @@ function withSource(evidence: Evidence): Evidence {
 
 function typedCheck(result: CheckResult): CheckResult {
   const doubt = result.verdict === "unknown" ? { cause: causeOfSummary(result.summary) } : {};
-  return { ...doubt, ...withRules(result) };
+  return { ...doubt, ...withRules(withShownSummary(result)) };
 }
 
 export function typedEvent(event: StoredEvent): RunEvent {
@@ -145,13 +162,4 @@ export function withFaultEffects(events: readonly RunEvent[], planned: readonly 
 
 function textOf(value: unknown): string {
   return typeof value === "object" ? JSON.stringify(value) : String(value);
-}
-
-export function typedSamples(samples: Samples): Samples {
-  const { environment } = samples;
-  const saturated = (environment.warnings ?? []).flatMap((warning) => {
-    const [, phase, percent] = /^(.*): the load generator was the bottleneck \((\d+) % busy\)/s.exec(warning) ?? [];
-    return phase === undefined ? [] : [{ phase, busyPercent: Number(percent) }];
-  });
-  return saturated.length === 0 ? samples : { ...samples, environment: { saturated, ...environment } };
 }

@@ -2,7 +2,8 @@
 
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
-import { plural } from "../../model/format.ts";
+import type { EnvironmentQualifier } from "../../model/qualifiers.ts";
+import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Runtime, RuntimeOptions } from "../../run/launch/model.ts";
 import { launchInPods } from "../../runtimes/kubernetes/hosting/host.ts";
 import { layoutOf, type MemberPod } from "../../runtimes/kubernetes/hosting/layout.ts";
@@ -22,7 +23,8 @@ export async function podRuntime(
   const members = layout.pods.filter((pod) => pod.group === group);
   const nodeOf = ({ name }: MemberPod): string | undefined => placements[name]?.node;
   const nodes = new Set(members.map(nodeOf)).size;
-  const shared = `the ${members.length} members had only ${plural(nodes, "node")}, so some shared CPUs and disks`;
+  const crowding: readonly EnvironmentQualifier[] =
+    nodes < members.length ? [{ kind: "too-few-nodes", members: members.length, nodes }] : [];
   return {
     label: builds.initial.label,
     identity: builds.initial.identity,
@@ -43,8 +45,11 @@ export async function podRuntime(
         image,
         onLost,
       });
-      const warnings = [...machine.warnings, ...(nodes < members.length ? [shared] : [])];
-      return { cluster, machine: { ...machine, warnings }, runsAs: `pods (Kubernetes ${kubernetesVersion})` };
+      return {
+        cluster,
+        machine: withEnvironmentQualifiers(machine, crowding),
+        runsAs: `pods (Kubernetes ${kubernetesVersion})`,
+      };
     },
   };
 }

@@ -16,10 +16,10 @@ import { STANDARD_PERCENTILES } from "../../../../src/harness/model/metric.ts";
 import { OPERATION_CLASSES } from "../../../../src/harness/model/operations.ts";
 import { ABOUT_RUN, decideOutcome, type Evidence, interruptEvidence } from "../../../../src/harness/model/outcome.ts";
 import type { Phase, Plan } from "../../../../src/harness/model/plan.ts";
+import { environmentFields } from "../../../../src/harness/model/released.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { saturationWarning } from "../../../../src/harness/report/text/warnings.ts";
 import { thresholdEvidence } from "../../../../src/harness/run/evaluate/gate.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 
@@ -168,13 +168,18 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
     fsyncP99Ns: 1e6,
   };
   const saturated = saturatedPhases(plan.phases, [{ phase: phase.name, busy }]);
-  const warnings = saturated.map(saturationWarning);
   return {
     run: `run-${plan.seed}`,
     command: `faultline run run-${plan.seed}`,
     startedAt: "2026-01-01T00:00:00.000Z",
     durationNs,
-    environment: { ...machine, saturated, warnings, faultlineVersion: "0", target: "a simulated store", proxy: "none" },
+    environment: {
+      ...machine,
+      ...environmentFields(saturated),
+      faultlineVersion: "0",
+      target: "a simulated store",
+      proxy: "none",
+    },
     stretches: [{ ...total, name: "steady", phase: phase.name, loop: "open", faults: [], startNs: 0 }],
     total,
     capacity: [],

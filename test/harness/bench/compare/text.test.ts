@@ -5,13 +5,15 @@ import { intervalText, pairCaveats, signed } from "../../../../src/harness/bench
 import { CAPACITY, CPU, P50, P99, pairOf } from "./simulated.ts";
 
 test("a caveat names the table's metrics that have it, and in how many pairs", () => {
-  const pairs = [{ [P50]: "late", [P99]: "late" }, { [P99]: "late", [CAPACITY]: "saturated" }, undefined].map(
-    (caveats) => ({ ...pairOf(() => 1), caveats }),
-  );
+  const [bound, late] = [[{ kind: "lower-bound" }], [{ kind: "generator-late" }]];
+  const pairs = [{ [P50]: bound, [P99]: bound }, { [P99]: bound, [CAPACITY]: late }, undefined].map((qualifiers) => ({
+    ...pairOf(() => 1),
+    qualifiers,
+  }));
   const changes = [CPU, P50, P99].map((figure) => ({ figure }));
   assert.deepEqual(
     pairCaveats(changes, pairs).map(({ detail }) => detail),
-    [`${P50} (1 of 3 pairs), ${P99} (2 of 3 pairs): late.`],
+    [`${P50} (1 of 3 pairs), ${P99} (2 of 3 pairs): a lower bound.`],
   );
 });
 

@@ -13,6 +13,7 @@ import type { OperationRecord } from "../../../../src/harness/model/history.ts";
 import { classified, decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
 import { hasProxies, NO_PROXY } from "../../../../src/harness/model/proxies.ts";
+import { environmentFields } from "../../../../src/harness/model/released.ts";
 import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
@@ -167,7 +168,8 @@ export function runOf(
   }));
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
   const proxy = hasProxies(plan) ? "embedded toxiproxy 2" : NO_PROXY;
-  const environment = { ...machine, proxy, saturated: saturatesGenerator ? capacity : [] };
+  const saturated = capacity.map(({ phase }) => ({ kind: "generator-saturated", phase, busyPercent: 99 }));
+  const environment = { ...machine, proxy, ...environmentFields(saturatesGenerator ? saturated : []) };
   const outcome = decideOutcome(
     ["run"],
     [

@@ -16,7 +16,7 @@ import {
 } from "../../../../src/harness/model/history.ts";
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { shownSummary } from "../../../../src/harness/report/text/rewording.ts";
+import { shownSummary } from "../../../../src/harness/report/text/caveats.ts";
 import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { hasQuota } from "../../../../src/harness/run/observe/recovery.ts";
 import { checkOne } from "../check-one.ts";

@@ -11,6 +11,6 @@ test("a search is in doubt if most of its runs were inconclusive, or if a check 
       { evidence: [doubt(cause)], times },
     ]);
   assert.equal(doubtAfter("nothing-to-check", 5), null);
-  assert.equal(doubtAfter("nothing-to-check", 6), "In 6 of 11 runs, for example: nothing-to-check");
-  assert.equal(doubtAfter("check-threw", 1), "In 1 of 6 runs: check-threw");
+  assert.equal(doubtAfter("nothing-to-check", 6).summary, "In 6 of 11 runs, for example: nothing-to-check");
+  assert.equal(doubtAfter("check-threw", 1).summary, "In 1 of 6 runs: check-threw");
 });

@@ -2,14 +2,15 @@
 
 import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
-import { CAVEATS, type Caveat, environmentCaveats } from "../../../model/caveats.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
+import { asShown } from "../../../model/wording.ts";
 import { type Html, html } from "../../../report/document/html.ts";
 import type { Block, Fact, ResultDocument, ResultSection } from "../../../report/document/result.ts";
 import { type Column, dataTable, factTable } from "../../../report/document/table.ts";
+import { noteCaveats } from "../../../report/text/caveats.ts";
+import { environmentRemarks } from "../../../report/text/environment.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
 import { pathText } from "../../../report/text/method.ts";
-import { shownSummary } from "../../../report/text/rewording.ts";
 import { formatTarget } from "../../../report/text/target.ts";
 import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
@@ -49,7 +50,7 @@ export const CAPACITY_PAGE = "capacity.html";
 
 /** `folder` is the benchmark's, which holds the page and the folders of the runs. */
 export function capacityDocument(result: CapacityResult, folder: string): ResultDocument {
-  const { outcome, headline, command, plan, startedAt, searches } = result;
+  const { outcome, headline, command, plan, startedAt, searches } = asShown(result);
   const targets = searches.map(({ target }) => target);
   const shortened = new TargetNames(targets).shorten(result);
   const failed = failedSteps(searches).map(({ run }): Fact => ["failed", join(folder, run)]);
@@ -59,7 +60,7 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
     outcome,
     headline,
     ...(outcome.status === "PASS" && headOfPass(result)),
-    caveats: [...searchCaveats(result), ...environmentCaveats(environmentWarnings(searches))],
+    caveats: [...noteCaveats(outcome.notes), ...remarksOf(searches).caveats],
     command,
     targets,
     json: { ...result, report: join(folder, CAPACITY_PAGE) },
@@ -75,27 +76,8 @@ export function capacityDocument(result: CapacityResult, folder: string): Result
   };
 }
 
-const HIGHER = "The store may sustain more";
-const IMPRECISE = "The capacity is imprecise";
-
-/** The warnings that are about the search and not about the store, by their subjects. */
-const SEARCH_CAVEATS: ReadonlyMap<string, Omit<Caveat, "detail">> = new Map([
-  ["lower bound", { effect: HIGHER, cause: "the load generator or the proxy was saturated" }],
-  ["busy host", { ...CAVEATS["host-stall"], effect: HIGHER }],
-  ["CPU steal", { ...CAVEATS["host-stall"], effect: HIGHER }],
-  ["noisy", { effect: IMPRECISE, cause: "the steps disagree" }],
-  ["not confirmed", { effect: IMPRECISE, cause: "--budget was too short to confirm it" }],
-]);
-
-function environmentWarnings(searches: readonly Capacity[]): readonly string[] {
-  return [...new Set(searches.flatMap(({ environment }) => environment?.warnings ?? []))];
-}
-
-function searchCaveats({ outcome }: CapacityResult): readonly Caveat[] {
-  return outcome.notes.flatMap((note) => {
-    const caveat = note.kind === "warning" ? SEARCH_CAVEATS.get(note.subject) : undefined;
-    return caveat === undefined ? [] : { ...caveat, detail: shownSummary(note) };
-  });
+function remarksOf(searches: readonly Capacity[]): ReturnType<typeof environmentRemarks> {
+  return environmentRemarks({ qualifiers: searches.flatMap(({ environment }) => environment?.qualifiers ?? []) });
 }
 
 function headOfPass({ thresholds, searches }: CapacityResult): Pick<ResultDocument, "proof" | "next"> {
@@ -179,14 +161,14 @@ function pageProof(result: CapacityResult): readonly (Block | null)[] {
   const { thresholds, searches } = result;
   const hasGrid = searches.some(isGridded);
   const curves = hasGrid ? null : latencyCurves("latency", searches, targetsOf(searches));
-  const warnings = environmentWarnings(searches).filter((text) => environmentCaveats([text]).length === 0);
+  const { warnings, notes } = remarksOf(searches);
   return [
     { text: definitionText(thresholds), style: "soft" },
     ...failedSteps(searches).map(({ run, name }) => ({
       text: `The report of the failed step: ${name}`,
       link: `${run}/report.html`,
     })),
-    ...warnings.map((text) => ({ text, style: "warning" }) as const),
+    ...[...new Set([...warnings, ...notes])].map((text) => ({ text, style: "warning" }) as const),
     hasGrid
       ? heatMaps(result, (search) => anchorOf(search, searches))
       : html`<div class="tiles">${searches.map(tile)}</div>`,

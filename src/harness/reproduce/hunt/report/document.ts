@@ -4,8 +4,9 @@ import { failureText, isLogged } from "../../../model/failure.ts";
 import { clip, formatCount, plural } from "../../../model/format.ts";
 import { issueUrl, matchText } from "../../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../../model/outcome.ts";
+import { asShown } from "../../../model/wording.ts";
 import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
-import { shownSummary } from "../../../report/text/rewording.ts";
+import { shownSummary } from "../../../report/text/caveats.ts";
 import { besideStatus } from "../../../report/text/status.ts";
 import { redact } from "../../../secrets/known.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
@@ -30,11 +31,11 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   const failing = groups.find(({ isWaived }) => !isWaived);
   const found = `${huntTitle(result)} on ${target}`;
   const ifPassed = groups.length === 0 ? found : `${found}, and nothing new`;
-  const headline = failing === undefined ? headlineOf(outcome, ifPassed) : found;
+  const headline = failing === undefined ? headlineOf(outcome, ifPassed, "shown") : found;
   const hidden = groups.length - HEAD_FINDINGS_MAX;
-  const others = outcome.reasons.filter(
-    ({ subject, summary }) => !groups.some(({ cause }) => cause === subject) && !headline.includes(summary),
-  );
+  const others = outcome.reasons
+    .map(asShown)
+    .filter(({ subject, summary }) => !groups.some(({ cause }) => cause === subject) && !headline.includes(summary));
   const doubts = failing ? [] : others.filter(({ kind }) => kind === "inconclusive").slice(0, HEAD_FINDINGS_MAX);
   const followed = outcome.status === "PASS" ? groups[0] : failing;
   const remarks: readonly Text[] = [
