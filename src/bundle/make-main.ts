@@ -36,7 +36,7 @@ const PRODUCT: Stage = {
 const TESTS: Stage = {
   folder: "test",
   compilerCaches: ["dist/test/.tsbuildinfo"],
-  compile: () => run(TSC, "--project", "test", "--noCheck", "--noResolve"),
+  compile: () => run(TSC, "--project", "test", "--noResolve"),
 };
 
 try {
