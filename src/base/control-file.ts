@@ -1,6 +1,6 @@
 /**
  * The layout of the file through which the harness controls an instrumented member while it runs. Go etcd maps the file
- * into memory (harness/targets/go-hooks.ts), and etcd-ts reads its clock part. Numbers are little-endian, and a file of
+ * into memory (harness/targets/go/overlay/), and etcd-ts reads its clock part. Numbers are little-endian, and a file of
  * zeros changes nothing.
  */
 

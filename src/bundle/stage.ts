@@ -1,6 +1,6 @@
 /** Skips a stage of the build if neither its inputs nor its outputs have changed since it last succeeded. */
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { areAsRecorded, filesUnder, LOCK_FILES } from "./files.ts";
 
@@ -19,6 +19,8 @@ const SETTINGS = ["package.json", "tsconfig.json", ...LOCK_FILES];
 /** The compiler ignores hidden files, such as those of editors. */
 const SOURCE = /^(?!.*\/\.).*(?<!\.d)\.ts$/;
 const COMPILED = /^dist\/(.*)(?<!\.bundle)\.(?:js|js\.map|d\.ts)$/;
+/** The sources that go into dist as they are. */
+const COPIED = /^(?!.*\/\.).*(\.go|\/go\.mod)$/;
 /** The commit changes without the sources, so every build writes it anew. */
 const STAMP = "dist/src/commit.txt";
 
@@ -30,6 +32,7 @@ export function updateStage(root: string, stage: Stage): void {
   if (existsSync(record) && readFileSync(record, "utf8") === state()) return;
   rmSync(record, { force: true });
   compile(root, stage);
+  copy(root, stage);
   stage.finish?.();
   // After an edit during the build, the outputs may come from either version.
   if (inputDigest(root, stage) === inputs) writeFileSync(record, state());
@@ -54,12 +57,20 @@ function compile(root: string, stage: Stage): void {
   }
 }
 
+function copy(root: string, stage: Stage): void {
+  const copiedIn = (folder: string): string[] => filesUnder(root, folder).filter((file) => COPIED.test(file));
+  for (const output of copiedIn(join("dist", stage.folder))) rmSync(join(root, output), { force: true });
+  for (const source of copiedIn(stage.folder)) cpSync(join(root, source), join(root, "dist", source));
+}
+
 /** Hashes contents, because a file that is moved or restored can keep an old time. */
 function inputDigest(root: string, stage: Stage): string {
   // The code caches are valid for one Node release and platform.
   const hash = createHash("sha256").update(`${process.version} ${process.platform} ${process.arch}`);
   const settings = SETTINGS.filter((file) => existsSync(join(root, file)));
-  const sources = filesUnder(root, stage.folder).filter((file) => /\.ts$|\/tsconfig\.json$/.test(file));
+  const sources = filesUnder(root, stage.folder).filter(
+    (file) => /\.ts$|\/tsconfig\.json$/.test(file) || COPIED.test(file),
+  );
   for (const file of [...settings, ...sources]) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
   return hash.digest("hex");
 }

@@ -42,7 +42,7 @@ class Project {
     const compile = (): void => {
       hooks.beforeEmit?.();
       const cache = fs.existsSync(this.path(CACHE)) ? JSON.parse(this.read(CACHE)) : {};
-      const sources = filesUnder(this.root, "src");
+      const sources = filesUnder(this.root, "src").filter((file) => file.endsWith(".ts"));
       compiled = sources.filter((source) => cache[source] !== this.read(source));
       for (const source of compiled) this.write(`dist/${source.replace(".ts", ".js")}`, this.read(source));
       hooks.afterEmit?.();
@@ -88,6 +88,19 @@ test("a new source is compiled alone", (t) => {
   const project = new Project(t);
   project.write("src/c.ts", "c");
   assert.deepEqual(project.build(), ["src/c.ts"]);
+});
+
+test("the copy of a Go file follows its creation, edit and deletion, and nothing is compiled for it", (t) => {
+  const project = new Project(t);
+  for (const text of ["first", "other"]) {
+    project.write("src/go/hook.go", text, 1000);
+    assert.deepEqual(project.build(), []);
+    assert.equal(project.read("dist/src/go/hook.go"), text);
+    assert.equal(project.build(), null);
+  }
+  fs.rmSync(project.path("src/go/hook.go"));
+  project.build();
+  assert.deepEqual(filesUnder(project.root, "dist/src/go"), []);
 });
 
 test("a change of the settings or the dependencies runs the stage", (t) => {

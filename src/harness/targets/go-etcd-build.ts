@@ -5,6 +5,7 @@ import { makeDirectories } from "../../env/node/directories.ts";
 import { type CommandOptions, runCommand } from "../host/exec.ts";
 import { cacheRoot } from "./cache.ts";
 import { copyWithFailpoints } from "./go-etcd-failpoints.ts";
+import { readGoFile } from "./go-files.ts";
 import { BUILD_TIMEOUT_MS, goFor, instrumentableGo, instrumentingGo, raceFlags } from "./go-toolchain.ts";
 import { TargetError } from "./target.ts";
 
@@ -17,17 +18,6 @@ const CHECKOUT = "checkout";
 const BUILD_PREFIX = ".building-";
 /** A build folder older than this was left by a killed process. */
 const ABANDONED_MS = 60 * 60_000;
-
-const MAIN = `package main
-
-import (
-	"os"
-
-	"${MODULE}/etcdmain"
-)
-
-func main() { etcdmain.Main(os.Args) }
-`;
 
 interface BuildOptions {
   readonly environment: NodeJS.ProcessEnv;
@@ -79,7 +69,7 @@ export async function buildEtcd(
   if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
   const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
   const repository = repositoryOf(options.environment);
-  const main = version.startsWith("3.4.") ? { repository } : { source: MAIN };
+  const main = version.startsWith("3.4.") ? { repository } : { source: readGoFile("etcd/main.go") };
   await buildGoProgram(
     { name: "etcd", module: MODULE, version, main, failpoints, instrumented, race, withoutGo },
     folder,

@@ -1,13 +1,21 @@
 /**
  * Instruments a Go program without changing it or the Go installation: `go build -overlay` compiles patched copies of a
- * few files of the standard library, and the hooks of go-hooks.ts and go-site-hooks.ts.
+ * few files of the standard library, and the hooks in go/overlay/.
  */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { FILE_CALLS } from "../../base/control-file.ts";
-import { CLOCK_HOOKS, SEGMENT_HOOKS } from "./go-hooks.ts";
-import { FILE_HOOKS, LOCK_HOOKS, RULE_HOOKS, SITE_HOOKS } from "./go-site-hooks.ts";
+import {
+  CERTAIN,
+  CONTROL,
+  CONTROL_VARIABLE,
+  type FILE_CALLS,
+  RULES_MAX,
+  SITE,
+  SITES_MAX,
+  WAL_SEGMENT_VARIABLE,
+} from "../../base/control-file.ts";
+import { readGoFile } from "./go-files.ts";
 import { TargetError } from "./target.ts";
 
 /** The hooks use the runtime's internals, so an anchor that still matches does not show that a release works. */
@@ -69,19 +77,40 @@ export const PATCHES: Readonly<Record<string, readonly Patch[]>> = {
   ],
 };
 
-const ADDED = {
-  "runtime/faultline_clock.go": CLOCK_HOOKS,
-  "runtime/faultline_rules.go": RULE_HOOKS,
-  "runtime/faultline_segments.go": SEGMENT_HOOKS,
-  "runtime/faultline_sites.go": SITE_HOOKS,
-  "sync/faultline.go": LOCK_HOOKS,
-  "syscall/faultline.go": FILE_HOOKS,
+/** Each has the same path in go/overlay/ and in the standard library. */
+const HOOK_FILES = [
+  "runtime/faultline_clock.go",
+  "runtime/faultline_rules.go",
+  "runtime/faultline_segments.go",
+  "runtime/faultline_sites.go",
+  "sync/faultline.go",
+  "syscall/faultline.go",
+];
+
+/** What the hooks must know of the control file. Go gets these as constants, so that each has one definition. */
+const CONSTANTS = {
+  flControlVariable: CONTROL_VARIABLE,
+  flSegmentVariable: WAL_SEGMENT_VARIABLE,
+  flSitesMax: SITES_MAX,
+  flRulesMax: RULES_MAX,
+  flCertain: CERTAIN,
+  flNameBytes: SITE.bytes - SITE.name,
+  flPaddingBytes: CONTROL.sites - CONTROL.armed - Uint32Array.BYTES_PER_ELEMENT,
+  flFileBytes: CONTROL.bytes,
 };
+
+/** The contents of the files that the overlay adds, by their paths in the standard library. */
+function addedFiles(): Map<string, string> {
+  const files = new Map(HOOK_FILES.map((file) => [file, readGoFile(join("overlay", file))]));
+  const declarations = Object.entries(CONSTANTS).map(([name, value]) => `const ${name} = ${JSON.stringify(value)}\n`);
+  files.set("runtime/faultline_constants.go", `package runtime\n\n${declarations.join("")}`);
+  return files;
+}
 
 /** Identifies the instrumentation in the cache, so that a build with other hooks is never used. */
 export function overlayDigest(): string {
   return createHash("sha256")
-    .update(JSON.stringify([PATCHES, ADDED]))
+    .update(JSON.stringify([PATCHES, [...addedFiles()]]))
     .digest("hex")
     .slice(0, 8);
 }
@@ -121,7 +150,7 @@ function refusal(why: string): TargetError {
 /** The overlay's files by their paths in GOROOT. Throws `TargetError` if this toolchain cannot be instrumented. */
 export function overlayFiles(go: GoEnvironment, read: (path: string) => string): ReadonlyMap<string, string> {
   refuseUnsupported(go);
-  const files = new Map(Object.entries(ADDED));
+  const files = addedFiles();
   for (const [file, patches] of Object.entries(PATCHES)) {
     let text = read(join(go.GOROOT, "src", file));
     for (const [anchor, replacement] of patches) {

@@ -1,6 +1,8 @@
 /** The rewriting of Go's standard library, on stand-ins for its files. `.ci/nightly` builds with the real ones. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { filesUnder } from "../../../src/bundle/files.ts";
 import { formatTarget, readTarget } from "../../../src/harness/plan/target.ts";
 import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
 import { type GoEnvironment, overlayFiles, PATCHES, toolchainFor } from "../../../src/harness/targets/go-overlay.ts";
@@ -18,6 +20,14 @@ test("each anchor is replaced in place, and the added files define what the patc
   const hooks = [...files].flatMap(([path, text]) => (path.includes("faultline") ? text : [])).join("");
   for (const [, replacement] of Object.values(PATCHES).flat())
     assert.ok(hooks.includes(/\b[fF]l[A-Z]\w+\(/.exec(replacement)?.[0] ?? "no hook"), replacement);
+});
+
+test("the overlay has every file of go/overlay as it is", () => {
+  const folder = "src/harness/targets/go/overlay";
+  const files = overlayFiles(GO, anchorsOf);
+  const hooks = filesUnder(folder, ".").filter((file) => file.endsWith(".go"));
+  assert.ok(hooks.includes("sync/faultline.go"));
+  for (const hook of hooks) assert.equal(files.get(`/go/src/${hook}`), readFileSync(`${folder}/${hook}`, "utf8"), hook);
 });
 
 test("a toolchain that the hooks were not written for is refused, and the message says why", () => {

@@ -6,6 +6,7 @@ import { existsSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
+import { filesUnder } from "../../../src/bundle/files.ts";
 import { writeDocumentedFiles } from "../../docs/files.ts";
 import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
@@ -65,6 +66,13 @@ test("the package has the docs, the licence and the Docker files, and no tests",
   for (const file of ["docs/guide/extending.md", "LICENSE", ...docker.map((name) => `docker/${name}`)])
     assert.ok(existsSync(join(root, file)), file);
   assert.deepEqual(readdirSync(join(root, "dist")), ["src"]);
+});
+
+test("the package has the Go files with which it builds etcd", () => {
+  const folder = "src/harness/targets/go";
+  const shipped = filesUnder(join(project, "node_modules/faultline/dist"), folder);
+  assert.ok(shipped.includes(`${folder}/go.mod`));
+  assert.deepEqual(shipped, filesUnder(".", folder));
 });
 
 test("the package has the server's code cache, but not that of the mutants", () => {

@@ -1,11 +1,6 @@
-/**
- * The Go files that an instrumented build adds to the standard library, besides those of go-site-hooks.ts.
- * go-overlay.ts connects them to it.
- */
-import { CONTROL, CONTROL_VARIABLE, RULES_MAX, SITES_MAX, WAL_SEGMENT_VARIABLE } from "../../base/control-file.ts";
+// Maps the control file, and derives the clocks from it. go-overlay.ts generates the constants of its layout.
 
-/** For package `runtime`: maps the control file, and derives the clocks from it. */
-export const CLOCK_HOOKS: string = `package runtime
+package runtime
 
 import (
 	"internal/runtime/atomic"
@@ -18,13 +13,13 @@ type flFile struct {
 	version, seen uint32
 	clocks        [2]flClock
 	armed         uint32
-	_             [${CONTROL.sites - CONTROL.armed - 4}]byte
-	sites         [${SITES_MAX}]flSite
-	rules         [${RULES_MAX}]flRule
+	_             [flPaddingBytes]byte
+	sites         [flSitesMax]flSite
+	rules         [flRulesMax]flRule
 }
 
 // The build fails unless this layout has the size of the harness's.
-var _ [unsafe.Sizeof(flFile{})]byte = [${CONTROL.bytes}]byte{}
+var _ [unsafe.Sizeof(flFile{})]byte = [flFileBytes]byte{}
 
 var (
 	// The address of the mapped file, or 0. Code that reads the time must not run write barriers.
@@ -39,14 +34,14 @@ func flControl() *flFile { return (*flFile)(unsafe.Pointer(flAddress)) }
 
 func flOpen() {
 	var path [4096]byte
-	if copy(path[:len(path)-1], gogetenv("${CONTROL_VARIABLE}")) == 0 {
+	if copy(path[:len(path)-1], gogetenv(flControlVariable)) == 0 {
 		return
 	}
 	const readWrite, shared = 2, 1
 	fd := open((*byte)(noescape(unsafe.Pointer(&path))), readWrite|_O_CLOEXEC, 0)
 	file, errno := mmap(nil, unsafe.Sizeof(flFile{}), _PROT_READ|_PROT_WRITE, shared, fd, 0)
 	if errno != 0 {
-		throw("cannot map the file in ${CONTROL_VARIABLE}")
+		throw("cannot map the file in " + flControlVariable)
 	}
 	closefd(fd)
 	flAddress = uintptr(file)
@@ -110,28 +105,3 @@ func flTimeout(ns int64) int64 {
 	}
 	return int64(min(float64(ns)/(1+flSetting().drift), 20e6)) + 1
 }
-`;
-
-/** For package `runtime`: sets etcd's variable for the size of WAL segments, in whichever package a release has it. */
-export const SEGMENT_HOOKS: string = `package runtime
-
-import (
-	"internal/strconv"
-	_ "unsafe"
-)
-
-//go:linkname flSegmentBytes34 go.etcd.io/etcd/wal.SegmentSizeBytes
-var flSegmentBytes34 int64
-
-//go:linkname flSegmentBytes35 go.etcd.io/etcd/server/v3/wal.SegmentSizeBytes
-var flSegmentBytes35 int64
-
-//go:linkname flSegmentBytes36 go.etcd.io/etcd/server/v3/storage/wal.SegmentSizeBytes
-var flSegmentBytes36 int64
-
-func flSizeSegments() {
-	if size, err := strconv.ParseInt(gogetenv("${WAL_SEGMENT_VARIABLE}"), 10, 64); err == nil {
-		flSegmentBytes34, flSegmentBytes35, flSegmentBytes36 = size, size, size
-	}
-}
-`;
