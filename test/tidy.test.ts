@@ -622,6 +622,14 @@ test("a run uses whole histories and epochs through their interface, and the eva
   );
 });
 
+test("the hunt's generators import none of its other stages, so that earlier runs cannot change a seed's plan", () => {
+  const hunt = "src/harness/reproduce/hunt/";
+  const wrong = sourceFiles(`${hunt}generate`)
+    .flatMap((file) => file.imports.map((specifier) => target(file, specifier)))
+    .filter((path) => path.startsWith(hunt) && !path.startsWith(`${hunt}generate/`));
+  assert.deepEqual(wrong, []);
+});
+
 test("reports and runs get stored files already upgraded", () => {
   const wrong = files
     .filter(({ path }) => /^src\/harness\/(report|run)\//.test(withoutApps(path)))

@@ -125,7 +125,7 @@ interface DrawContext {
   readonly excluded?: readonly KnownIssue[];
   readonly traffic?: ReadonlyMap<string, SeenTraffic> | undefined;
   /** The store must keep up with the plan's load, so no count is near its maximum. Default: false. */
-  readonly isModest?: boolean | undefined;
+  readonly isLightLoad?: boolean | undefined;
 }
 
 /** How far the position of a scaled number may be from the plan's scale. */
@@ -158,7 +158,7 @@ export class Draw {
   /** Like `integer`, but sometimes within a tenth of `max`, where queues and limits overflow. */
   count(low: number, high: number, max: number): number {
     const position = this.#prng.float();
-    const isNearMax = position >= 1 - NEAR_MAX_SHARE && this.#context.isModest !== true;
+    const isNearMax = position >= 1 - NEAR_MAX_SHARE && this.#context.isLightLoad !== true;
     if (!isNearMax) return onLogScale(low, high, (position / (1 - NEAR_MAX_SHARE)) % 1);
     return max - Math.floor(((1 - position) / NEAR_MAX_SHARE) * (max / 10));
   }

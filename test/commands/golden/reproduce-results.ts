@@ -14,7 +14,7 @@ import type { ResultDocument } from "../../../src/harness/report/document/result
 import type { Bisection } from "../../../src/harness/reproduce/bisect/bisect.ts";
 import { bisectionDocument } from "../../../src/harness/reproduce/bisect/document.ts";
 import { FailureSymptom } from "../../../src/harness/reproduce/bisect/failure.ts";
-import { HuntMemory } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { HuntTally } from "../../../src/harness/reproduce/hunt/hunt.ts";
 import { huntDocument } from "../../../src/harness/reproduce/hunt/report/document.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
@@ -79,7 +79,7 @@ const KNOWN = failed(
 
 /** A hunt of twelve plans, of which all but these passed. */
 function hunt(...runs: readonly DiagnosedRun[]): ResultDocument {
-  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => {});
+  const tally = new HuntTally(new HuntFeedback(BUILT_IN), () => {});
   for (let i = 0; i < 12; i++) tally.add(runs[i] ?? PASSED, 41_000);
   const result = { ...tally.result, states: ["leader changed"] };
   const command = "faultline run reports/run-3";

@@ -13,7 +13,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
 import fc from "../../support/fast-check.ts";
-import { groundFor } from "../reproduce/hunt/generate/search-spaces.ts";
+import { searchSpaceFor } from "../reproduce/hunt/generate/search-spaces.ts";
 
 const readBack = (text: string): Plan => parsePlan(text, "p", () => assert.fail("the seed is kept"), BUILT_IN);
 
@@ -143,10 +143,10 @@ const target = fc.constantFrom<Plan["target"]>(
 const words = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
 
 test("random plans with arbitrary names survive the round trip", () => {
-  const ground = groundFor("ts");
+  const space = searchSpaceFor("ts");
   fc.assert(
     fc.property(fc.nat(), words, words, target, fc.boolean(), (seed, description, name, target, named) => {
-      const plan = { ...randomPlan(seed, "random", ground), description };
+      const plan = { ...randomPlan(seed, "random", space), description };
       const nameOf = (old: string): string => {
         const index = plan.faults.findIndex((fault) => fault.name === old);
         return named && index >= 0 ? `mine-${index}` : old;

@@ -23,7 +23,7 @@ import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { observationOf } from "../../../src/harness/reproduce/bisect/failure.ts";
 import { waivedInCleanRuns, waiveUnrelated } from "../../../src/harness/reproduce/bisect/waived.ts";
-import { HuntMemory } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { HuntTally } from "../../../src/harness/reproduce/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
@@ -134,7 +134,7 @@ export function discardedPairs(times: number): Conclusion {
 }
 
 export const hunt: Conclusion = (verdict) => {
-  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => undefined);
+  const tally = new HuntTally(new HuntFeedback(BUILT_IN), () => undefined);
   for (const run of [verdict, CLEAN]) tally.add({ ...trialOf(run, []), plan: PLAN, folder: "" }, 0);
   return outcomeOfHunt(tally.result, { interruptedBy: null, durationMs: 1, detailsOf: () => [] });
 };

@@ -8,7 +8,7 @@ import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import * as services from "../../../src/proto/gen/rpc.ts";
 import { slowTest } from "../../support/effort.ts";
-import { groundFor } from "../reproduce/hunt/generate/search-spaces.ts";
+import { searchSpaceFor } from "../reproduce/hunt/generate/search-spaces.ts";
 
 /** What no entry lists, by the reason. */
 type Reasons = Readonly<Record<string, readonly string[]>>;
@@ -105,9 +105,9 @@ test("every check is in a plan of the gate, or has a reason", () => {
 
 slowTest("the gate's hunt draws the faults that are left to it", () => {
   assert.ok(entries.some(({ part, argument }) => part === "hunts" && argument === ""));
-  const ground = groundFor("ts", { includeKnownBugs: false });
+  const space = searchSpaceFor("ts", { includeKnownBugs: false });
   const undrawn = new Set(DRAWN_BY_THE_HUNT);
   for (let seed = 0; seed < DRAWN_PLANS_MAX && undrawn.size > 0; seed++)
-    for (const { fault } of randomPlan(seed, "drawn", ground).faults) undrawn.delete(fault.kind);
+    for (const { fault } of randomPlan(seed, "drawn", space).faults) undrawn.delete(fault.kind);
   assert.deepEqual([...undrawn], []);
 });

@@ -22,7 +22,7 @@ import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
 import type { TrialOptions } from "../trials/runner.ts";
-import { HuntMemory } from "./feedback/findings.ts";
+import { HuntFeedback } from "./feedback/findings.ts";
 import { HuntTally } from "./hunt.ts";
 import { type HuntRequest, huntTarget, savedPlanFile, type TargetHuntResult } from "./hunt-target.ts";
 import type { DiagnosedRun } from "./triage/groups.ts";
@@ -117,7 +117,7 @@ export async function huntInPods(
     skipShrinking,
     plugins: portablePlugins(registry),
   };
-  const merged = new MergedHunt(reportsDir, context, new HuntMemory(registry, findings), request);
+  const merged = new MergedHunt(reportsDir, context, new HuntFeedback(registry, findings), request);
   const work = async (shard: RemoteShard, elapsedMs: () => number): Promise<void> => {
     const share = new SeedShare(seed, plansMax, shard.shard);
     const all = share.missing;
@@ -139,8 +139,8 @@ export async function huntInPods(
     while (!(await shard.run(HUNT_TASK, input, take)) && !isDone());
     if (share.missing === all) shard.lose("the budget was spent before its pod could run a plan");
   };
-  const needs = { shards: Math.min(runtime.parallel, plansMax), isExclusive: false, budgetMs };
-  const shards = await fanOut({ ...needs, inputs: collector.inputs, work }, runtime, context);
+  const constraints = { shards: Math.min(runtime.parallel, plansMax), isExclusive: false, budgetMs };
+  const shards = await fanOut({ ...constraints, inputs: collector.inputs, work }, runtime, context);
   return { result: merged.result(), shards };
 }
 
@@ -157,11 +157,11 @@ class MergedHunt {
   readonly #arriving = new Map<DiagnosedRun, number>();
   readonly #data = new KeptData();
 
-  constructor(reportsDir: string, context: SeriesContext, findings: HuntMemory, request: HuntRequest) {
+  constructor(reportsDir: string, context: SeriesContext, feedback: HuntFeedback, request: HuntRequest) {
     this.#reportsDir = reportsDir;
     this.#context = context;
-    this.#tally = new HuntTally(findings, (text) => context.progress.log(text), request.includeKnownBugs);
-    this.#save = () => request.saveFindings?.(findings.stored);
+    this.#tally = new HuntTally(feedback, (text) => context.progress.log(text), request.includeKnownBugs);
+    this.#save = () => request.saveFindings?.(feedback.stored);
   }
 
   async addRun({ run, text, states }: RanPlan, shard: RemoteShard, elapsedMs: number): Promise<void> {

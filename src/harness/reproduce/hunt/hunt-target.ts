@@ -34,13 +34,14 @@ import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { baselinePlan, trafficIn } from "./baseline.ts";
 import type { RunRecords } from "./feedback/activity-spans.ts";
-import { HuntMemory, type StoredFindings } from "./feedback/findings.ts";
+import { HuntFeedback, type StoredFindings } from "./feedback/findings.ts";
 import { loggedIn } from "./feedback/logged-activities.ts";
 import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./feedback/next-plan.ts";
+import { coveredPairs, type RunPairs } from "./feedback/pair-coverage.ts";
 import { sitesOfRun } from "./feedback/site-sweep.ts";
 import { statesOf } from "./feedback/states.ts";
-import { metPairs, possiblePairs, type RunPairs } from "./generate/directed/pairs.ts";
-import { emptyPlan, FAULT_PHASE, type Ground, groundOf } from "./generate/search-space.ts";
+import { possiblePairs } from "./generate/directed/pairs.ts";
+import { emptyPlan, FAULT_PHASE, type SearchSpace, searchSpaceOf } from "./generate/search-space.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
 import type { DiagnosedRun } from "./triage/groups.ts";
 import { KeptData } from "./triage/kept-data.ts";
@@ -132,18 +133,18 @@ export async function huntTarget(
 ): Promise<TargetHuntResult> {
   const { targetText, seed, budgetMs, plansMax = Infinity, seedStep = 1, observer, saveFindings } = request;
   const { registry } = options;
-  const ground = await groundOn(request, registry, context);
+  const space = await resolveSearchSpace(request, registry, context);
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
-  for (const note of ground.notes) context.progress.log(note);
+  for (const note of space.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed, seedStep, lanesMax: request.jobs ?? 1 });
   const trials = new TrialRunner(series, options);
   const { baseline, traffic } = await runBaseline(request, trials);
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
   const controls = new Controls((control) => trials.runControl(control));
-  const findings = new HuntMemory(registry, request.findings);
+  const feedback = new HuntFeedback(registry, request.findings);
   const states = new Set<string>();
   const data = new KeptData();
-  const diagnosed = (record: TrialRecord): Promise<DiagnosedRun> => withDiagnoses(record, ground, context);
+  const diagnosed = (record: TrialRecord): Promise<DiagnosedRun> => withDiagnoses(record, space, context);
   const shrink = async (found: DiagnosedRun, failure: Failure, budgetMs: number): Promise<ShrunkPlan | null> => {
     const { plan, folder } = found;
     context.progress.log(`shrinking ${plan.name}: ${failureText(failure)}`);
@@ -168,13 +169,13 @@ export async function huntTarget(
     baseline: baseline && (await diagnosed(baseline)),
     takeCrashedControls: () => Promise.all(controls.takeCrashed().map(diagnosed)),
     includeKnownBugs: request.includeKnownBugs,
-    findings,
+    feedback,
     isQuiet: observer !== undefined,
     run: async (index) => {
-      const next = nextPlan(seed + index * seedStep, { ...ground, traffic, planIndex: index }, findings);
-      const { ran, events, pairs } = await runDrawn(next, `plan ${index + 1}`, trials, ground);
+      const next = nextPlan(seed + index * seedStep, { ...space, traffic, planIndex: index }, feedback);
+      const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space);
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
-      const record = { ...confirmed, sites: sitesOfRun(next, events, ground), pairs };
+      const record = { ...confirmed, sites: sitesOfRun(next, events, space), pairs };
       const { plan, folder, doubts } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
@@ -185,7 +186,7 @@ export async function huntTarget(
     },
     counted: (record) => {
       data.trim(record);
-      saveFindings?.(findings.stored);
+      saveFindings?.(feedback.stored);
     },
     onProgress: (soFar) => request.onProgress?.(completed(soFar)),
     shrink: request.skipShrinking === true ? null : shrink,
@@ -196,27 +197,27 @@ export async function huntTarget(
   return completed(result);
 }
 
-async function runDrawn(
+async function runGenerated(
   { plan, pair }: NextPlan,
   what: string,
   trials: TrialRunner,
-  ground: Ground,
+  space: SearchSpace,
 ): Promise<{ readonly ran: TrialRecord; readonly events: readonly RunEvent[]; readonly pairs: RunPairs }> {
   let seen: Pick<RunRecords, "events" | "logged"> = { events: [], logged: [] };
   const label = `${what}, ${Math.max(0, Math.ceil(trials.series.leftMs / 60_000))} min left`;
   // The run's folder may be deleted before its coverage is known, so the logs are searched at once.
   const ran = await trials.run(plan, label, (events, folder) => {
-    seen = { events, logged: loggedIn(folder, events, ground) };
+    seen = { events, logged: loggedIn(folder, events, space) };
   });
-  const met = metPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, ground);
+  const met = coveredPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, space);
   // A run without a verdict has no coverage, and says nothing about its pair.
-  const pairs = { possible: possiblePairs(ground), tried: ran.coverage === undefined ? undefined : pair, met };
+  const pairs = { possible: possiblePairs(space), tried: ran.coverage === undefined ? undefined : pair, met };
   return { ran, events: seen.events, pairs };
 }
 
 /** A run whose records cannot be read still counts, with each symptom as a finding of its own. */
-async function withDiagnoses(run: TrialRecord, ground: Ground, { progress }: SeriesContext): Promise<DiagnosedRun> {
-  const { builds, other, registry } = ground;
+async function withDiagnoses(run: TrialRecord, space: SearchSpace, { progress }: SeriesContext): Promise<DiagnosedRun> {
+  const { builds, other, registry } = space;
   if (run.failures.length === 0) return run;
   const upgrades = registry.faults.filter(({ programs }) => programs !== undefined).map(({ name }) => name);
   const isMixed = other !== undefined && run.plan.faults.some(({ fault }) => upgrades.includes(fault.kind));
@@ -234,10 +235,10 @@ async function withDiagnoses(run: TrialRecord, ground: Ground, { progress }: Ser
 async function runBaseline(
   { base, seed }: HuntRequest,
   trials: TrialRunner,
-): Promise<Pick<Ground, "traffic"> & { readonly baseline?: TrialRecord }> {
+): Promise<Pick<SearchSpace, "traffic"> & { readonly baseline?: TrialRecord }> {
   const plan = base === undefined ? null : baselinePlan({ ...base, seed }, trials.options.registry);
   if (plan === null) return {};
-  let traffic: Ground["traffic"];
+  let traffic: SearchSpace["traffic"];
   const baseline = await trials.runSeeded(plan, "baseline without faults", (_, folder) => {
     traffic = trafficIn(plan, readAppRecords(folder, plan));
   });
@@ -249,7 +250,11 @@ async function runBaseline(
   return { baseline, traffic };
 }
 
-async function groundOn(request: HuntRequest, registry: Registry, context: SeriesContext): Promise<Ground> {
+async function resolveSearchSpace(
+  request: HuntRequest,
+  registry: Registry,
+  context: SeriesContext,
+): Promise<SearchSpace> {
   const { progress, interruption, environment } = context;
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const { target, upgrade, base, includeKnownBugs, drawsBlackholes } = request;
@@ -273,7 +278,7 @@ async function groundOn(request: HuntRequest, registry: Registry, context: Serie
     return runtime === "docker" && isFileTarget(target) ? whyNoRoleDiskFault(initial, type) : null;
   };
   const builds = { initial, others: new Map(), whyNoDiskFault: whyNotOnHost };
-  return groundOf({
+  return searchSpaceOf({
     registry,
     target,
     builds,

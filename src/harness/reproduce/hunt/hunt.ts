@@ -1,4 +1,4 @@
-/** The strategy of `faultline hunt`: how the budget is split between running random plans and shrinking failures. */
+/** The main loop of the fuzzer: it splits the budget between running random plans and shrinking failures. */
 
 import type { Failure } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -11,7 +11,7 @@ import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
 import { isDoubt, problemKey, problemText, type TrialDoubt, type TrialProblem } from "../trials/problems.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import type { HuntMemory } from "./feedback/findings.ts";
+import type { HuntFeedback } from "./feedback/findings.ts";
 import type { SweepProgress } from "./feedback/site-sweep.ts";
 import type { Pair } from "./generate/directed/pairs.ts";
 import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./triage/groups.ts";
@@ -26,10 +26,10 @@ interface HuntOptions {
   readonly run: (index: number) => Promise<DiagnosedRun>;
   /** Shrinks a violation or a crash, and returns null if it did not recur. Null if nothing is to be shrunk. */
   readonly shrink: ((found: DiagnosedRun, failure: Failure, budgetMs: number) => Promise<ShrunkPlan | null>) | null;
-  readonly findings: HuntMemory;
+  readonly feedback: HuntFeedback;
   /** Whether the failures of known bugs count like any other. Default: false. */
   readonly includeKnownBugs?: boolean | undefined;
-  /** Called after each run has been added to `findings`. */
+  /** Called after each run has been added to `feedback`. */
   readonly counted?: (run: DiagnosedRun) => void;
   /** Gets the result so far after each plan. */
   readonly onProgress?: (result: HuntResult) => Promise<void> | undefined;
@@ -68,11 +68,11 @@ export interface HuntResult {
    */
   readonly idle: readonly string[];
   readonly coverage: readonly Coverage[];
-  /** How far this hunt and the earlier ones have come through the lock sites. Absent if none is known. */
+  /** The coverage of the lock sites by this hunt and the earlier ones. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
   /** The same for the file sites. */
   readonly fileSweeps?: readonly SweepProgress[];
-  /** How many pairs the hunt can draw, and those that have met in none of its runs or of the earlier hunts'. */
+  /** How many pairs the hunt can draw, and those that neither it nor an earlier hunt has covered. */
   readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
   /** The evidence of all runs. */
   readonly runs: readonly SeriesRun[];
@@ -89,25 +89,25 @@ export class HuntTally {
   readonly #kinds = new Map<string, FailureGroup>();
   readonly #groups: CauseGroups;
   readonly #runs = new RunTally();
-  readonly #findings: HuntMemory;
+  readonly #feedback: HuntFeedback;
   readonly #log: (text: string) => void;
   /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
   readonly #idleness = new Map<string, number>();
   #coverage: readonly Coverage[] = [];
   #pairs: readonly Pair[] = [];
 
-  /** Each run is added to `findings` too. */
-  constructor(findings: HuntMemory, log: (text: string) => void, includeKnownBugs = false) {
-    this.#groups = new CauseGroups(findings, includeKnownBugs);
-    this.#findings = findings;
+  /** Each run is added to `feedback` too. */
+  constructor(feedback: HuntFeedback, log: (text: string) => void, includeKnownBugs = false) {
+    this.#groups = new CauseGroups(feedback, includeKnownBugs);
+    this.#feedback = feedback;
     this.#log = log;
   }
 
   get result(): HuntResult {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
-    const { sweeps, fileSweeps } = this.#findings;
-    const unmet = this.#pairs.filter((pair) => !this.#findings.hasMet(pair));
+    const { sweeps, fileSweeps } = this.#feedback;
+    const unmet = this.#pairs.filter((pair) => !this.#feedback.isCovered(pair));
     return {
       ...this.#counts,
       ...(sweeps.length > 0 && { sweeps }),
@@ -142,9 +142,9 @@ export class HuntTally {
       const excess = Number(one.idle.includes(check)) - WAIVER_LIMITS.partialShare;
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
-    this.#findings.add(one.plan, found);
+    this.#feedback.add(one.plan, found);
     if (one.pairs !== undefined) {
-      this.#findings.addPairs(one.pairs);
+      this.#feedback.addPairs(one.pairs);
       this.#pairs = one.pairs.possible;
     }
     const foundAfterMs = Math.round(elapsedMs);
@@ -152,7 +152,7 @@ export class HuntTally {
     const groups = this.#groups.add(one, foundAfterMs);
     // A waived bug may have ended the run, or hide what else went wrong.
     const isConclusive = one.doubts.length === 0 && !groups.some(({ isWaived }) => isWaived);
-    if (one.sites !== undefined) this.#findings.addSites(one.sites, isConclusive);
+    if (one.sites !== undefined) this.#feedback.addSites(one.sites, isConclusive);
     this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
       ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
@@ -176,7 +176,7 @@ export class HuntTally {
   }
 
   #addKind(failure: TrialProblem, first: TrialRecord, foundAfterMs: number): FailureGroup {
-    const isNew = this.#findings.isNew(failure);
+    const isNew = this.#feedback.isNew(failure);
     const earlier = this.#kinds.get(problemKey(failure)) ?? {
       failure,
       count: 0,
@@ -218,9 +218,9 @@ function foundIn({ failures, doubts }: TrialRecord): readonly TrialProblem[] {
 
 /** Runs random plans, groups the failed runs, and shrinks those with a new failure. Rejects as `options.run` does. */
 export async function hunt(series: Series, options: HuntOptions): Promise<HuntResult> {
-  const { baseline, findings, shrink, isQuiet = false } = options;
+  const { baseline, feedback, shrink, isQuiet = false } = options;
   const log = (text: string): void => (isQuiet ? undefined : series.context.progress.log(text));
-  const tally = new HuntTally(findings, log, options.includeKnownBugs);
+  const tally = new HuntTally(feedback, log, options.includeKnownBugs);
   const due = (): readonly Shrinkable[] => (shrink === null ? [] : dueForShrinking(tally.result.groups));
   const reserveMs = (): number => Math.min(due().length * SHRINK_MS, series.budgetMs * SHRINKING_SHARE);
   const steps = series.steps(options.plansMax, reserveMs);

@@ -9,7 +9,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import type { SeenTraffic } from "../../../../src/harness/plan/ranges.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { baselinePlan, trafficIn } from "../../../../src/harness/reproduce/hunt/baseline.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
@@ -93,7 +93,7 @@ test("a baseline's failure is reported, and its pass does not count for the hunt
     const { plans, passed, failed } = await hunt(new Series(new FakeContext()), {
       baseline: { plan: ELECTION, folder: "run", ...trialOf(verdictOf({ checks: [{ ...VALID, verdict }] }), []) },
       plansMax: 0,
-      findings: new HuntMemory(BUILT_IN),
+      feedback: new HuntFeedback(BUILT_IN),
       run: () => assert.fail("no plan is wanted"),
       shrink: null,
       discard: () => undefined,

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { Outcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
@@ -49,13 +49,13 @@ async function runHunt(
   ends: Ends = SOME,
   shrunk: unknown[] = [],
   log: string[] = [],
-  findings = new HuntMemory(BUILT_IN),
+  feedback = new HuntFeedback(BUILT_IN),
 ): Promise<HuntResult> {
   const context = new FakeContext();
   context.progress.log = (text) => void log.push(text);
   return await hunt(new Series(context, { budgetMs }), {
     plansMax: 100,
-    findings,
+    feedback,
     run: async (number) => {
       context.clockMs += 1000;
       return {
@@ -260,11 +260,11 @@ test("classes and shapes are kinds of their own, and each cause is shrunk once",
 });
 
 test("a later hunt lists its new findings first, shrinks only those, and still fails for the others", async () => {
-  const earlier = new HuntMemory(BUILT_IN);
+  const earlier = new HuntFeedback(BUILT_IN);
   await runHunt(2000, [{ failures: [UNORDERED] }], [], [], earlier);
   const shrunk: [unknown][] = [];
   const ends = [{ failures: [UNORDERED] }, { failures: [CRASH] }];
-  const result = await runHunt(9000, ends, shrunk, [], new HuntMemory(BUILT_IN, earlier.stored));
+  const result = await runHunt(9000, ends, shrunk, [], new HuntFeedback(BUILT_IN, earlier.stored));
   const { reasons, exitCode } = outcomeOfHunt(result, { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
   assert.deepEqual([reasons.map(({ kind }) => kind), exitCode], [["crash", "violation"], 2]);
   assert.deepEqual(

@@ -6,7 +6,7 @@ import type { Plan } from "../../../../src/harness/model/plan.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { Controls } from "../../../../src/harness/reproduce/trials/controls.ts";
 import { problemName } from "../../../../src/harness/reproduce/trials/problems.ts";
@@ -71,7 +71,7 @@ test("a crash in a control is a failure of the hunt, and decides nothing about v
   const controls = scripted({ ...failed, failures: [...failed.failures, crash] });
   const { kinds } = await hunt(new Series(new FakeContext(), { lanesMax: 1 }), {
     plansMax: 1,
-    findings: new HuntMemory(BUILT_IN),
+    feedback: new HuntFeedback(BUILT_IN),
     run: () => controls.confirm(failed),
     takeCrashedControls: () => controls.takeCrashed(),
     shrink: null,

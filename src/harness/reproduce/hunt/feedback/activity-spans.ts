@@ -7,13 +7,13 @@ import type { ActivitySign } from "../../../plan/ranges.ts";
 import { settingsOf } from "../../../plan/workloads.ts";
 import type { OwnActivity } from "../../../targets/target.ts";
 import type { Coverage } from "../../trials/coverage.ts";
-import { repertoireOf, type Source } from "../generate/directed/activities.ts";
-import type { Ground } from "../generate/search-space.ts";
+import { type ActivitySource, supportedFeatures } from "../generate/directed/activities.ts";
+import type { SearchSpace } from "../generate/search-space.ts";
 import type { LoggedSpan } from "./logged-activities.ts";
 
 /** A start or a snapshot is taken to end when its member has caught up, or else after this long. */
 const CATCH_UP_NS = 3e9;
-/** A new leader is seen up to this long after its election began, and is busy for as long with taking office. */
+/** A new leader is seen up to this long after its election began, and needs as long again to start serving. */
 const LEADER_CHANGE_NS = 0.3e9;
 
 export interface RunRecords {
@@ -30,7 +30,7 @@ export interface MemberSpan {
 }
 
 export interface ActivitySpan extends MemberSpan {
-  readonly source: Source;
+  readonly source: ActivitySource;
 }
 
 /** One injection of a fault that was verified, from when it first acted. */
@@ -39,8 +39,8 @@ interface Injection extends MemberSpan {
 }
 
 /** An activity that several kinds declare has a span only once, if events show it that none of them owns. */
-export function activitySpans(run: RunRecords, ground: Ground): readonly ActivitySpan[] {
-  const spans = repertoireOf(ground).sources.flatMap((source) =>
+export function activitySpans(run: RunRecords, space: SearchSpace): readonly ActivitySpan[] {
+  const spans = supportedFeatures(space).sources.flatMap((source) =>
     spansOf(source, run).map(({ members, startNs, endNs }) => ({ members, startNs, endNs, source })),
   );
   const keyOf = ({ source, members, startNs }: ActivitySpan): string => `${source.name} ${members.join()} ${startNs}`;
@@ -69,11 +69,11 @@ export function isVerified(area: Coverage["area"], name: string, { coverage }: R
   return coverage.some((row) => row.area === area && row.name === name && row.verified > 0);
 }
 
-function spansOf({ activity, fault, workload, own }: Source, run: RunRecords): readonly MemberSpan[] {
+function spansOf({ activity, fault, workload, automatic }: ActivitySource, run: RunRecords): readonly MemberSpan[] {
   const { shownBy, setsInAfter } = activity;
-  if (own?.logged !== undefined)
-    return run.logged.flatMap((span) => (span.pattern === own.logged ? { ...span, members: [span.member] } : []));
-  if (own !== undefined && !isSetOff(own, run.plan)) return [];
+  if (automatic?.logged !== undefined)
+    return run.logged.flatMap((span) => (span.pattern === automatic.logged ? { ...span, members: [span.member] } : []));
+  if (automatic !== undefined && !isEnabled(automatic, run.plan)) return [];
   if (shownBy !== undefined && shownBy !== "calls") return shownSpans(shownBy, run.events);
   if (fault !== undefined) {
     const injections = injectionsOf(fault, run).filter(({ planned }) => activity.isIn?.(planned.fault) ?? true);
@@ -85,7 +85,7 @@ function spansOf({ activity, fault, workload, own }: Source, run: RunRecords): r
   return isServed && (activity.isIn?.(settingsOf(run.plan, workload)) ?? true) ? loadSpans(run.events) : [];
 }
 
-function isSetOff({ flags = {}, env = {} }: OwnActivity, plan: Plan): boolean {
+function isEnabled({ flags = {}, env = {} }: OwnActivity, plan: Plan): boolean {
   const hasFlags = Object.entries(flags).every(([name, value]) => plan.flags?.[name] === value);
   return hasFlags && Object.entries(env).every(([name, value]) => plan.env?.[name] === value);
 }

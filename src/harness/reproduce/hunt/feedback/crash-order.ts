@@ -52,11 +52,11 @@ function isRedundant(site: string, powerLoss: boolean): boolean {
 }
 
 /**
- * Shares ordered crashes out among at most `count` injections. An injection acts at whichever of its sites is visited
+ * Distributes ordered crashes among at most `count` injections. An injection acts at whichever of its sites is visited
  * first, so a frequent site of low priority would always win if it were among them. After `misses` plans without a
  * new crash, the later ones get their turn, since the first may be out of reach.
  */
-export function shareCrashes(ordered: readonly Crash[], count: number, misses: number): readonly CrashChoice[] {
+export function distributeCrashes(ordered: readonly Crash[], count: number, misses: number): readonly CrashChoice[] {
   const skipped = (misses * count) % Math.max(1, ordered.length);
   const crashes = [...ordered.slice(skipped), ...ordered.slice(0, skipped)];
   const firsts = crashes.slice(0, count);

@@ -1,6 +1,6 @@
 /**
- * What hunts have found, and with which ingredients of a plan. Plans whose ingredients keep causing a known failure are
- * drawn less often. The file of `hunt --findings` carries this from one hunt to the next.
+ * The feedback from a hunt's runs: their coverage, their failures, and the features of the plans that failed. Plans
+ * whose features keep causing a known failure run less often. `hunt --findings` carries this to the next hunt.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -19,7 +19,8 @@ import { RunError } from "../../../run/error.ts";
 import { redact } from "../../../secrets/known.ts";
 import { disturbances } from "../../trials/coverage.ts";
 import { problemKey, type TrialProblem } from "../../trials/problems.ts";
-import { type Pair, pairKey, type RunPairs } from "../generate/directed/pairs.ts";
+import { type Pair, pairKey } from "../generate/directed/pairs.ts";
+import type { RunPairs } from "./pair-coverage.ts";
 import type { Surveys } from "./site-surveys.ts";
 import {
   afterRun,
@@ -30,16 +31,16 @@ import {
   sweepProgress,
 } from "./site-sweep.ts";
 
-/** A plan is run with at least this probability, since a frequent bug's ingredients may also cause a rare one. */
-const KEPT_MIN = 0.1;
+/** A plan is run with at least this probability, since a frequent bug's features may also cause a rare one. */
+const ACCEPTANCE_MIN = 0.1;
 /** The oldest failures beyond this number are forgotten. */
 const FAILURES_MAX = 1000;
 /** The oldest pairs beyond this number are forgotten. */
 const PAIRS_MAX = 10_000;
-/** How often a pair that has met is drawn, relative to one that no plan has had. */
-const MET_WEIGHT = 0.05;
+/** How often a covered pair is drawn, relative to one that no plan has had. */
+const COVERED_WEIGHT = 0.05;
 
-/** A number of runs, and how many of them had each ingredient. */
+/** A number of runs, and how many of them had each feature. The file calls features "ingredients". */
 interface Counts {
   readonly runs: number;
   readonly ingredients: Readonly<Record<string, number>>;
@@ -58,7 +59,7 @@ export interface StoredFindings extends Counts {
   readonly lockSites?: SiteRecord | undefined;
   /** Which activities reach them. Absent up to 0.4.0, and for a build without sites. */
   readonly surveys?: Surveys | undefined;
-  /** By `pairKey`: the number of plans that aimed at a pair, and of runs in which it met. Absent up to 0.4.0. */
+  /** By `pairKey`: the number of plans with a pair as their goal, and of runs that covered it. Absent up to 0.4.0. */
   readonly pairs?: Readonly<Record<string, { readonly tried: number; readonly met: number }>> | undefined;
 }
 
@@ -131,7 +132,7 @@ function hasOutageByFormerName({ failures, causes = [] }: StoredFindings, { caus
   return symptoms.some((symptom) => recorded.some((stuck) => stuck === stuckOf(symptom)));
 }
 
-export class HuntMemory {
+export class HuntFeedback {
   readonly #registry: Pick<Registry, "faults" | "workloads">;
   readonly #earlier: StoredFindings;
   readonly #undiagnosed: readonly string[];
@@ -172,14 +173,14 @@ export class HuntMemory {
     if (pairs.size > 0) this.#now = { ...this.#now, pairs: Object.fromEntries([...pairs].slice(-PAIRS_MAX)) };
   }
 
-  hasMet(pair: Pair): boolean {
+  isCovered(pair: Pair): boolean {
     return (this.#now.pairs?.[pairKey(pair)]?.met ?? 0) > 0;
   }
 
-  /** 1 for a pair that no plan has had. It falls with each attempt, since the pair may be unable to meet. */
+  /** 1 for a pair that no plan has had. It falls with each attempt, since the pair may be unreachable. */
   weightOf(pair: Pair): number {
     const tried = this.#now.pairs?.[pairKey(pair)]?.tried ?? 0;
-    return (this.hasMet(pair) ? MET_WEIGHT : 1) / (1 + tried);
+    return (this.isCovered(pair) ? COVERED_WEIGHT : 1) / (1 + tried);
   }
 
   /** Whether no earlier hunt had this failure or doubt. */
@@ -201,10 +202,10 @@ export class HuntMemory {
   }
 
   add(plan: Plan, found: readonly TrialProblem[]): void {
-    const own = this.#ingredientsOf(plan);
+    const features = this.#featuresOf(plan);
     const counted = ({ runs, ingredients }: Counts = NO_RUNS): Counts => ({
       runs: runs + 1,
-      ingredients: { ...ingredients, ...Object.fromEntries(own.map((one) => [one, (ingredients[one] ?? 0) + 1])) },
+      ingredients: { ...ingredients, ...Object.fromEntries(features.map((one) => [one, (ingredients[one] ?? 0) + 1])) },
     });
     const failures = { ...this.#now.failures };
     for (const key of found.map(problemKey)) failures[key] = counted(failures[key]);
@@ -213,26 +214,26 @@ export class HuntMemory {
   }
 
   /** The probability of running this plan rather than another. It falls as a known failure gets likelier. */
-  chanceOf(plan: Plan): number {
-    const own = this.#ingredientsOf(plan);
+  acceptanceOf(plan: Plan): number {
+    const features = this.#featuresOf(plan);
     let risk = 0;
     for (const failed of Object.values(this.#now.failures)) {
       const top = Math.max(0, ...Object.keys(failed.ingredients).map((one) => this.#effectOf(one, failed)));
-      // The ingredients that matter much less than the failure's main one are taken for bystanders.
-      const blamed = own.map((one) => this.#effectOf(one, failed)).filter((effect) => effect >= top * 0.75);
+      // Features with a much weaker effect than the failure's main one are treated as noise.
+      const blamed = features.map((one) => this.#effectOf(one, failed)).filter((effect) => effect >= top * 0.75);
       risk = Math.max(risk, ...blamed);
     }
-    return Math.max(KEPT_MIN, 1 / (1 + 10 * risk));
+    return Math.max(ACCEPTANCE_MIN, 1 / (1 + 10 * risk));
   }
 
-  /** How much more often runs with this ingredient had the failure than runs without. Few runs count for less. */
-  #effectOf(ingredient: string, failed: Counts): number {
+  /** How much more often runs with this feature had the failure than runs without. Few runs count for less. */
+  #effectOf(feature: string, failed: Counts): number {
     const { runs, ingredients } = this.#now;
-    const [having, failedHaving] = [ingredients[ingredient] ?? 0, failed.ingredients[ingredient] ?? 0];
+    const [having, failedHaving] = [ingredients[feature] ?? 0, failed.ingredients[feature] ?? 0];
     return failedHaving / (having + 3) - (failed.runs - failedHaving) / (runs - having + 1);
   }
 
-  #ingredientsOf(plan: Plan): readonly string[] {
+  #featuresOf(plan: Plan): readonly string[] {
     const { phases, clients } = plan;
     const { watchFrom = "next", progressEveryMs = null, users = 0 } = clients;
     const all = [

@@ -4,7 +4,7 @@ import { logTimes } from "../../../diagnosis/timeline.ts";
 import { readLogEnd } from "../../../host/managed-process.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { logOf, readSamples } from "../../../stored/run-files.ts";
-import type { Ground } from "../generate/search-space.ts";
+import type { SearchSpace } from "../generate/search-space.ts";
 
 /** The work is taken to last for this long before the line that reports it. */
 const WORK_NS = 0.1e9;
@@ -18,7 +18,7 @@ export interface LoggedSpan {
 }
 
 /** Reads the end of each log in a run's folder. */
-export function loggedIn(folder: string, events: readonly RunEvent[], { builds }: Ground): readonly LoggedSpan[] {
+export function loggedIn(folder: string, events: readonly RunEvent[], { builds }: SearchSpace): readonly LoggedSpan[] {
   const patterns = (builds.initial.variations?.activities ?? []).flatMap(({ logged }) => logged ?? []);
   if (patterns.length === 0) return [];
   const startedAtMs = Date.parse(readSamples(folder).startedAt);

@@ -4,49 +4,49 @@ import { namedPrng } from "../../../../base/named-prng.ts";
 import type { Prng } from "../../../../base/prng.ts";
 import type { Plan } from "../../../model/plan.ts";
 import { type Pair, possiblePairs } from "../generate/directed/pairs.ts";
-import { type Aim, aimOf, SWARM } from "../generate/goal.ts";
+import { type Goal, goalOf, SWARM } from "../generate/goal.ts";
 import { randomPlan } from "../generate/random-plan.ts";
-import type { Ground } from "../generate/search-space.ts";
-import type { HuntMemory } from "./findings.ts";
-import { surveyedFirst, sweepAim, sweptFaults } from "./site-sweep.ts";
+import type { SearchSpace } from "../generate/search-space.ts";
+import type { HuntFeedback } from "./findings.ts";
+import { surveyedFirst, sweepGoal, sweptFaults } from "./site-sweep.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
 const REDRAWS_MAX = 10;
-/** Further redraws are swarm plans, since every plan with the aim may have the ingredient of a known failure. */
-const AIMED_REDRAWS_MAX = 5;
+/** Further redraws are swarm plans, since every plan with the goal may have the features of a known failure. */
+const DIRECTED_REDRAWS_MAX = 5;
 
 export interface NextPlan {
   readonly plan: Plan;
   /** If that turned out to be impossible, `plan` is a swarm plan. */
-  readonly aim: Aim;
-  /** The pair that was aimed at. It counts as tried even if no plan arranges it, or it would crowd out the others. */
+  readonly goal: Goal;
+  /** The pair that was the goal. It counts as tried even if no plan arranges it, or it would crowd out the others. */
   readonly pair?: Pair | undefined;
 }
 
 /**
- * The seed's own plan, or another if that is likely to fail in a known way, has a pair that has been seen, or gives
- * way to the sweep of the file sites. It is aimed at untried sites.
+ * The seed's own plan, unless feedback replaces it: because it is likely to repeat a known failure, its pair is
+ * covered, or the sweep of the file sites takes its turn. Its faults at sites are steered to untried ones.
  */
-export function nextPlan(seed: number, ground: Ground, findings: HuntMemory): NextPlan {
+export function nextPlan(seed: number, space: SearchSpace, feedback: HuntFeedback): NextPlan {
   const prng = namedPrng(seed, "redraw");
-  const own = aimOf(seed, ground);
-  // No other plan checks availability, so these few do not give way.
-  const swept = own.kind === "availability" ? null : sweepAim(findings.stored, ground, prng);
-  let aim = swept ?? preferredAim(own, ground, findings, prng);
-  const pair = aim.kind === "pair" ? aim : undefined;
-  let plan = randomPlan(seed, aim === own ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, ground, aim);
-  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= findings.chanceOf(plan); redraws++) {
-    if (redraws === AIMED_REDRAWS_MAX) aim = SWARM;
-    plan = randomPlan(seed, `redrawn-${seed}`, ground, aim, prng.fork());
+  const seeded = goalOf(seed, space);
+  // No other plan checks availability, so the sweep replaces none of these few.
+  const swept = seeded.kind === "availability" ? null : sweepGoal(feedback.stored, space, prng);
+  let goal = swept ?? preferredGoal(seeded, space, feedback, prng);
+  const pair = goal.kind === "pair" ? goal : undefined;
+  let plan = randomPlan(seed, goal === seeded ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, space, goal);
+  for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= feedback.acceptanceOf(plan); redraws++) {
+    if (redraws === DIRECTED_REDRAWS_MAX) goal = SWARM;
+    plan = randomPlan(seed, `redrawn-${seed}`, space, goal, prng.fork());
   }
-  const faults = sweptFaults(plan, findings.stored, ground, prng);
-  return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, aim, pair };
+  const faults = sweptFaults(plan, feedback.stored, space, prng);
+  return { plan: faults === null ? plan : { ...plan, name: `swept-${seed}`, faults }, goal, pair };
 }
 
-function preferredAim(own: Aim, ground: Ground, findings: HuntMemory, prng: Prng): Aim {
-  if (own.kind === "crash") return surveyedFirst(own, findings.stored, ground);
-  if (own.kind !== "pair" || prng.float() < findings.weightOf(own)) return own;
-  const ranked = possiblePairs(ground).map((pair) => ({ pair, rank: prng.exponential(1 / findings.weightOf(pair)) }));
+function preferredGoal(seeded: Goal, space: SearchSpace, feedback: HuntFeedback, prng: Prng): Goal {
+  if (seeded.kind === "crash") return surveyedFirst(seeded, feedback.stored, space);
+  if (seeded.kind !== "pair" || prng.float() < feedback.weightOf(seeded)) return seeded;
+  const ranked = possiblePairs(space).map((pair) => ({ pair, rank: prng.exponential(1 / feedback.weightOf(pair)) }));
   return { kind: "pair", ...ranked.reduce((best, other) => (other.rank < best.rank ? other : best)).pair };
 }

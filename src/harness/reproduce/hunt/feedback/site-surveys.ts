@@ -1,5 +1,5 @@
 /**
- * Learns which activity reaches which site of an instrumented build. In a survey, a member records the sites that it
+ * The coverage map of each activity on an instrumented build. In a survey, a member records the sites that it
  * visits during one activity. Those of the load and of timers are among them, so only many surveys tell them apart.
  */
 import { sum } from "../../../../base/sum.ts";
@@ -45,15 +45,15 @@ export function withSurvey(
 }
 
 /**
- * How surely the activity reaches the site, from 0 to 1. The latest survey counts as much as all earlier ones, because
- * a site's name has line numbers, which change with the build.
+ * How reliably the activity reaches the site, from 0 to 1. The latest survey counts as much as all earlier ones,
+ * because a site's name has line numbers, which change with the build.
  */
 export function reachOf({ sites }: Surveys, site: string, activity: string): number {
   return sites[site]?.[activity] ?? 0;
 }
 
-/** How much more surely this activity reaches the site than the others do. At most 0 for a site that all reach. */
-export function typicalityOf(surveys: Surveys, site: string, activity: string): number {
+/** How much more reliably this activity reaches the site than the others do. At most 0 for a site that all reach. */
+export function specificityOf(surveys: Surveys, site: string, activity: string): number {
   const others = Object.entries(surveys.activities).filter(([name, counts]) => name !== activity && counts.surveys > 0);
   const elsewhere = sum(others.map(([name]) => reachOf(surveys, site, name))) / (others.length || 1);
   return reachOf(surveys, site, activity) - elsewhere;

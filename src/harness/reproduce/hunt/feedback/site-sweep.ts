@@ -15,19 +15,19 @@ import { isFileSite } from "../../../faults/members/instrumented.ts";
 import { type RunEvent, wasCutShort } from "../../../model/events.ts";
 import type { Fault, Plan, PlannedFault } from "../../../model/plan.ts";
 import type { Registry } from "../../../registry.ts";
-import { activitiesOf, repertoireOf } from "../generate/directed/activities.ts";
-import type { CrashAim } from "../generate/directed/crash-scenario.ts";
+import { activitiesOf, supportedFeatures } from "../generate/directed/activities.ts";
+import type { CrashGoal } from "../generate/directed/crash-scenario.ts";
 import { activityOf } from "../generate/directed/scenario.ts";
-import type { Aim } from "../generate/goal.ts";
-import type { Ground } from "../generate/search-space.ts";
-import { type Crash, orderedCrashes, shareCrashes } from "./crash-order.ts";
-import { NO_SURVEYS, reachOf, type Survey, type Surveys, typicalityOf, withSurvey } from "./site-surveys.ts";
+import type { Goal } from "../generate/goal.ts";
+import type { SearchSpace } from "../generate/search-space.ts";
+import { type Crash, distributeCrashes, orderedCrashes } from "./crash-order.ts";
+import { NO_SURVEYS, reachOf, type Survey, type Surveys, specificityOf, withSurvey } from "./site-surveys.ts";
 
 /** The most characters in the names that one injection waits for, since the size of a plan's file is limited. */
 const PREFERRED_MAX_LENGTH = 5000;
-/** How many of an activity's most typical sites an injection waits for. */
-const TYPICAL_MAX = 6;
-/** The most plans that the file sites take. These are long, so that is about half of the time. */
+/** How many of an activity's most specific sites an injection waits for. */
+const SPECIFIC_MAX = 6;
+/** The largest share of plans for the sweep of the file sites. These are long, so they take about half of the time. */
 const FILE_SHARE = 0.3;
 /** With fewer crashes left than this, the share falls in proportion. An activity without a survey counts as many. */
 const FULL_SHARE_CRASHES = 10;
@@ -55,7 +55,7 @@ export interface RunSites {
   readonly survey?: Survey | undefined;
 }
 
-/** How far one kind of fault has come through the lock sites, or through the file sites. */
+/** The coverage of the lock sites, or of the file sites, by one kind of fault. */
 export interface SweepProgress {
   readonly kind: string;
   readonly tried: number;
@@ -63,9 +63,9 @@ export interface SweepProgress {
 }
 
 export function sitesOfRun(
-  { plan, aim }: { readonly plan: Pick<Plan, "faults" | "phases">; readonly aim: Aim },
+  { plan, goal }: { readonly plan: Pick<Plan, "faults" | "phases">; readonly goal: Goal },
   events: readonly RunEvent[],
-  ground: Ground,
+  space: SearchSpace,
 ): RunSites {
   let acted: SiteRecord = {};
   let crashed: SiteRecord = {};
@@ -73,23 +73,23 @@ export function sitesOfRun(
   for (const event of events) {
     if (event.kind !== "lock-sites") continue;
     const planned = plan.faults.find(({ name }) => name === event.fault);
-    const kind = ground.registry.faults.find(({ name }) => name === planned?.fault.kind);
+    const kind = space.registry.faults.find(({ name }) => name === planned?.fault.kind);
     const record = (kinds: readonly string[]): SiteRecord =>
       Object.fromEntries(event.sites.map((site) => [site, kinds]));
     if (planned === undefined || kind === undefined) {
       acted = mergeSites(acted, record([]));
       continue;
     }
-    const isAimed = activityOf(planned, ground) !== null;
+    const isDirected = activityOf(planned, space) !== null;
     const isFileCrash = kind.ranges?.crashes === true && event.sites.every(isFileSite);
     const tried = record([recordedKind(planned.fault)]);
     acted = mergeSites(acted, isFileCrash ? record([]) : tried);
     const isTested = hasChangedAfter(planned, plan, events) || hasFailedToRestart(planned, event.atNs, events);
-    if (isFileCrash && isAimed && isTested) crashed = mergeSites(crashed, tried);
-    if (isAimed && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
+    if (isFileCrash && isDirected && isTested) crashed = mergeSites(crashed, tried);
+    if (isDirected && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
   }
-  if (aim.kind !== "crash" || aim.crashesAtSites === undefined) return { acted, crashed };
-  return { acted, crashed, survey: { activity: aim.activity, sites: [...surveyed] } };
+  if (goal.kind !== "crash" || goal.crashesAtSites === undefined) return { acted, crashed };
+  return { acted, crashed, survey: { activity: goal.activity, sites: [...surveyed] } };
 }
 
 /** Whether the run reached its end, and the faults that change the data in the phase after this crash took effect. */
@@ -98,14 +98,14 @@ function hasChangedAfter(
   plan: Pick<Plan, "faults" | "phases">,
   events: readonly RunEvent[],
 ): boolean {
-  // A trial ends before its final checks if a member crashes of its own accord.
+  // A trial ends before its final checks if a member crashes unexpectedly.
   if (wasCutShort(events) || events.some((event) => event.kind === "member-exited" && event.crashed)) return false;
   const next = plan.phases[plan.phases.findIndex(({ name }) => name === crash.phase) + 1];
   const changes = plan.faults.flatMap(({ name, phase }) => (phase === next?.name ? name : []));
   return !events.some((event) => event.kind === "fault-unproven" && changes.includes(event.fault));
 }
 
-/** Whether the member crashed of its own accord before the next phase. The site has then shown its damage. */
+/** Whether the member crashed unexpectedly before the next phase. The site has then shown its damage. */
 function hasFailedToRestart({ name }: PlannedFault, stoppedNs: number, events: readonly RunEvent[]): boolean {
   const members = events.flatMap((one) => (one.kind === "fault-injected" && one.fault === name ? one.members : []));
   const next = events
@@ -118,8 +118,10 @@ function recordedKind(fault: Fault): string {
   return fault.kind === KILL_AT_LOCK.name && fault["powerLoss"] === true ? WITH_POWER_LOSS : fault.kind;
 }
 
-function hasSites(ground: Ground): boolean {
-  return ground.start.apps === undefined && repertoireOf(ground).crashes.some(({ name }) => name === KILL_AT_LOCK.name);
+function hasSites(space: SearchSpace): boolean {
+  return (
+    space.template.apps === undefined && supportedFeatures(space).crashes.some(({ name }) => name === KILL_AT_LOCK.name)
+  );
 }
 
 /** The fields of the sweep that the run changes. */
@@ -182,32 +184,32 @@ function untriedBy(kind: string, names: readonly string[], sites: SiteRecord): r
   return names.filter((site) => !sites[site]?.includes(kind));
 }
 
-function crashesLeft(sweep: Sweep, activity: string, ground: Ground): readonly Crash[] {
+function crashesLeft(sweep: Sweep, activity: string, space: SearchSpace): readonly Crash[] {
   const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
   // Among equals the latest come first, since the others may be those of another build.
   const sites = Object.keys(lockSites).filter(isFileSite).reverse();
-  const canLosePower = repertoireOf(ground).crashes.some(({ name }) => name === POWER_LOSS.name);
+  const canLosePower = supportedFeatures(space).crashes.some(({ name }) => name === POWER_LOSS.name);
   return orderedCrashes(sites, surveys, activity)
     .filter(({ powerLoss }) => canLosePower || !powerLoss)
     .filter(({ site, powerLoss }) => !lockSites[site]?.includes(powerLoss ? WITH_POWER_LOSS : KILL_AT_LOCK.name));
 }
 
 /**
- * The aim of a plan that the file sites take, or null. The number of the remaining crashes decides whether they take
- * it, and their priorities decide for which activity.
+ * The goal with which the sweep replaces that of a seed, or null. The number of untried crashes decides whether it
+ * does, and their priorities decide for which activity.
  */
-export function sweepAim(sweep: Sweep, ground: Ground, prng: Prng): CrashAim | null {
-  if (!hasSites(ground)) return null;
+export function sweepGoal(sweep: Sweep, space: SearchSpace, prng: Prng): CrashGoal | null {
+  if (!hasSites(space)) return null;
   const { surveys = NO_SURVEYS } = sweep;
-  const candidates = activitiesOf(ground).map((activity) => {
+  const candidates = activitiesOf(space).map((activity) => {
     const { surveys: count = 0, misses = 0 } = surveys.activities[activity] ?? {};
-    const crashes = crashesLeft(sweep, activity, ground);
+    const crashes = crashesLeft(sweep, activity, space);
     const likely = sum(crashes.map(({ site }) => reachOf(surveys, site, activity)));
     const priority = count === 0 ? SURVEY_PRIORITY : sum(crashes.map((crash) => crash.priority));
     // Some sites are seen once, by chance, and no plan reaches them again.
     const confidence = 1 / 4 ** misses;
     return {
-      aim: { kind: "crash", activity, crashesAtSites: Math.max(1, Math.ceil(likely)) } as const,
+      goal: { kind: "crash", activity, crashesAtSites: Math.max(1, Math.ceil(likely)) } as const,
       left: (count === 0 ? FULL_SHARE_CRASHES : likely) * confidence,
       weight: priority * confidence,
     };
@@ -215,28 +217,28 @@ export function sweepAim(sweep: Sweep, ground: Ground, prng: Prng): CrashAim | n
   const left = sum(candidates.map((candidate) => candidate.left));
   if (prng.float() >= FILE_SHARE * Math.min(1, left / FULL_SHARE_CRASHES)) return null;
   let position = prng.float() * sum(candidates.map(({ weight }) => weight));
-  for (const { aim, weight } of candidates) {
+  for (const { goal, weight } of candidates) {
     position -= weight;
-    if (position < 0) return aim;
+    if (position < 0) return goal;
   }
   return null;
 }
 
-/** `aim`, or the sweep's first plan for its activity, without which a crash knows no site to wait for. */
-export function surveyedFirst(aim: CrashAim, { surveys = NO_SURVEYS }: Sweep, ground: Ground): CrashAim {
-  return hasSites(ground) && !Object.hasOwn(surveys.activities, aim.activity) ? { ...aim, crashesAtSites: 1 } : aim;
+/** `goal`, or the sweep's first plan for its activity, without which a crash knows no site to wait for. */
+export function surveyedFirst(goal: CrashGoal, { surveys = NO_SURVEYS }: Sweep, space: SearchSpace): CrashGoal {
+  return hasSites(space) && !Object.hasOwn(surveys.activities, goal.activity) ? { ...goal, crashesAtSites: 1 } : goal;
 }
 
-/** The plan's faults, with sites shared out among the injections of each kind that sweeps. Null if none got any. */
+/** The plan's faults, with sites distributed among the injections of each kind that sweeps. Null if none got any. */
 export function sweptFaults(
   { faults }: Pick<Plan, "faults">,
   sweep: Sweep,
-  ground: Ground,
+  space: SearchSpace,
   prng: Prng,
 ): Plan["faults"] | null {
   const { lockSites = {} } = sweep;
   const added = new Map<PlannedFault, object>();
-  for (const { name: kind, ranges } of ground.registry.faults) {
+  for (const { name: kind, ranges } of space.registry.faults) {
     if (ranges?.sweep === undefined) continue;
     const ofKind = faults.filter(({ fault }) => fault.kind === kind);
     const steer = (alike: readonly PlannedFault[], sites: readonly string[], settings: object = {}): void => {
@@ -245,7 +247,7 @@ export function sweptFaults(
         if (share.length > 0) added.set(planned, { ...ranges.sweep?.(share), ...settings });
       }
     };
-    for (const [activity, alike] of groupBy(ofKind, (planned) => activityOf(planned, ground))) {
+    for (const [activity, alike] of groupBy(ofKind, (planned) => activityOf(planned, space))) {
       if (activity === null) {
         const untried = shuffled(untriedBy(kind, Object.keys(lockSites).sort(), lockSites), prng);
         // The long names of file sites get the room that is left. Only a crash scenario can try a crash at one.
@@ -253,10 +255,10 @@ export function sweptFaults(
         steer(alike, [...untried.filter((site) => !isFileSite(site)), ...files]);
         continue;
       }
-      steer(alike, typicalSites(sweep, activity, kind, prng).slice(0, TYPICAL_MAX * alike.length));
+      steer(alike, specificSites(sweep, activity, kind, prng).slice(0, SPECIFIC_MAX * alike.length));
       if (kind !== KILL_AT_LOCK.name) continue;
       const { misses = 0 } = sweep.surveys?.activities[activity] ?? {};
-      const choices = shareCrashes(crashesLeft(sweep, activity, ground), alike.length, misses);
+      const choices = distributeCrashes(crashesLeft(sweep, activity, space), alike.length, misses);
       for (const [turn, { sites, powerLoss }] of choices.entries())
         steer(alike.slice(turn, turn + 1), sites, powerLoss ? { powerLoss } : {});
     }
@@ -276,11 +278,14 @@ function firstThatFit(sites: readonly string[]): readonly string[] {
   return fitting;
 }
 
-/** The sites that set the activity apart, most typical first. One that the kind has tried counts half. */
-function typicalSites(sweep: Sweep, activity: string, kind: string, prng: Prng): readonly string[] {
+/** The sites that set the activity apart, most specific first. One that the kind has tried counts half. */
+function specificSites(sweep: Sweep, activity: string, kind: string, prng: Prng): readonly string[] {
   const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
   return shuffled(Object.keys(surveys.sites), prng)
-    .map((site) => ({ site, score: typicalityOf(surveys, site, activity) / (lockSites[site]?.includes(kind) ? 2 : 1) }))
+    .map((site) => ({
+      site,
+      score: specificityOf(surveys, site, activity) / (lockSites[site]?.includes(kind) ? 2 : 1),
+    }))
     .filter(({ score }) => score > 0)
     .sort((a, b) => b.score - a.score)
     .map(({ site }) => site);

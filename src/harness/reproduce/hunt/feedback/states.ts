@@ -1,4 +1,4 @@
-/** Names the states that a run reached, which show how much ground a hunt has covered. */
+/** Names the states that a run reached, a measure of a hunt's coverage that is only reported. */
 import { FAILPOINT } from "../../../faults/kinds/failpoint.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { type Fault, LEADER_CHANGE, type Plan, SNAPSHOT } from "../../../model/plan.ts";

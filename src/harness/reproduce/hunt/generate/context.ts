@@ -1,4 +1,4 @@
-/** What every way of drawing a plan shares: the seeded choices, and the tests of whether a result is possible. */
+/** What all generators share: their seeded choices, and the validation of what they generate. */
 
 import type { Prng } from "../../../../base/prng.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
@@ -13,49 +13,52 @@ import { Draw } from "../../../plan/ranges.ts";
 import { formatTarget } from "../../../plan/target.ts";
 import type { KnownIssue } from "../../../policy/known-issues.ts";
 import { whyImpossible } from "../../../run/launch/possible.ts";
-import { FAULT_PHASE, type Ground, type Written } from "./search-space.ts";
+import { FAULT_PHASE, type PlanFragment, type SearchSpace } from "./search-space.ts";
 
 /** The share of plans that may use the trigger of a known bug, which could otherwise hide the unknown ones. */
 const KNOWN_TRIGGER_SHARE = 0.25;
 /** Long enough for a member to reconnect, to receive a snapshot, and to apply the writes after it. */
 export const CATCH_UP_MS = 2500;
 
-/** The plan that is being drawn. */
-export interface Drawing {
+/** The input of a generator for one plan. */
+export interface GeneratorContext {
   readonly seed: number;
   readonly name: string;
-  readonly ground: Ground;
+  readonly space: SearchSpace;
   readonly prng: Prng;
-  /** The triggers of known bugs that it leaves out. */
+  /** The triggers of known bugs that the plan leaves out. */
   readonly avoided: readonly KnownIssue[];
 }
 
-export function drawAvoided({ avoided, rare }: Ground, prng: Prng): readonly KnownIssue[] {
+export function drawAvoided({ avoided, rare }: SearchSpace, prng: Prng): readonly KnownIssue[] {
   return [...avoided, ...rare.filter(() => prng.float() >= KNOWN_TRIGGER_SHARE)];
 }
 
-/** Returns the choices for a plan so far, and for the members that a fault can choose from. */
-export function drawsOf(
-  { ground, prng, avoided }: Pick<Drawing, "ground" | "prng" | "avoided">,
+/** Returns a function that makes the `Draw` for a partial plan, and the number of members that a fault chooses from. */
+export function drawFactory(
+  { space, prng, avoided }: Pick<GeneratorContext, "space" | "prng" | "avoided">,
   scale: number,
-  isModest = false,
+  isLightLoad = false,
 ): (plan: Plan, members?: number) => Draw {
-  const { avoided: excluded, traffic } = ground;
+  const { avoided: excluded, traffic } = space;
   return (plan, members = plan.members) =>
-    new Draw(prng, { plan, members, scale, avoided, excluded, traffic, isModest });
+    new Draw(prng, { plan, members, scale, avoided, excluded, traffic, isLightLoad });
 }
 
-/** Parses a drawn plan. Throws `PlanError`. */
-export function readDrawn(written: Written, { seed, name, ground: { registry, target } }: Drawing): Plan {
+/** Validates a generated plan with the parser of users' plans. Throws `PlanError`. */
+export function parseGenerated(
+  written: PlanFragment,
+  { seed, name, space: { registry, target } }: GeneratorContext,
+): Plan {
   const retarget = (): string => formatTarget(target, registry.targets);
   return { ...parsePlan(JSON.stringify(written), name, () => seed, registry, { retarget }), target };
 }
 
 /** Sections such as `clients` and `flags` are merged, setting by setting. */
-export function overridden(drawn: Written, kept: Written): Written {
-  const merged = Object.entries(kept).map(([key, value]) => {
-    const own = drawn[key];
-    return [key, typeof own === "object" ? { ...own, ...(value as object) } : value];
+export function withOverrides(drawn: PlanFragment, overrides: PlanFragment): PlanFragment {
+  const merged = Object.entries(overrides).map(([key, override]) => {
+    const value = drawn[key];
+    return [key, typeof value === "object" ? { ...value, ...(override as object) } : override];
   });
   return { ...drawn, ...Object.fromEntries(merged) };
 }
@@ -66,14 +69,14 @@ export function drawSettings(kind: FaultKind | WorkloadKind, draw: Draw, prng: P
 }
 
 /** A fault in plan-file syntax without its schedule, and its parsed settings. */
-export interface Drawn {
-  readonly entry: Written;
+export interface AcceptedFault {
+  readonly entry: PlanFragment;
   readonly settings: unknown;
 }
 
 /** Where a fault is to be injected. */
-export interface FaultSurroundings {
-  readonly ground: Ground;
+export interface FaultEnvironment {
+  readonly space: SearchSpace;
   /** The plan without faults. */
   readonly plan: Plan;
   /** The target's build, and the one that `upgrade` leads to. */
@@ -85,8 +88,8 @@ export function acceptedFault(
   kind: FaultKind,
   written: object,
   role: Role | undefined,
-  { ground, plan, found }: FaultSurroundings,
-): Drawn | null {
+  { space, plan, found }: FaultEnvironment,
+): AcceptedFault | null {
   const { success, data: settings } = kind.settings.safeParse(written);
   if (!success) return null;
   const members = role?.count ?? plan.members;
@@ -97,7 +100,7 @@ export function acceptedFault(
     fewestMembers(kind, settings, role) > members ||
     (members < 3 && Object.values(written).includes("minority")) ||
     (kind.validate?.(settings, { ...plan, members }) ?? []).some(({ message }) => message !== NEEDS_TRIGGER) ||
-    whyImpossible({ plan: { ...plan, faults }, registry: ground.registry, found, withoutLoad: true }) !== null;
+    whyImpossible({ plan: { ...plan, faults }, registry: space.registry, found, withoutLoad: true }) !== null;
   return isRejected ? null : { entry: { [kind.name]: written, ...named }, settings };
 }
 

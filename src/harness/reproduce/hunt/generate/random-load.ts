@@ -9,7 +9,7 @@ import type { Draw } from "../../../plan/ranges.ts";
 import { CONNECTIONS_MAX } from "../../../plan/schema.ts";
 import { CLIENT_REQUIREMENTS } from "../../../run/launch/requirements.ts";
 import { drawSettings } from "./context.ts";
-import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "./search-space.ts";
+import { FAULT_PHASE, type PlanFragment, QUIET_PHASE, type SearchSpace } from "./search-space.ts";
 
 /** The share of plans that have a workload of weight 1. */
 const WORKLOAD_SHARE = 0.2;
@@ -33,7 +33,7 @@ export function randomLoad(
   draw: Draw,
   cancelDraw: Draw,
   phaseMs: number,
-): Written & { readonly phases: readonly Written[] } {
+): PlanFragment & { readonly phases: readonly PlanFragment[] } {
   const { members, plan } = draw;
   const ratePerSecond = draw.scaled(3, 1500);
   const count = draw.scaled(1, 300);
@@ -54,7 +54,7 @@ export function randomLoad(
   };
 }
 
-export function quietPhase(mix: Mix): Written {
+export function quietPhase(mix: Mix): PlanFragment {
   return { name: QUIET_PHASE, open: { ratePerSecond: 1, arrivals: "even" }, duration: "900ms", mix };
 }
 
@@ -64,7 +64,7 @@ export function randomBytes(draw: Draw, ratePerSecond: number, keys: number): nu
   return Math.floor(Math.min(bytesMax, draw.chance(0.35) ? draw.integer(4000, 500_000) : draw.integer(16, 4000)));
 }
 
-export function randomKeys(draw: Draw, count: number, bytes: number): Written {
+export function randomKeys(draw: Draw, count: number, bytes: number): PlanFragment {
   return {
     // Stores for Kubernetes list only below a leading slash.
     prefix: traitsOf(draw.plan.target).profile === "etcd" ? "hunt/" : "/registry/hunt/",
@@ -74,7 +74,7 @@ export function randomKeys(draw: Draw, count: number, bytes: number): Written {
   };
 }
 
-export function randomClients(draw: Draw, cancelDraw: Draw, { ratePerSecond, count, bytes }: LoadSize): Written {
+export function randomClients(draw: Draw, cancelDraw: Draw, { ratePerSecond, count, bytes }: LoadSize): PlanFragment {
   const { target, apps } = draw.plan;
   // An application may not be able to log in.
   const mayLogIn = traitsOf(target).profile === "etcd" && !isFileTarget(target) && apps === undefined;
@@ -114,12 +114,12 @@ export function randomMix(draw: Draw): Mix {
 }
 
 /** A lighter load might have no request cancelled in time. */
-function randomCancel(draw: Draw, ratePerSecond: number): Written {
+function randomCancel(draw: Draw, ratePerSecond: number): PlanFragment {
   const cancel = { percent: draw.integer(5, CANCEL_PERCENT_MAX), within: draw.duration(2, 200) };
   return draw.sometimes({ cancel }, ratePerSecond >= 30 ? 0.3 : 0);
 }
 
-function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Written {
+function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): PlanFragment {
   const maySet = (key: keyof typeof CLIENT_REQUIREMENTS): boolean => offers(draw.plan.target, CLIENT_REQUIREMENTS[key]);
   const watchersPerMember = draw.pick([0, 1, 1, 1, 2, 2, 4]);
   if (watchersPerMember === 0 || !maySet("watchersPerMember")) return { watchersPerMember: 0 };
@@ -144,7 +144,7 @@ function randomWatchers(draw: Draw, keys: number, bytesPerSecond: number): Writt
   };
 }
 
-export function randomWorkloads(draw: Draw, { workloads }: Ground, prng: Prng): Written {
+export function randomWorkloads(draw: Draw, { workloads }: SearchSpace, prng: Prng): PlanFragment {
   const entries = workloads.flatMap((kind) => {
     const { ranges = {}, requires = [] } = kind;
     if (!draw.chance(WORKLOAD_SHARE * (ranges.weight ?? 1)) || !offers(draw.plan.target, requires)) return [];

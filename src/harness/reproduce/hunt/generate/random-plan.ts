@@ -1,4 +1,4 @@
-/** Generates the plans of `faultline hunt`. A plan that a kind or the target rejects is drawn again. */
+/** Generates the plans of a hunt by rejection sampling: one that a kind or the target rejects is drawn again. */
 
 import { namedPrng } from "../../../../base/named-prng.ts";
 import type { Prng } from "../../../../base/prng.ts";
@@ -6,51 +6,51 @@ import type { Plan } from "../../../model/plan.ts";
 import { PlanError } from "../../../plan/error.ts";
 import { PluginError } from "../../../plugins/error.ts";
 import { RunError } from "../../../run/error.ts";
-import { type Drawing, drawAvoided } from "./context.ts";
+import { drawAvoided, type GeneratorContext } from "./context.ts";
 import { availabilityScenario } from "./directed/availability-scenario.ts";
 import { crashScenario } from "./directed/crash-scenario.ts";
 import { pairScenario } from "./directed/pair-scenario.ts";
-import { type Aim, aimOf } from "./goal.ts";
-import type { Ground } from "./search-space.ts";
+import { type Goal, goalOf } from "./goal.ts";
+import type { SearchSpace } from "./search-space.ts";
 import { swarmPlan } from "./swarm/swarm-plan.ts";
 
-/** The maximum number of attempts to generate a valid plan for one aim. */
+/** The maximum number of attempts to generate a valid plan for one goal. */
 const ATTEMPTS_MAX = 50;
 
-/** The plan of this seed, or a swarm plan if the aim is impossible. Throws the last error if that is too. */
+/** The plan of this seed, or a swarm plan if the goal is impossible. Throws the last error if that is too. */
 export function randomPlan(
   seed: number,
   name: string,
-  ground: Ground,
-  aim: Aim = aimOf(seed, ground),
+  space: SearchSpace,
+  goal: Goal = goalOf(seed, space),
   prng: Prng = namedPrng(seed, "plan"),
 ): Plan {
-  const aimed = aim.kind === "swarm" ? null : aimedPlan(seed, name, ground, aim, prng);
-  return aimed ?? firstAccepted(() => swarmPlan({ seed, name, ground, prng, avoided: drawAvoided(ground, prng) }));
+  const directed = goal.kind === "swarm" ? null : directedPlan(seed, name, space, goal, prng);
+  return directed ?? firstAccepted(() => swarmPlan({ seed, name, space, prng, avoided: drawAvoided(space, prng) }));
 }
 
-/** Null if no plan with this aim is accepted. */
-export function aimedPlan(
+/** Null if no plan with this goal is accepted. */
+export function directedPlan(
   seed: number,
   name: string,
-  ground: Ground,
-  aim: Aim,
+  space: SearchSpace,
+  goal: Goal,
   prng: Prng = namedPrng(seed, "plan"),
 ): Plan | null {
-  // Drawn once, or the attempts would go on until they may use the trigger of a known bug that the aim needs.
-  const drawing = { seed, name, ground, prng, avoided: drawAvoided(ground, prng) };
+  // Drawn once, or the attempts would go on until they may use the trigger of a known bug that the goal needs.
+  const context = { seed, name, space, prng, avoided: drawAvoided(space, prng) };
   try {
-    return firstAccepted(() => planFor(aim, drawing));
+    return firstAccepted(() => planFor(goal, context));
   } catch (error) {
     if (isRejection(error)) return null;
     throw error;
   }
 }
 
-function planFor(aim: Aim, drawing: Drawing): Plan {
-  if (aim.kind === "crash") return crashScenario(drawing, aim);
-  if (aim.kind === "pair") return pairScenario(drawing, aim);
-  return aim.kind === "availability" ? availabilityScenario(drawing) : swarmPlan(drawing);
+function planFor(goal: Goal, context: GeneratorContext): Plan {
+  if (goal.kind === "crash") return crashScenario(context, goal);
+  if (goal.kind === "pair") return pairScenario(context, goal);
+  return goal.kind === "availability" ? availabilityScenario(context) : swarmPlan(context);
 }
 
 function firstAccepted(generate: () => Plan): Plan {

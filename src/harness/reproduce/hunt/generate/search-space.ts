@@ -1,4 +1,4 @@
-/** What the random plans of one hunt have in common: the target, the user's plan, and the kinds to draw from. */
+/** The search space from which a hunt generates its plans: the target, the user's plan, and the kinds to draw from. */
 import { parse } from "yaml";
 import { Prng } from "../../../../base/prng.ts";
 import type { ClusterBuilds } from "../../../cluster/cluster.ts";
@@ -13,9 +13,9 @@ import type { Registry } from "../../../registry.ts";
 import type { ServerBuild } from "../../../targets/target.ts";
 
 /** A plan, or a part of one, in plan-file syntax. */
-export type Written = Readonly<Record<string, unknown>>;
+export type PlanFragment = Readonly<Record<string, unknown>>;
 
-export interface GroundOptions {
+export interface SearchSpaceOptions {
   readonly registry: Registry;
   readonly target: Target;
   readonly builds: ClusterBuilds;
@@ -35,12 +35,12 @@ export interface GroundOptions {
   readonly drawsBlackholes?: boolean | undefined;
 }
 
-export interface Ground extends GroundOptions, Pick<Registry, "faults" | "workloads"> {
+export interface SearchSpace extends SearchSpaceOptions, Pick<Registry, "faults" | "workloads"> {
   /** `base`, or else an empty plan on the target. */
-  readonly start: Plan;
+  readonly template: Plan;
   /** The settings of `base` that override the drawn ones. */
-  readonly kept: Written;
-  /** The triggers that every plan leaves out, and those that most plans do. */
+  readonly overrides: PlanFragment;
+  /** The triggers of known bugs that every plan leaves out, and those that most plans do. */
   readonly avoided: readonly KnownIssue[];
   readonly rare: readonly KnownIssue[];
   /** One line for each kind or feature that is not used, with the reason. */
@@ -65,10 +65,10 @@ export function emptyPlan(target: Target, runtime: Runtime, registry: Registry):
   return { ...parsePlan(EMPTY_PLAN, "hunt", () => 0, registry, { retarget }), runtime };
 }
 
-export function groundOf(options: GroundOptions): Ground {
+export function searchSpaceOf(options: SearchSpaceOptions): SearchSpace {
   const { registry, target, builds, base, runtime, other, includeKnownBugs = false } = options;
   const notes: string[] = [];
-  const isUsable = (what: string) => (kind: Ground["faults" | "workloads"][number]) => {
+  const isUsable = (what: string) => (kind: SearchSpace["faults" | "workloads"][number]) => {
     if (kind.ranges?.weight === 0) return false;
     try {
       if (kind.ranges?.settings === undefined) randomSettings(new Prng(0), kind);
@@ -95,8 +95,8 @@ export function groundOf(options: GroundOptions): Ground {
     notes.push("the triggers of this version's known bugs are left out; --include-known-bugs uses them");
   return {
     ...options,
-    start: base ?? emptyPlan(target, runtime ?? "process", registry),
-    kept: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
+    template: base ?? emptyPlan(target, runtime ?? "process", registry),
+    overrides: Object.fromEntries(Object.entries(written).filter(([key]) => !REDRAWN.includes(key))),
     avoided: known.filter((issue) => !(drawsBugs && isBug(issue))),
     rare: includeKnownBugs ? [] : known.filter((issue) => drawsBugs && isBug(issue)),
     faults: [...registry.faults.filter((kind) => kind.programs === undefined).filter(isUsable("fault")), ...onApps],

@@ -6,7 +6,7 @@ import { whyNoUpgrade } from "../../../faults/members/upgrades.ts";
 import type { PlanFlags } from "../../../model/plan.ts";
 import type { Draw } from "../../../plan/ranges.ts";
 import type { ServerBuild } from "../../../targets/target.ts";
-import { FAULT_PHASE, type Ground, type Written } from "./search-space.ts";
+import { FAULT_PHASE, type PlanFragment, type SearchSpace } from "./search-space.ts";
 
 /** The time for each restart of an upgrade. Go etcd takes up to 7 s to shut down while clients are watching. */
 const RESTART_MS = 8000;
@@ -14,15 +14,15 @@ const RESTART_MS = 8000;
 const SHARES = { flags: 0.8, features: 0.2 } as const;
 
 /** A rolling upgrade that lasts for the whole phase of the faults. */
-export interface Upgrade extends NonNullable<Ground["other"]> {
-  readonly fault: Written;
+export interface Upgrade extends NonNullable<SearchSpace["other"]> {
+  readonly fault: PlanFragment;
   readonly durationMs: number;
   /** When the cluster runs both versions. */
   readonly mixedFromMs: number;
 }
 
 /** The upgrade of most swarm plans, if the hunt has a second build. */
-export function upgradeOf(draw: Draw, { builds, other }: Ground): Upgrade | undefined {
+export function upgradeOf(draw: Draw, { builds, other }: SearchSpace): Upgrade | undefined {
   if (other === undefined || draw.members === 1 || !draw.chance(0.7)) return undefined;
   const rollback = draw.chance(0.3) && whyNoUpgrade(builds.initial, other.build, true) === null;
   return {

@@ -1,4 +1,4 @@
-/** Groups the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
+/** Deduplicates the failed runs of a hunt by their causes, and decides which symptoms a known bug waives. */
 
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts";
 import { type Failure, failureKey, failureText } from "../../../model/failure.ts";
@@ -6,9 +6,9 @@ import { findBug } from "../../../policy/known-issues.ts";
 import { matchesAny } from "../../../policy/match.ts";
 import type { ShrunkPlan } from "../../shrink/shrink.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
-import type { HuntMemory } from "../feedback/findings.ts";
+import type { HuntFeedback } from "../feedback/findings.ts";
+import type { RunPairs } from "../feedback/pair-coverage.ts";
 import type { RunSites } from "../feedback/site-sweep.ts";
-import type { RunPairs } from "../generate/directed/pairs.ts";
 
 export interface DiagnosedRun extends TrialRecord {
   /** Absent if the run has no symptom, or its records could not be read. */
@@ -49,12 +49,12 @@ export const KEPT_PER_GROUP = 3;
 
 export class CauseGroups {
   readonly #byCause = new Map<string, CauseGroup>();
-  readonly #findings: HuntMemory;
+  readonly #feedback: HuntFeedback;
   readonly #includeKnownBugs: boolean;
 
-  /** Each cause is added to `findings` too. With `includeKnownBugs`, nothing is waived. */
-  constructor(findings: HuntMemory, includeKnownBugs: boolean) {
-    this.#findings = findings;
+  /** Each cause is added to `feedback` too. With `includeKnownBugs`, nothing is waived. */
+  constructor(feedback: HuntFeedback, includeKnownBugs: boolean) {
+    this.#feedback = feedback;
     this.#includeKnownBugs = includeKnownBugs;
   }
 
@@ -82,7 +82,7 @@ export class CauseGroups {
         symptoms: [],
         count: 0,
         first: run,
-        isNew: this.#findings.isNewCause(diagnosis),
+        isNew: this.#feedback.isNewCause(diagnosis),
         isWaived: false,
         foundAfterMs,
         shrunk: null,
@@ -93,7 +93,7 @@ export class CauseGroups {
       const example = earlier.isWaived && !isWaived ? { ...diagnosis, first: run } : {};
       const group = { ...earlier, ...example, symptoms, count: earlier.count + 1, isWaived };
       this.#byCause.set(group.cause, group);
-      this.#findings.addCause(group.cause);
+      this.#feedback.addCause(group.cause);
       return group;
     });
   }

@@ -8,7 +8,7 @@ import { unavailable } from "../../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import {
-  HuntMemory,
+  HuntFeedback,
   readFindings,
   writeFindings,
 } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
@@ -24,14 +24,14 @@ test("a missing file has no findings, a written one is continued, and any other 
   const folder = mkdtempSync(join(tmpdir(), "faultline-findings-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, "new", "findings.json");
-  const first = new HuntMemory(BUILT_IN, readFindings(file));
+  const first = new HuntFeedback(BUILT_IN, readFindings(file));
   first.add(
     parsePlan(EMPTY_PLAN, "p", () => 1, BUILT_IN),
     [UNORDERED],
   );
   writeFindings(file, first.stored);
   assert.equal(readFileSync(file, "utf8"), FORMAT_1);
-  const second = new HuntMemory(BUILT_IN, readFindings(file));
+  const second = new HuntFeedback(BUILT_IN, readFindings(file));
   assert.deepEqual([first.isNew(UNORDERED), second.isNew(UNORDERED), second.isNew(CRASH)], [true, false, true]);
   for (const text of ["", "name: a plan", '{"format":2}']) {
     writeFileSync(file, text);
@@ -48,7 +48,7 @@ const WITH_SITES =
 test("a stored sweep goes on with its untried sites", (t) => {
   const file = join(temporaryDirectory(t), "findings.json");
   writeFileSync(file, WITH_SITES);
-  const { stored, sweeps } = new HuntMemory(BUILT_IN, readFindings(file));
+  const { stored, sweeps } = new HuntFeedback(BUILT_IN, readFindings(file));
   assert.deepEqual(stored, JSON.parse(WITH_SITES));
   assert.deepEqual(sweeps[0], { kind: "kill-at-lock", tried: 1, untried: ["mvcc.(*treeIndex).Get:70"] });
 });
@@ -59,7 +59,7 @@ test("the outages in the findings of 0.4.0 are not new under today's names, but 
     (label) => `liveness failure of ${label}`,
   );
   const released = { format: 1, ...counts, failures: { "liveness failure": counts } } as const;
-  const isNew = (memory: HuntMemory, stuck: string): boolean =>
+  const isNew = (memory: HuntFeedback, stuck: string): boolean =>
     memory.isNewCause({
       cause: `liveness failure of ${stuck}`,
       symptoms: [unavailable(stuck)],
@@ -67,9 +67,9 @@ test("the outages in the findings of 0.4.0 are not new under today's names, but 
       counterexample: null,
       match: null,
     });
-  const memory = new HuntMemory(BUILT_IN, { ...released, causes, undiagnosed: [] });
+  const memory = new HuntFeedback(BUILT_IN, { ...released, causes, undiagnosed: [] });
   const fresh = ["put", "lock handover", "all writes", "MemberPromote"].filter((stuck) => isNew(memory, stuck));
   assert.deepEqual(fresh, ["MemberPromote"]);
   assert.equal(memory.isNew(unavailable("put")), false);
-  assert.equal(isNew(new HuntMemory(BUILT_IN, released), "MemberPromote"), false, "a file without causes");
+  assert.equal(isNew(new HuntFeedback(BUILT_IN, released), "MemberPromote"), false, "a file without causes");
 });

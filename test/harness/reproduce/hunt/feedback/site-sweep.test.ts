@@ -9,7 +9,7 @@ import type { Plan } from "../../../../../src/harness/model/plan.ts";
 import { settingsOf } from "../../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import {
-  HuntMemory,
+  HuntFeedback,
   readFindings,
   writeFindings,
 } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
@@ -19,20 +19,20 @@ import {
   type RunSites,
   sitesOfRun,
   surveyedFirst,
-  sweepAim,
+  sweepGoal,
   sweptFaults,
 } from "../../../../../src/harness/reproduce/hunt/feedback/site-sweep.ts";
-import type { CrashAim } from "../../../../../src/harness/reproduce/hunt/generate/directed/crash-scenario.ts";
+import type { CrashGoal } from "../../../../../src/harness/reproduce/hunt/generate/directed/crash-scenario.ts";
 import { activityOf } from "../../../../../src/harness/reproduce/hunt/generate/directed/scenario.ts";
-import { aimOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
-import { aimedPlan } from "../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
-import type { Ground } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import { goalOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
+import { directedPlan } from "../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
+import type { SearchSpace } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { buildOf } from "../../../cluster/programs.ts";
 import { temporaryDirectory } from "../../../cluster/support.ts";
-import { groundFor } from "../generate/search-spaces.ts";
+import { searchSpaceFor } from "../generate/search-spaces.ts";
 
 const TARGET = "etcd@3.7.5+instrumented";
-const GROUND = groundFor(TARGET);
+const SPACE = searchSpaceFor(TARGET);
 const SITES = ["a:1", "b:2", "c:3", "d:4", "e:5"];
 const PLAN = {
   phases: [],
@@ -51,8 +51,8 @@ test("successive hunts stop once at every site with each kind, and then leave th
   const file = join(temporaryDirectory(t), "findings.json");
   const stops: string[] = [];
   for (let hunt = 0; hunt < 8; hunt++) {
-    const findings = new HuntMemory(BUILT_IN, readFindings(file));
-    const faults = sweptFaults(PLAN, findings.stored, GROUND, new Prng(hunt));
+    const feedback = new HuntFeedback(BUILT_IN, readFindings(file));
+    const faults = sweptFaults(PLAN, feedback.stored, SPACE, new Prng(hunt));
     assert.equal(faults === null, hunt === 0 || hunt > SITES.length);
     const events = (faults ?? []).flatMap(({ name, fault }) => {
       const [site] = (fault["prefer"] ?? []) as string[];
@@ -60,11 +60,11 @@ test("successive hunts stop once at every site with each kind, and then leave th
       stops.push(`${fault.kind} ${site}`);
       return acted(name, [site]);
     });
-    findings.addSites(
-      sitesOfRun({ plan: PLAN, aim: { kind: "swarm" } }, [acted("f0", SITES), ...events], GROUND),
+    feedback.addSites(
+      sitesOfRun({ plan: PLAN, goal: { kind: "swarm" } }, [acted("f0", SITES), ...events], SPACE),
       true,
     );
-    writeFindings(file, findings.stored);
+    writeFindings(file, feedback.stored);
   }
   const expected = ["kill-at-lock", "pause-at-lock"].flatMap((kind) => SITES.map((site) => `${kind} ${site}`));
   assert.deepEqual(stops.sort(), expected);
@@ -79,9 +79,9 @@ const OF_ACTIVITY: Readonly<Record<string, readonly string[]>> = {
 /** Every survey of a start sees this site, but no crash reaches it. */
 const ELUSIVE = "after remove snap.cleanup:1";
 
-function eventsOf({ faults }: Pick<Plan, "faults">, ground: Ground): readonly RunEvent[] {
+function eventsOf({ faults }: Pick<Plan, "faults">, space: SearchSpace): readonly RunEvent[] {
   return faults.flatMap((planned) => {
-    const activity = activityOf(planned, ground);
+    const activity = activityOf(planned, space);
     if (activity === null) return [];
     const { name, fault } = planned;
     const reached = [...OF_LOAD, ...(OF_ACTIVITY[activity] ?? [])];
@@ -92,39 +92,39 @@ function eventsOf({ faults }: Pick<Plan, "faults">, ground: Ground): readonly Ru
 }
 
 /** Simulates the sweep's part of 300 plans. `crashes` has each kill at a file site, in order. */
-function sweepOn(ground: Ground) {
-  const findings = new HuntMemory(BUILT_IN);
+function sweepOn(space: SearchSpace) {
+  const feedback = new HuntFeedback(BUILT_IN);
   const seeds: number[] = [];
   const crashes: string[] = [];
   for (let seed = 0; seed < 300; seed++) {
     const prng = new Prng(seed);
-    const aim = sweepAim(findings.stored, ground, prng);
-    if (aim === null) continue;
-    const drawn = aimedPlan(seed, "aimed", ground, aim) ?? assert.fail(aim.activity);
-    const plan = { ...drawn, faults: sweptFaults(drawn, findings.stored, ground, prng) ?? drawn.faults };
-    const sites = sitesOfRun({ plan, aim }, eventsOf(plan, ground), ground);
+    const goal = sweepGoal(feedback.stored, space, prng);
+    if (goal === null) continue;
+    const drawn = directedPlan(seed, "directed", space, goal) ?? assert.fail(goal.activity);
+    const plan = { ...drawn, faults: sweptFaults(drawn, feedback.stored, space, prng) ?? drawn.faults };
+    const sites = sitesOfRun({ plan, goal }, eventsOf(plan, space), space);
     for (const [site, kinds] of Object.entries(sites.crashed))
       crashes.push(...kinds.map((kind) => `${kind} at ${site}`));
-    findings.addSites(sites, true);
+    feedback.addSites(sites, true);
     seeds.push(seed);
   }
-  return { findings, seeds, crashes };
+  return { feedback, seeds, crashes };
 }
 
-const untriedFiles = ({ fileSweeps }: HuntMemory, kind: string): readonly string[] | undefined =>
+const untriedFiles = ({ fileSweeps }: HuntFeedback, kind: string): readonly string[] | undefined =>
   fileSweeps.find((progress) => progress.kind === kind)?.untried;
 
 test("the sweep learns each activity's file sites, kills and cuts the power at each, and then ends", (t) => {
-  const { findings, seeds, crashes } = sweepOn(GROUND);
-  assert.deepEqual(untriedFiles(findings, "kill-at-lock"), [ELUSIVE]);
-  assert.deepEqual(untriedFiles(findings, "kill-at-lock with power loss"), [ELUSIVE]);
+  const { feedback, seeds, crashes } = sweepOn(SPACE);
+  assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
+  assert.deepEqual(untriedFiles(feedback, "kill-at-lock with power loss"), [ELUSIVE]);
   for (const site of OF_ACTIVITY["receiving a snapshot"] ?? [])
     assert.deepEqual(
       [...new Set(crashes.filter((crash) => crash.endsWith(site)))],
       [`kill-at-lock with power loss at ${site}`, `kill-at-lock at ${site}`],
     );
   assert.deepEqual(
-    findings.sweeps.map(({ kind }) => kind),
+    feedback.sweeps.map(({ kind }) => kind),
     ["kill-at-lock", "pause-at-lock"],
   );
   assert.ok(seeds.filter((seed) => seed < 50).length <= 20, "most plans are left for other faults");
@@ -134,11 +134,11 @@ test("the sweep learns each activity's file sites, kills and cuts the power at e
   );
 
   const file = join(temporaryDirectory(t), "findings.json");
-  writeFindings(file, findings.stored);
-  assert.deepEqual(readFindings(file), findings.stored);
+  writeFindings(file, feedback.stored);
+  assert.deepEqual(readFindings(file), feedback.stored);
 
   const hold = { ...PLAN.faults[3], name: "pause-at-lock-in-defragmentation-1" } as Plan["faults"][number];
-  const [held] = sweptFaults({ faults: [hold] }, findings.stored, GROUND, new Prng(1)) ?? [];
+  const [held] = sweptFaults({ faults: [hold] }, feedback.stored, SPACE, new Prng(1)) ?? [];
   assert.deepEqual(
     (held?.fault["prefer"] as string[] | undefined)?.toSorted(),
     OF_ACTIVITY["defragmentation"]?.toSorted(),
@@ -147,51 +147,51 @@ test("the sweep learns each activity's file sites, kills and cuts the power at e
 
 test("a host without power loss gets only kills, and a build without sites no sweep", () => {
   const builds = { initial: buildOf(TARGET), others: new Map(), whyNoDiskFault: () => "not root" };
-  const { findings, crashes } = sweepOn(groundFor(TARGET, { builds }));
-  assert.deepEqual(untriedFiles(findings, "kill-at-lock"), [ELUSIVE]);
+  const { feedback, crashes } = sweepOn(searchSpaceFor(TARGET, { builds }));
+  assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
   assert.ok(!crashes.some((crash) => crash.includes("power loss")));
-  assert.equal(untriedFiles(findings, "kill-at-lock with power loss"), undefined);
-  assert.deepEqual(sweepOn(groundFor("etcd@3.7.5")).seeds, []);
+  assert.equal(untriedFiles(feedback, "kill-at-lock with power loss"), undefined);
+  assert.deepEqual(sweepOn(searchSpaceFor("etcd@3.7.5")).seeds, []);
 });
 
 const DEFRAGMENTING = { kind: "crash", activity: "defragmentation", crashesAtSites: 1 } as const;
 
 test("a crash at a file site counts only if the data then changed, and the run was conclusive", () => {
   const site = "after rename backend.defrag:1";
-  const plan = aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
+  const plan = directedPlan(1, "directed", SPACE, DEFRAGMENTING) ?? assert.fail();
   const crash = acted(plan.faults.find(({ fault }) => fault.kind === "kill-at-lock")?.name ?? "", [site]);
   const change = plan.faults.find(({ phase }) => phase === "changes-1")?.name ?? "";
   const unchanged = { atNs: 0, kind: "fault-unproven", fault: change, cause: "not-injected", reason: "" } as const;
   const untriedAfter = (sites: RunSites, isConclusive: boolean): readonly string[] | undefined => {
-    const findings = new HuntMemory(BUILT_IN);
-    findings.addSites(sites, isConclusive);
-    return untriedFiles(findings, "kill-at-lock");
+    const feedback = new HuntFeedback(BUILT_IN);
+    feedback.addSites(sites, isConclusive);
+    return untriedFiles(feedback, "kill-at-lock");
   };
-  const run = { plan, aim: DEFRAGMENTING };
-  const swarm = { plan: PLAN, aim: { kind: "swarm" } } as const;
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), true), []);
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], GROUND), false), [site]);
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], GROUND), true), [site]);
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], GROUND), true), [site]);
+  const run = { plan, goal: DEFRAGMENTING };
+  const swarm = { plan: PLAN, goal: { kind: "swarm" } } as const;
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], SPACE), true), []);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash], SPACE), false), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, unchanged], SPACE), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, { atNs: 0, kind: "ended-early" }], SPACE), true), [site]);
   const panic = { atNs: 0, kind: "member-exited", member: "n2", crashed: true } as RunEvent;
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, panic], GROUND), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [crash, panic], SPACE), true), [site]);
   const own = { atNs: 0, kind: "fault-injected", fault: crash.fault, members: ["n2"], description: "" } as const;
   const next = { atNs: 0, kind: "phase-started", phase: "changes-1" } as const;
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, panic], GROUND), true), [], "it failed to restart");
-  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, next, panic], GROUND), true), [site]);
-  assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], GROUND), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, panic], SPACE), true), [], "it failed to restart");
+  assert.deepEqual(untriedAfter(sitesOfRun(run, [own, crash, next, panic], SPACE), true), [site]);
+  assert.deepEqual(untriedAfter(sitesOfRun(swarm, [acted("f1", [site])], SPACE), true), [site]);
 });
 
 test("an activity's own calls come before a commit with many callers, which could otherwise win every race", () => {
   const commits = Array.from({ length: 40 }, (_, line) => `after fdatasync bbolt.fdatasync:9 < mvcc.Put:${line}`);
-  const [before, after] = ["before", "after"].map((moment) => `${moment} rename backend.defrag:1`);
+  const [before, after] = ["before", "after"].map((timing) => `${timing} rename backend.defrag:1`);
   const sites = [before, after, ...commits];
-  const findings = new HuntMemory(BUILT_IN);
+  const feedback = new HuntFeedback(BUILT_IN);
   const survey = { activity: "defragmentation", sites };
   const seen = Object.fromEntries(sites.map((site) => [site, []]));
-  findings.addSites({ acted: seen, crashed: {}, survey }, true);
-  const plan = aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
-  const kills = sweptFaults(plan, findings.stored, GROUND, new Prng(1))?.filter(({ fault }) => "prefer" in fault);
+  feedback.addSites({ acted: seen, crashed: {}, survey }, true);
+  const plan = directedPlan(1, "directed", SPACE, DEFRAGMENTING) ?? assert.fail();
+  const kills = sweptFaults(plan, feedback.stored, SPACE, new Prng(1))?.filter(({ fault }) => "prefer" in fault);
   assert.deepEqual(
     kills?.map(({ fault }) => [fault["prefer"], fault["powerLoss"]]),
     [
@@ -200,62 +200,62 @@ test("an activity's own calls come before a commit with many callers, which coul
     ],
   );
 
-  for (let miss = 0; miss < 2; miss++) findings.addSites({ acted: seen, crashed: {}, survey }, true);
-  const later = sweptFaults(plan, findings.stored, GROUND, new Prng(1))?.find(({ fault }) => "prefer" in fault);
+  for (let miss = 0; miss < 2; miss++) feedback.addSites({ acted: seen, crashed: {}, survey }, true);
+  const later = sweptFaults(plan, feedback.stored, SPACE, new Prng(1))?.find(({ fault }) => "prefer" in fault);
   assert.match(`${later?.fault["prefer"]}`, /^after fdatasync/, "sites that are out of reach give way");
 });
 
 test("only the sweep's plans survey an activity, and they all have the same flags and workloads", () => {
   const setups = [1, 2, 3, 4].map((seed) => {
-    const plan = aimedPlan(seed, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail();
+    const plan = directedPlan(seed, "directed", SPACE, DEFRAGMENTING) ?? assert.fail();
     return JSON.stringify([plan.flags, BUILT_IN.workloads.map((kind) => settingsOf(plan, kind) !== null)]);
   });
   assert.equal(new Set(setups).size, 1);
 
   const drawn = { kind: "crash", activity: "defragmentation" } as const;
-  const findings = new HuntMemory(BUILT_IN);
-  const run = (aim: CrashAim): void => {
-    const plan = aimedPlan(1, "aimed", GROUND, aim) ?? assert.fail();
-    findings.addSites(sitesOfRun({ plan, aim }, eventsOf(plan, GROUND), GROUND), true);
+  const feedback = new HuntFeedback(BUILT_IN);
+  const run = (goal: CrashGoal): void => {
+    const plan = directedPlan(1, "directed", SPACE, goal) ?? assert.fail();
+    feedback.addSites(sitesOfRun({ plan, goal }, eventsOf(plan, SPACE), SPACE), true);
   };
   run(drawn);
-  assert.deepEqual(surveyedFirst(drawn, findings.stored, GROUND), DEFRAGMENTING);
+  assert.deepEqual(surveyedFirst(drawn, feedback.stored, SPACE), DEFRAGMENTING);
   run(DEFRAGMENTING);
-  assert.equal(surveyedFirst(drawn, findings.stored, GROUND), drawn);
+  assert.equal(surveyedFirst(drawn, feedback.stored, SPACE), drawn);
 });
 
 test("the sweep takes the place of no availability plan", () => {
   const seeds = Array.from({ length: 150 }, (_, seed) => seed);
-  const aims = seeds
-    .filter((seed) => aimOf(seed, GROUND).kind === "availability")
-    .map((seed) => nextPlan(seed, GROUND, new HuntMemory(BUILT_IN)).aim.kind);
-  assert.deepEqual([...new Set(aims)], ["availability"]);
+  const goals = seeds
+    .filter((seed) => goalOf(seed, SPACE).kind === "availability")
+    .map((seed) => nextPlan(seed, SPACE, new HuntFeedback(BUILT_IN)).goal.kind);
+  assert.deepEqual([...new Set(goals)], ["availability"]);
 });
 
 test("after many surveys, the sites of another build soon take the place of the old ones", () => {
-  const findings = new HuntMemory(BUILT_IN);
+  const feedback = new HuntFeedback(BUILT_IN);
   const survey = (site: string): void => {
     const seen = { activity: "defragmentation", sites: [site] };
-    findings.addSites({ acted: { [site]: [] }, crashed: {}, survey: seen }, true);
+    feedback.addSites({ acted: { [site]: [] }, crashed: {}, survey: seen }, true);
   };
-  const misses = (): number | undefined => findings.stored.surveys?.activities["defragmentation"]?.misses;
+  const misses = (): number | undefined => feedback.stored.surveys?.activities["defragmentation"]?.misses;
   for (let i = 0; i < 30; i++) survey("after rename backend.defrag:1");
   assert.equal(misses(), 29);
   survey("after rename backend.defrag:2");
   assert.equal(misses(), 0);
   for (let i = 0; i < 3; i++) survey("after rename backend.defrag:2");
-  assert.deepEqual(Object.keys(findings.stored.surveys?.sites ?? {}), ["after rename backend.defrag:2"]);
+  assert.deepEqual(Object.keys(feedback.stored.surveys?.sites ?? {}), ["after rename backend.defrag:2"]);
 });
 
-test("a survey is no ingredient, and file sites do not crowd out the lock sites of a swarm plan", () => {
-  const findings = new HuntMemory(BUILT_IN);
-  findings.add(aimedPlan(1, "aimed", GROUND, DEFRAGMENTING) ?? assert.fail(), []);
-  assert.equal(findings.stored.ingredients["fault kill-at-lock"], 1);
-  assert.equal(findings.stored.ingredients["fault delay-locks"], undefined);
+test("a survey is no feature of a plan, and file sites do not crowd out the lock sites of a swarm plan", () => {
+  const feedback = new HuntFeedback(BUILT_IN);
+  feedback.add(directedPlan(1, "directed", SPACE, DEFRAGMENTING) ?? assert.fail(), []);
+  assert.equal(feedback.stored.ingredients["fault kill-at-lock"], 1);
+  assert.equal(feedback.stored.ingredients["fault delay-locks"], undefined);
 
   const files = Array.from({ length: 50 }, (_, line) => `after rename wal.cut:${line}${" < wal.Save:1".repeat(40)}`);
   const lockSites = Object.fromEntries([...files, ...SITES].map((site) => [site, []]));
-  const lists = sweptFaults(PLAN, { lockSites }, GROUND, new Prng(1))?.map(({ fault }) => fault["prefer"] as string[]);
+  const lists = sweptFaults(PLAN, { lockSites }, SPACE, new Prng(1))?.map(({ fault }) => fault["prefer"] as string[]);
   const [, first = [], second = [], pause = []] = lists ?? [];
   assert.deepEqual([[...first, ...second].sort(), pause.slice(0, SITES.length).sort()], [SITES, SITES]);
   assert.ok(pause.length > SITES.length);

@@ -49,7 +49,7 @@ function removesPolledMember(plan: Plan): boolean {
 }
 
 /**
- * Each bug with the least share of plans, in percent, that must have its ingredients. That is a third of the usual
+ * Each bug with the least share of plans, in percent, that must have its features. That is a third of the usual
  * share, as a new kind of fault changes every seed's plan. 20418 is too rare for the sample, and only reported.
  */
 const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (plan: Plan) => boolean]>>>> = {
@@ -122,7 +122,7 @@ const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (p
 };
 
 for (const [target, bugs] of Object.entries(BUGS))
-  test(`plans for ${target} have the ingredients of its known bugs`, (t) => {
+  test(`plans for ${target} have the features of its known bugs`, (t) => {
     const plans = plansFor(target, PLANS);
     const rare = Object.entries(bugs).flatMap(([issue, [least, has]]) => {
       const percent = (100 * plans.filter(has).length) / PLANS;

@@ -18,14 +18,14 @@ import { settingsOf } from "../../../../../src/harness/plan/workloads.ts";
 import { PluginError } from "../../../../../src/harness/plugins/error.ts";
 import { withPlugin } from "../../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { nextPlan } from "../../../../../src/harness/reproduce/hunt/feedback/next-plan.ts";
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { refuseImpossible } from "../../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../../src/harness/run/plan-file.ts";
 import { buildOf } from "../../../cluster/programs.ts";
 import { UNORDERED } from "../../failures.ts";
-import { groundFor, hasFault, plansFor, swarmPlansFor } from "./search-spaces.ts";
+import { hasFault, plansFor, searchSpaceFor, swarmPlansFor } from "./search-spaces.ts";
 
 const TS_PLANS = swarmPlansFor("ts", 300);
 
@@ -35,14 +35,14 @@ test("swarm plans are deterministic and dense, and together use every feature", 
   const some = (what: string, holds: (plan: Plan) => boolean): void => assert.ok(plans.some(holds), what);
   for (const members of [1, 3, 5]) some(`${members} members`, (plan) => plan.members === members);
   for (const one of OPERATION_CLASSES) some(one, (plan) => hasOperation(plan, one));
-  const { faults, workloads, notes } = groundFor("ts");
+  const { faults, workloads, notes } = searchSpaceFor("ts");
   assert.deepEqual(notes, []);
   for (const { name } of workloads) some(name, (plan) => plan[name] !== null);
   for (const name of ["admin", "pause", "grow", "failpoint", "disk"]) some(name, (plan) => hasFault(plan, name));
   assert.ok(!faults.some(({ name }) => name === "nemesis"));
   some("until", (plan) => plan.faults.some(({ until }) => until === "leader-change"));
   some("after", (plan) => plan.faults.some(({ after }) => after === "snapshot"));
-  some("aimed", (plan) =>
+  some("on the member of a trigger", (plan) =>
     plan.faults.some(({ after, fault }) => after === "member-added" && fault.member === "trigger"),
   );
   some("cancel", ({ clients }) => clients.cancel !== undefined);
@@ -174,10 +174,10 @@ test("a base plan keeps its cluster, workloads and duration", () => {
   }
 });
 
-test("the ingredient of a frequent failure is drawn less often, and the others are not", () => {
-  const [ground, findings] = [groundFor("ts"), new HuntMemory(BUILT_IN)];
+test("the feature of a frequent failure is drawn less often, and the others are not", () => {
+  const [space, findings] = [searchSpaceFor("ts"), new HuntFeedback(BUILT_IN)];
   const plans = Array.from({ length: 150 }, (_, seed) => {
-    const { plan } = nextPlan(seed, ground, findings);
+    const { plan } = nextPlan(seed, space, findings);
     findings.add(plan, plan["compactions"] === null ? [] : [UNORDERED]);
     return plan;
   }).slice(30);
@@ -204,7 +204,7 @@ test("plugins take part with their ranges or their schema, unless settings canno
   const ranged = { ...kind("poke", url), ranges: { weight: 15, durationMs: [70, 80], settings } };
   const faults = [kind("hiccup", z.strictObject({})), kind("webhook", url), ranged];
   const registry = withPlugin(BUILT_IN, { faults, workloads: [queue, kind("feed", url)] }, "plugin");
-  const left = groundFor("ts", { registry }).notes.map((note) => note.split(":")[0]);
+  const left = searchSpaceFor("ts", { registry }).notes.map((note) => note.split(":")[0]);
   assert.deepEqual(left, ["the fault webhook is left out", "the workload feed is left out"]);
   const plans = plansFor("ts", 160, { registry });
   assert.ok(plans.some((plan) => hasFault(plan, "hiccup")));

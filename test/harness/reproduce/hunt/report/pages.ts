@@ -6,7 +6,7 @@ import type { StopSignal } from "../../../../../src/harness/model/events.ts";
 import type { Failure } from "../../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { HuntTally } from "../../../../../src/harness/reproduce/hunt/hunt.ts";
 import type { TargetHuntResult } from "../../../../../src/harness/reproduce/hunt/hunt-target.ts";
@@ -47,7 +47,7 @@ export function failed(cause: string, symptoms: readonly Failure[], diagnosis: o
 }
 
 export function resultOf(...runs: readonly DiagnosedRun[]): TargetHuntResult {
-  const tally = new HuntTally(new HuntMemory(BUILT_IN), () => {});
+  const tally = new HuntTally(new HuntFeedback(BUILT_IN), () => {});
   for (const run of runs) tally.add(run, 1000);
   return { ...tally.result, states: [] };
 }

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { METADATA_CLASSES } from "../../../../../src/harness/policy/anomaly-classes.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
-import { HuntMemory } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
+import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { HuntTally } from "../../../../../src/harness/reproduce/hunt/hunt.ts";
 import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
@@ -20,7 +20,10 @@ const KNOWN = diagnosedRun(PAUSED, "3.7.5");
 const UNKNOWN = diagnosedRun([EXPIRED], "3.7.5");
 const PASSED = { ...KNOWN, status: "PASS", failures: [], doubts: [], evidence: [], diagnoses: [] };
 
-function huntOf(runs: readonly DiagnosedRun[], { includeKnownBugs = false, findings = new HuntMemory(BUILT_IN) } = {}) {
+function huntOf(
+  runs: readonly DiagnosedRun[],
+  { includeKnownBugs = false, findings = new HuntFeedback(BUILT_IN) } = {},
+) {
   const tally = new HuntTally(findings, () => undefined, includeKnownBugs);
   // A pod sends its runs as JSON.
   const kept = runs.map((run) => tally.add(JSON.parse(JSON.stringify(run)), 0));
@@ -87,15 +90,15 @@ test("an unknown crash is listed before a known violation", () => {
 });
 
 test("a known symptom with another cause is new, except after a release that recorded no causes", () => {
-  const earlier = new HuntMemory(BUILT_IN);
+  const earlier = new HuntFeedback(BUILT_IN);
   huntOf([KNOWN], { findings: earlier });
-  const newIn = (findings: HuntMemory) =>
+  const newIn = (findings: HuntFeedback) =>
     huntOf([KNOWN, UNKNOWN], { findings }).groups.flatMap(({ cause, isNew }) => (isNew ? cause : []));
-  assert.deepEqual(newIn(new HuntMemory(BUILT_IN, earlier.stored)), ["premature expiry"]);
+  assert.deepEqual(newIn(new HuntFeedback(BUILT_IN, earlier.stored)), ["premature expiry"]);
   const { format, runs, ingredients, failures } = earlier.stored;
-  const continued = new HuntMemory(BUILT_IN, { format, runs, ingredients, failures });
+  const continued = new HuntFeedback(BUILT_IN, { format, runs, ingredients, failures });
   huntOf([diagnosedRun([crash(1, "oops")])], { findings: continued });
-  assert.deepEqual(newIn(new HuntMemory(BUILT_IN, continued.stored)), []);
+  assert.deepEqual(newIn(new HuntFeedback(BUILT_IN, continued.stored)), []);
 });
 
 test("a group keeps the folders of three runs, and of the first with each further symptom", () => {

@@ -11,10 +11,10 @@ import { isFileTarget, memberNames, type Plan, roleOf, TRIGGER_MEMBER } from "..
 import { PlanError } from "../../../../plan/error.ts";
 import type { KnownIssue } from "../../../../policy/known-issues.ts";
 import { electionFlags } from "../../../../targets/variations.ts";
-import type { Drawing } from "../context.ts";
+import type { GeneratorContext } from "../context.ts";
 import { FAULT_PHASE } from "../search-space.ts";
-import { drawSource, repeats, repertoireOf, type Source, sourcesOf } from "./activities.ts";
-import { type Moment, Scenario, type Window } from "./scenario.ts";
+import { type ActivitySource, drawSource, repeats, sourcesOf, supportedFeatures } from "./activities.ts";
+import { type ActivityTiming, Scenario, type Window } from "./scenario.ts";
 
 const FLAGS = {
   // A snapshot would replace the files of a member that has only been down for a moment, and their damage with them.
@@ -31,12 +31,12 @@ const SWEPT = {
   members: [3],
   flags: { ...FLAGS, ...electionFlags(300) },
   classes: ["put", "delete"],
-  isModest: true,
+  isLightLoad: true,
 } as const;
 /** The known bugs that need only one class of operation and a compaction. */
 const COMPACTION_BUGS: readonly KnownIssue[] = ["compacted-read-in-txn", "compaction-loses-rewrite"];
 /** The load runs for this long before the activity, so that there is data to work on. */
-const LEAD_MS = 800;
+const WARM_UP_MS = 800;
 /** How long an activity goes on, and so how long a fault at a site waits for it. */
 const ACTIVITY_MS = 2000;
 /** The time for the entries that leave a member behind the others' logs. */
@@ -47,11 +47,11 @@ const SWEEP_MS = 35_000;
 /** The time for a crashed member to start again. */
 const START_MS = 1000;
 /** How long `replace-member` may take to keep the old member down itself. */
-const HANDOVER_MS = 700;
+const REPLACEMENT_DELAY_MS = 700;
 /** With these settings, `delay-locks` records every site that its member visits, and delays nothing. */
 const SURVEY = { sleep: "0s", percent: 100 };
 
-export interface CrashAim {
+export interface CrashGoal {
   readonly kind: "crash";
   readonly activity: string;
   /** The number of crashes. Default: a few. */
@@ -60,64 +60,64 @@ export interface CrashAim {
   readonly crashesAtSites?: number;
 }
 
-/** What the phases of one round have in common. */
-interface Subject {
+/** One crash and the changes to the data that follow it. */
+interface CrashRound {
   readonly scenario: Scenario;
-  readonly source: Source;
+  readonly source: ActivitySource;
   readonly member: string;
   /** The members that a fault at a site is put on. They include `member`. */
   readonly victims: readonly string[];
 }
 
 /** Throws as `Scenario` does. */
-export function crashScenario(drawing: Drawing, aim: CrashAim): Plan {
-  const { ground, prng } = drawing;
-  const { sources, crashes } = repertoireOf(ground);
-  const kinds = crashes.filter((kind) => aim.crashesAtSites === undefined || actsAtSite(kind));
-  const candidates = sourcesOf(aim.activity, ground);
-  if (kinds.length === 0 || candidates.length === 0) throw new PlanError(`nothing crashes during ${aim.activity}`);
+export function crashScenario(context: GeneratorContext, goal: CrashGoal): Plan {
+  const { space, prng } = context;
+  const { sources, crashes } = supportedFeatures(space);
+  const kinds = crashes.filter((kind) => goal.crashesAtSites === undefined || actsAtSite(kind));
+  const candidates = sourcesOf(goal.activity, space);
+  if (kinds.length === 0 || candidates.length === 0) throw new PlanError(`nothing crashes during ${goal.activity}`);
   const source = prng.pick(candidates);
   const changes = sources.filter(({ name, activity }) => activity.changesData && name !== source.name);
   const changing = changes.filter(({ workload }) => workload !== undefined);
-  const isSweep = aim.crashesAtSites !== undefined;
-  const needs = { ...(isSweep ? SWEPT : DRAWN), sources: [...changing, source] };
-  const scenario = new Scenario(withoutCompactionBugs(drawing), needs);
+  const isSweep = goal.crashesAtSites !== undefined;
+  const constraints = { ...(isSweep ? SWEPT : DRAWN), sources: [...changing, source] };
+  const scenario = new Scenario(withoutCompactionBugs(context), constraints);
   const names = memberNames(scenario.draw.members);
   const member = prng.pick(names);
-  const subjectOf = (round: number): Subject => {
+  const roundAt = (number: number): CrashRound => {
     // A further replacement of the same member would wipe what its crash left.
-    const index = names.indexOf(member) + (source.activity.replacesMember ? round : 0);
+    const index = names.indexOf(member) + (source.activity.replacesMember ? number : 0);
     const [first = member, second = member] = [index, index + 1].map((i) => names[i % names.length]);
     // If all members do the work, a sweep crashes two, each at a site of its own. A third would have no quorum.
     const victims = isSweep && isQuick(source) && second !== first ? [first, second] : [first];
     return { scenario, source, member: first, victims };
   };
-  const rounds = Math.min(roundsOf(aim, subjectOf(0)), source.activity.replacesMember ? names.length - 1 : Infinity);
+  const rounds = Math.min(roundsOf(goal, roundAt(0)), source.activity.replacesMember ? names.length - 1 : Infinity);
   // A random time rarely falls between two steps of a change on disk.
   const weighted = kinds.flatMap((kind) => (actsAtSite(kind) ? [kind, kind, kind, kind] : [kind]));
   let elapsedMs = 0;
-  for (let round = 1; round <= rounds && (!isSweep || elapsedMs < SWEEP_MS); round++) {
-    elapsedMs += addCrash(subjectOf(round), prng.pick(weighted), round === 1 ? FAULT_PHASE : `crash-${round}`);
-    elapsedMs += addChanges(subjectOf(round), changes, `changes-${round}`, drawing);
+  for (let number = 1; number <= rounds && (!isSweep || elapsedMs < SWEEP_MS); number++) {
+    elapsedMs += addCrash(roundAt(number), prng.pick(weighted), number === 1 ? FAULT_PHASE : `crash-${number}`);
+    elapsedMs += addChanges(roundAt(number), changes, `changes-${number}`, context);
   }
   // One member is enough to record the sites, and the others keep the cluster serving.
-  const last = subjectOf(0);
+  const last = roundAt(0);
   addRepetition({ ...last, victims: [last.member] });
   return scenario.finish(true);
 }
 
 /** Compactions follow every crash, so these bugs would end nearly all such runs before their checks. */
-function withoutCompactionBugs(drawing: Drawing): Drawing {
-  const present = drawing.ground.builds.initial.knownIssues.filter((issue) => COMPACTION_BUGS.includes(issue));
-  return { ...drawing, avoided: [...drawing.avoided, ...present] };
+function withoutCompactionBugs(context: GeneratorContext): GeneratorContext {
+  const present = context.space.builds.initial.knownIssues.filter((issue) => COMPACTION_BUGS.includes(issue));
+  return { ...context, avoided: [...context.avoided, ...present] };
 }
 
 /** Whether every member can do the activity at once, and again within seconds. */
-function isQuick(source: Source): boolean {
-  return (repeats(source) && source.own?.afterMs === undefined) || source.activity.shownBy === "start";
+function isQuick(source: ActivitySource): boolean {
+  return (repeats(source) && source.automatic?.afterMs === undefined) || source.activity.shownBy === "start";
 }
 
-function roundsOf({ rounds, crashesAtSites }: CrashAim, { scenario, source, victims }: Subject): number {
+function roundsOf({ rounds, crashesAtSites }: CrashGoal, { scenario, source, victims }: CrashRound): number {
   if (crashesAtSites === undefined) return rounds ?? (isQuick(source) ? scenario.draw.integer(1, 3) : 1);
   return Math.ceil(crashesAtSites / victims.length);
 }
@@ -126,20 +126,24 @@ function actsAtSite({ ranges }: FaultKind): boolean {
   return ranges?.sweep !== undefined;
 }
 
-function isSnapshot({ activity: { shownBy } }: Source): boolean {
+function isSnapshot({ activity: { shownBy } }: ActivitySource): boolean {
   return shownBy === "snapshot-sent" || shownBy === "snapshot-received";
 }
 
 /** When a source runs in a phase of its own. */
-function windowOf({ own }: Source, phase: string): Window {
-  return { phase, atMs: own?.afterMs === undefined ? LEAD_MS : own.afterMs - LEAD_MS, durationMs: ACTIVITY_MS };
+function windowOf({ automatic }: ActivitySource, phase: string): Window {
+  return {
+    phase,
+    atMs: automatic?.afterMs === undefined ? WARM_UP_MS : automatic.afterMs - WARM_UP_MS,
+    durationMs: ACTIVITY_MS,
+  };
 }
 
 /** Returns the phase's duration. */
-function addCrash(subject: Subject, kind: FaultKind, phase: string): number {
-  const { scenario, source } = subject;
+function addCrash(round: CrashRound, kind: FaultKind, phase: string): number {
+  const { scenario, source } = round;
   const window = windowOf(source, phase);
-  const crashedMs = actsAtSite(kind) ? addAtSites(subject, kind, {}, window) : addTimedCrash(subject, kind, window);
+  const crashedMs = actsAtSite(kind) ? addAtSites(round, kind, {}, window) : addTimedCrash(round, kind, window);
   // The next phase needs a leader.
   const durationMs = crashedMs + START_MS + electionMsOf(scenario);
   scenario.addPhase(phase, durationMs);
@@ -155,57 +159,57 @@ function electionMsOf({ electionTimeoutMs }: Scenario): number {
  * Kills a member that is about to be replaced, or a fault at its sites would act on the old process, whose disk is then
  * wiped. Returns the window in which to replace it.
  */
-function addFailure(scenario: Scenario, member: string, window: Window): Window {
+function killBeforeReplacement(scenario: Scenario, member: string, window: Window): Window {
   const electionMs = electionMsOf(scenario);
-  scenario.add(KILL, { member }, { ...window, durationMs: electionMs + HANDOVER_MS });
+  scenario.add(KILL, { member }, { ...window, durationMs: electionMs + REPLACEMENT_DELAY_MS });
   return { ...window, atMs: window.atMs + electionMs };
 }
 
-/** Brings the activity about, with a fault armed at its sites. Returns when that will end, in the time of its phase. */
+/** Induces the activity, with a fault armed at its sites. Returns when that will end, in the time of its phase. */
 function addAtSites(
-  { scenario, source, member, victims }: Subject,
+  { scenario, source, member, victims }: CrashRound,
   kind: FaultKind,
   settings: object,
   earliest: Window,
 ): number {
   const { replacesMember = false } = source.activity;
-  const window = replacesMember ? addFailure(scenario, member, earliest) : earliest;
+  const window = replacesMember ? killBeforeReplacement(scenario, member, earliest) : earliest;
   const atStart = source.activity.shownBy === "start" ? kind.ranges?.atStart : undefined;
   if (atStart !== undefined) {
-    for (const victim of victims) scenario.aimAt(source, kind, { member: victim, ...settings, ...atStart }, window);
+    for (const victim of victims) scenario.addDuring(source, kind, { member: victim, ...settings, ...atStart }, window);
     return window.atMs + window.durationMs;
   }
-  const moment = scenario.bring(source, member, window);
+  const timing = scenario.induce(source, member, window);
   // A fault whose only attempt met the crash would count as unverified, so one that repeats gets a head start.
-  const atMs = moment.before.atMs + (repeats(source) ? 400 : 0);
+  const atMs = timing.before.atMs + (repeats(source) ? 400 : 0);
   // A member needs some time to reconnect before it is sent a snapshot, and to be removed before it joins.
   const durationMs = isSnapshot(source) || replacesMember ? 2 * ACTIVITY_MS : ACTIVITY_MS;
-  const armed = { ...window, after: moment.before.after, atMs, durationMs };
+  const armed = { ...window, after: timing.before.after, atMs, durationMs };
   for (const victim of victims)
-    scenario.aimAt(source, kind, { member: victim === member ? moment.member : victim, ...settings }, armed);
+    scenario.addDuring(source, kind, { member: victim === member ? timing.member : victim, ...settings }, armed);
   // A fault that waits for a trigger ends with its phase.
   return isSnapshot(source) ? FALLING_BEHIND_MS + durationMs : Math.max(window.atMs, atMs) + durationMs + 200;
 }
 
 /** Returns when the crash will have ended, in the time of its phase. A snapshot may also be awaited after that. */
-function addTimedCrash(subject: Subject, kind: FaultKind, window: Window): number {
-  const { scenario, source, member } = subject;
+function addTimedCrash(round: CrashRound, kind: FaultKind, window: Window): number {
+  const { scenario, source, member } = round;
   const { draw } = scenario;
   const intoMs = repeats(source) ? draw.integer(500, 1500) : draw.integer(20, 1000);
   // An activity that went on after the restart would clean up before the data has changed.
-  const moment = scenario.bring(source, member, repeats(source) ? { ...window, durationMs: intoMs + 100 } : window);
-  const { after } = moment.during;
+  const timing = scenario.induce(source, member, repeats(source) ? { ...window, durationMs: intoMs + 100 } : window);
+  const { after } = timing.during;
   const atMs = after === undefined ? window.atMs + intoMs : draw.integer(1, 500) - 1;
   const durationMs = draw.integer(200, 600);
   const { target } = draw.plan;
   // The data of a target file's store may be in any of its roles.
   const role = isFileTarget(target) ? draw.pick(target.roles.filter(({ isManaged }) => isManaged !== true)) : undefined;
-  const victim = role === roleOf(target) ? victimOf(subject, moment) : "all";
-  scenario.aimAt(source, kind, { member: victim }, { ...window, after, atMs, durationMs }, role);
+  const victim = role === roleOf(target) ? victimOf(round, timing) : "all";
+  scenario.addDuring(source, kind, { member: victim }, { ...window, after, atMs, durationMs }, role);
   return window.atMs + ACTIVITY_MS;
 }
 
-function victimOf({ scenario, source }: Subject, { member }: Moment): string {
+function victimOf({ scenario, source }: CrashRound, { member }: ActivityTiming): string {
   if (source.activity.shownBy === "leader-change") return TRIGGER_MEMBER;
   // If all crash, no peer can make up for what one has lost.
   return repeats(source) && scenario.draw.chance(0.25) ? "all" : member;
@@ -213,10 +217,10 @@ function victimOf({ scenario, source }: Subject, { member }: Moment): string {
 
 /** Returns the phase's duration. */
 function addChanges(
-  { scenario, source, member }: Subject,
-  changes: readonly Source[],
+  { scenario, source, member }: CrashRound,
+  changes: readonly ActivitySource[],
   phase: string,
-  { prng }: Drawing,
+  { prng }: GeneratorContext,
 ): number {
   const { draw } = scenario;
   const classes = scenario.classes.filter((name) => OPERATIONS[name].request !== "get" || name === "get-linearizable");
@@ -235,13 +239,13 @@ function addChanges(
 }
 
 /** On a build with sites, this records those that the activity reaches. */
-function addRepetition(subject: Subject): void {
-  const { scenario, source, member } = subject;
+function addRepetition(round: CrashRound): void {
+  const { scenario, source, member } = round;
   const window = { ...windowOf(source, "again"), ...(source.fault !== undefined && { atMs: 0 }) };
   if (scenario.accepts(DELAY_LOCKS, SURVEY)) {
-    scenario.addPhase(window.phase, addAtSites(subject, DELAY_LOCKS, SURVEY, window) + 100);
+    scenario.addPhase(window.phase, addAtSites(round, DELAY_LOCKS, SURVEY, window) + 100);
   } else {
-    scenario.bring(source, member, window);
+    scenario.induce(source, member, window);
     scenario.addPhase(window.phase, window.atMs + window.durationMs + 100);
   }
   scenario.addCatchUp();

@@ -1,4 +1,4 @@
-/** A plan that is built around given activities. Whatever they leave open is drawn, as in a swarm plan. */
+/** Builds a directed plan around given activities. Whatever they leave open is drawn, as in a swarm plan. */
 
 import type { FaultKind } from "../../../../faults/fault.ts";
 import { KILL } from "../../../../faults/kinds/kill.ts";
@@ -22,7 +22,15 @@ import type { Draw } from "../../../../plan/ranges.ts";
 import { workloadErrors } from "../../../../plan/workloads.ts";
 import { refuseImpossible } from "../../../../run/launch/possible.ts";
 import { withoutInitialCheck } from "../../../../targets/variations.ts";
-import { acceptedFault, CATCH_UP_MS, type Drawing, drawSettings, drawsOf, overridden, readDrawn } from "../context.ts";
+import {
+  acceptedFault,
+  CATCH_UP_MS,
+  drawFactory,
+  drawSettings,
+  type GeneratorContext,
+  parseGenerated,
+  withOverrides,
+} from "../context.ts";
 import {
   acceptsWorkload,
   LISTED_BYTES_MAX,
@@ -37,58 +45,58 @@ import {
   usableClasses,
   WRITTEN_BYTES_MAX,
 } from "../random-load.ts";
-import { FAULT_PHASE, type Ground, PHASE_MS, QUIET_PHASE, type Written } from "../search-space.ts";
+import { FAULT_PHASE, PHASE_MS, type PlanFragment, QUIET_PHASE, type SearchSpace } from "../search-space.ts";
 import { randomSetup, variedOnly } from "../server-setup.ts";
-import { activitiesOf, drawSource, type Source } from "./activities.ts";
+import { type ActivitySource, activitiesOf, drawSource } from "./activities.ts";
 
 /** Enough writes for each activity to have work. */
 const RATE_MIN = 20;
 /** A load that any store serves on a small host. */
-const MODEST = { scale: 0.3, rate: [40, 150], bytesMax: 1000 } as const;
+const LIGHT_LOAD = { scale: 0.3, rate: [40, 150], bytesMax: 1000 } as const;
 /** How long a member is down when only its start matters. */
 const RESTART_MS = 100;
 
-interface ScenarioNeeds {
+interface ScenarioConstraints {
   /** The sizes of the cluster to choose from, unless the target or the base plan fixes it. */
   readonly members: readonly number[];
-  readonly sources: readonly Source[];
+  readonly sources: readonly ActivitySource[];
   /** What the load must include. Default: nothing. */
   readonly classes?: readonly OperationClass[];
   readonly workloads?: readonly WorkloadKind[];
   /** Flags in place of the drawn ones, if the build's hunts vary them. Default: none. */
   readonly flags?: PlanFlags;
   /** Settings in place of the drawn ones. Default: none. */
-  readonly clients?: Written;
+  readonly clients?: PlanFragment;
   /** The load is light, and no other flag or workload is drawn. Default: false. */
-  readonly isModest?: boolean;
+  readonly isLightLoad?: boolean;
 }
 
 /** A time in a phase: from its start, or from a trigger. */
-export interface Time {
+export interface PhaseTime {
   readonly after?: string | undefined;
   readonly atMs: number;
 }
 
-export interface Window extends Time {
+export interface Window extends PhaseTime {
   readonly phase: string;
   readonly durationMs: number;
 }
 
-/** When an activity is under way, and where. */
-export interface Moment {
+/** When an induced activity will be under way, and on which member. */
+export interface ActivityTiming {
   readonly member: string;
   /** The last time before it at which a fault can be put in place. */
-  readonly before: Time;
-  readonly during: Time;
+  readonly before: PhaseTime;
+  readonly during: PhaseTime;
 }
 
 /** The activity at whose sites a fault of a scenario is meant to act. Null for any other fault. */
-export function activityOf({ name, fault }: PlannedFault, ground: Ground): string | null {
-  const aimedAt = name.replace(/-\d+$/, "");
-  return activitiesOf(ground).find((activity) => aimedName(fault.kind, activity) === aimedAt) ?? null;
+export function activityOf({ name, fault }: PlannedFault, space: SearchSpace): string | null {
+  const stem = name.replace(/-\d+$/, "");
+  return activitiesOf(space).find((activity) => directedName(fault.kind, activity) === stem) ?? null;
 }
 
-function aimedName(kind: string, activity: string): string {
+function directedName(kind: string, activity: string): string {
   return `${kind}-in-${activity.toLowerCase().replace(/[^a-z0-9]+/g, "-")}`.slice(0, 55);
 }
 
@@ -97,43 +105,46 @@ export class Scenario {
   /** The choices for the plan with its load, but without faults. */
   readonly draw: Draw;
   readonly electionTimeoutMs: number;
-  readonly #drawing: Drawing;
-  readonly #written: Written;
-  readonly #load: { readonly open: Written; readonly mix: Mix };
-  readonly #phases: Written[] = [];
-  readonly #faults: Written[] = [];
+  readonly #context: GeneratorContext;
+  readonly #written: PlanFragment;
+  readonly #load: { readonly open: PlanFragment; readonly mix: Mix };
+  readonly #phases: PlanFragment[] = [];
+  readonly #faults: PlanFragment[] = [];
 
-  constructor(drawing: Drawing, needs: ScenarioNeeds) {
-    const { name, ground, prng } = drawing;
-    const { isModest = false } = needs;
-    const drawFor = drawsOf(drawing, prng.float() ** 1.5 * (isModest ? MODEST.scale : 0.8), isModest);
-    const members = ground.base?.members ?? memberCount(ground.target, prng.pick(needs.members));
-    const draw = drawFor(ground.start, members);
-    const size = drawSize(draw, needs);
+  constructor(context: GeneratorContext, constraints: ScenarioConstraints) {
+    const { name, space, prng } = context;
+    const { isLightLoad = false } = constraints;
+    const drawFor = drawFactory(context, prng.float() ** 1.5 * (isLightLoad ? LIGHT_LOAD.scale : 0.8), isLightLoad);
+    const members = space.base?.members ?? memberCount(space.target, prng.pick(constraints.members));
+    const draw = drawFor(space.template, members);
+    const size = drawSize(draw, constraints);
     const clients = randomClients(draw, draw, size);
     const load = {
       // Values of several sizes would write less than an activity may need.
       keys: { ...randomKeys(draw, size.count, size.bytes), valueBytes: size.bytes },
-      clients: { ...clients, ...needs.clients },
+      clients: { ...clients, ...constraints.clients },
     };
-    this.#drawing = drawing;
-    this.#load = { open: { ratePerSecond: size.ratePerSecond }, mix: drawMix(draw, needs) };
+    this.#context = context;
+    this.#load = { open: { ratePerSecond: size.ratePerSecond }, mix: drawMix(draw, constraints) };
     const phases = [{ name: FAULT_PHASE, ...this.#load, duration: `${PHASE_MS.high}ms` }];
-    const bare = overridden({ name, members, ...drawSetup(draw, drawing, needs), ...load, phases }, ground.kept);
-    this.#written = { ...drawWorkloads(drawFor(readDrawn(bare, drawing)), drawing, needs), ...bare };
-    this.draw = drawFor(readDrawn(this.#written, drawing));
+    const bare = withOverrides(
+      { name, members, ...drawSetup(draw, context, constraints), ...load, phases },
+      space.overrides,
+    );
+    this.#written = { ...drawWorkloads(drawFor(parseGenerated(bare, context)), context, constraints), ...bare };
+    this.draw = drawFor(parseGenerated(this.#written, context));
     this.electionTimeoutMs = effectiveSettings(this.draw.plan).electionTimeoutMs;
   }
 
   /** The first phase is at least as long as the base plan. */
   addPhase(name: string, durationMs: number, mix: Mix = this.#load.mix): void {
-    const baseMs = this.#phases.length === 0 ? Math.min(loadDurationMs(this.#drawing.ground.start), PHASE_MS.max) : 0;
+    const baseMs = this.#phases.length === 0 ? Math.min(loadDurationMs(this.#context.space.template), PHASE_MS.max) : 0;
     this.#phases.push({ name, ...this.#load, mix, duration: `${Math.max(durationMs, baseMs)}ms` });
   }
 
   /** A fault with a condition may outlast its phase, and what it did shows only once its member is back at work. */
   addCatchUp(): void {
-    const hasCondition = ({ phase, until }: Written): boolean =>
+    const hasCondition = ({ phase, until }: PlanFragment): boolean =>
       phase === this.#phases.at(-1)?.["name"] && until !== undefined;
     if (this.#faults.some(hasCondition)) this.addPhase(`catch-up-${this.#phases.length}`, CATCH_UP_MS);
   }
@@ -143,7 +154,7 @@ export class Scenario {
     const { plan } = this.draw;
     return usableClasses(this.draw).filter((name) => {
       const phases = plan.phases.map((phase) => ({ ...phase, mix: { ...phase.mix, [name]: 1 } }));
-      return workloadErrors({ ...plan, phases }, this.#drawing.ground.workloads).length === 0;
+      return workloadErrors({ ...plan, phases }, this.#context.space.workloads).length === 0;
     });
   }
 
@@ -153,7 +164,7 @@ export class Scenario {
   }
 
   /** `keys` are further keys of the plan's entry. */
-  add(kind: FaultKind, written: object | null, window: Window, keys: Written = {}, role?: Role): void {
+  add(kind: FaultKind, written: object | null, window: Window, keys: PlanFragment = {}, role?: Role): void {
     const entry = this.#entryOf(kind, written, role);
     if (entry === null) throw new PlanError(`the fault ${kind.name} does not fit the plan`);
     const { phase, after, atMs, durationMs } = window;
@@ -161,12 +172,12 @@ export class Scenario {
   }
 
   /** Adds a fault that is meant to act during an activity, and names it so that `activityOf` knows that. */
-  aimAt({ name: activity }: Source, kind: FaultKind, written: object, window: Window, role?: Role): void {
-    this.add(kind, written, window, { name: `${aimedName(kind.name, activity)}-${this.#faults.length}` }, role);
+  addDuring({ name: activity }: ActivitySource, kind: FaultKind, written: object, window: Window, role?: Role): void {
+    this.add(kind, written, window, { name: `${directedName(kind.name, activity)}-${this.#faults.length}` }, role);
   }
 
-  /** Brings an activity or a state about on `member`, if that takes a fault. The leader is the one that sends. */
-  bring(source: Source, member: string, window: Window): Moment {
+  /** Induces an activity or a state on `member`, if that takes a fault. The leader is the sender of a snapshot. */
+  induce(source: ActivitySource, member: string, window: Window): ActivityTiming {
     const { fault, activity } = source;
     const { shownBy, until } = activity;
     const start = { after: window.after, atMs: window.atMs };
@@ -176,10 +187,10 @@ export class Scenario {
       source,
       this.draw,
       shownBy === "snapshot-sent" ? "follower" : member,
-      this.#drawing.prng,
+      this.#context.prng,
     );
     this.add(fault, written, shownBy === "start" ? { ...window, durationMs: RESTART_MS } : window, { name, until });
-    const at = (after: string): Time => ({ after, atMs: 0 });
+    const at = (after: string): PhaseTime => ({ after, atMs: 0 });
     switch (shownBy) {
       case "start":
         return { member, before: at(name), during: at(name) };
@@ -201,25 +212,25 @@ export class Scenario {
 
   /** Ends with a quiet phase. With `restarts`, all members must then recover from what is on their disks. */
   finish(restarts: boolean): Plan {
-    const { registry, builds } = this.#drawing.ground;
+    const { registry, builds } = this.#context.space;
     const all = { member: "all" };
     if (restarts && this.accepts(KILL, all))
       this.add(KILL, all, { phase: QUIET_PHASE, atMs: this.draw.integer(100, 800), durationMs: 10 });
     const phases = [...this.#phases, quietPhase(this.#load.mix)];
-    const plan = readDrawn({ ...this.#written, phases, faults: this.#faults }, this.#drawing);
+    const plan = parseGenerated({ ...this.#written, phases, faults: this.#faults }, this.#context);
     refuseImpossible({ plan, registry, found: builds });
     return plan;
   }
 
-  #entryOf(kind: FaultKind, written: object | null, role: Role | undefined): Written | null {
-    const { ground } = this.#drawing;
-    const surroundings = { ground, plan: this.draw.plan, found: ground.builds };
-    return written && (acceptedFault(kind, written, role ?? roleOf(ground.target), surroundings)?.entry ?? null);
+  #entryOf(kind: FaultKind, written: object | null, role: Role | undefined): PlanFragment | null {
+    const { space } = this.#context;
+    const environment = { space, plan: this.draw.plan, found: space.builds };
+    return written && (acceptedFault(kind, written, role ?? roleOf(space.target), environment)?.entry ?? null);
   }
 }
 
-function drawSize(draw: Draw, { sources, isModest }: ScenarioNeeds): LoadSize {
-  const neededBytes = Math.max(0, ...sources.map(({ own }) => own?.bytesPerSecond ?? 0));
+function drawSize(draw: Draw, { sources, isLightLoad }: ScenarioConstraints): LoadSize {
+  const neededBytes = Math.max(0, ...sources.map(({ automatic }) => automatic?.bytesPerSecond ?? 0));
   if (neededBytes * draw.members > WRITTEN_BYTES_MAX) throw new PlanError("the members would write too much");
   const count = draw.scaled(1, 300);
   if (neededBytes > 0) {
@@ -227,38 +238,39 @@ function drawSize(draw: Draw, { sources, isModest }: ScenarioNeeds): LoadSize {
     const bytes = Math.ceil(neededBytes / ratePerSecond);
     return { ratePerSecond, count: Math.min(count, Math.floor(LISTED_BYTES_MAX / bytes)), bytes };
   }
-  if (isModest) return { ratePerSecond: draw.integer(...MODEST.rate), count, bytes: draw.integer(16, MODEST.bytesMax) };
+  if (isLightLoad)
+    return { ratePerSecond: draw.integer(...LIGHT_LOAD.rate), count, bytes: draw.integer(16, LIGHT_LOAD.bytesMax) };
   const ratePerSecond = draw.scaled(RATE_MIN, 1000);
   return { ratePerSecond, count, bytes: randomBytes(draw, ratePerSecond, count) };
 }
 
-function drawMix(draw: Draw, { sources, classes = [] }: ScenarioNeeds): Mix {
+function drawMix(draw: Draw, { sources, classes = [] }: ScenarioConstraints): Mix {
   const usable = usableClasses(draw);
   if (!classes.every((name) => usable.includes(name))) throw new PlanError("the plan avoids one of its operations");
   const mix = { ...Object.fromEntries(classes.map((name) => [name, 1])), ...randomMix(draw) };
   const put = usable.find((name) => OPERATIONS[name].request === "put");
   // An activity that needs a number of bytes gets them only if nearly all operations write a value.
-  return put !== undefined && sources.some(({ own }) => own?.bytesPerSecond !== undefined)
+  return put !== undefined && sources.some(({ automatic }) => automatic?.bytesPerSecond !== undefined)
     ? { ...mix, [put]: 100 }
     : mix;
 }
 
-function drawSetup(draw: Draw, { ground, seed }: Drawing, needs: ScenarioNeeds): Written {
-  const build = ground.builds.initial;
+function drawSetup(draw: Draw, { space, seed }: GeneratorContext, constraints: ScenarioConstraints): PlanFragment {
+  const build = space.builds.initial;
   const { flags: drawn, env } = randomSetup(draw, [build], seed);
-  const wanted = Object.assign({}, needs.flags, ...needs.sources.map(({ activity }) => activity.flags));
-  const own = needs.sources.flatMap((source) => source.own ?? []);
+  const wanted = Object.assign({}, constraints.flags, ...constraints.sources.map(({ activity }) => activity.flags));
+  const automatic = constraints.sources.flatMap((source) => source.automatic ?? []);
   // In its initial corruption check, Go etcd waits a request timeout for each silent peer, and is silent itself.
-  const flags = { ...(!needs.isModest && withoutInitialCheck(drawn)), ...variedOnly(wanted, build) };
-  const variables = Object.assign({}, env, ...own.map((activity) => activity.env));
+  const flags = { ...(!constraints.isLightLoad && withoutInitialCheck(drawn)), ...variedOnly(wanted, build) };
+  const variables = Object.assign({}, env, ...automatic.map((activity) => activity.env));
   return {
-    flags: Object.assign(flags, ...own.map((activity) => activity.flags)),
+    flags: Object.assign(flags, ...automatic.map((activity) => activity.flags)),
     ...(Object.keys(variables).length > 0 && { env: variables }),
   };
 }
 
-function drawWorkloads(draw: Draw, { ground, prng }: Drawing, needs: ScenarioNeeds): Written {
-  const { sources, workloads = [], isModest = false } = needs;
+function drawWorkloads(draw: Draw, { space, prng }: GeneratorContext, constraints: ScenarioConstraints): PlanFragment {
+  const { sources, workloads = [], isLightLoad = false } = constraints;
   const needed = [
     ...workloads.map((kind) => ({ kind, written: drawSettings(kind, draw, prng) })),
     ...sources.flatMap((source) =>
@@ -269,5 +281,5 @@ function drawWorkloads(draw: Draw, { ground, prng }: Drawing, needs: ScenarioNee
     if (!acceptsWorkload(kind, written, draw.plan))
       throw new PlanError(`the workload ${kind.name} does not fit the plan`);
   const entries = needed.map(({ kind, written }) => [kind.name, written]);
-  return { ...(!isModest && randomWorkloads(draw, ground, prng)), ...Object.fromEntries(entries) };
+  return { ...(!isLightLoad && randomWorkloads(draw, space, prng)), ...Object.fromEntries(entries) };
 }

@@ -19,8 +19,8 @@ import { effectiveSettings } from "../../../../plan/effective-settings.ts";
 import { NEEDS_TRIGGER } from "../../../../plan/faults.ts";
 import type { Draw } from "../../../../plan/ranges.ts";
 import { isRaftRole } from "../../../../plan/roles.ts";
-import { acceptedFault, canLastUntil, type Drawn, drawSettings, type FaultSurroundings } from "../context.ts";
-import { FAULT_PHASE, type Ground, QUIET_PHASE, type Written } from "../search-space.ts";
+import { type AcceptedFault, acceptedFault, canLastUntil, drawSettings, type FaultEnvironment } from "../context.ts";
+import { FAULT_PHASE, type PlanFragment, QUIET_PHASE, type SearchSpace } from "../search-space.ts";
 import type { Upgrade } from "../server-setup.ts";
 import { areInConflict, type ExpectedTrigger, mayConflictAfter, type Placement } from "./conflicts.ts";
 
@@ -31,15 +31,15 @@ const BACKGROUND_SHARE = { each: 0.07, max: 0.8 } as const;
 /** How often a fault that can outlast a lease does so. The shorter ones test that the holder stays. */
 const LEASE_EXPIRY_SHARE = 0.7;
 /** How many of a hunt's first plans cut off the holder of each application, so that even a short hunt tests that. */
-const HOLDER_CUTS = 3;
-/** How often a triggered fault is aimed at the member that its trigger concerns. */
-const AIMED_SHARE = 0.7;
+const HOLDER_PARTITIONS = 3;
+/** How often a triggered fault acts on the member that its trigger concerns. */
+const TRIGGER_MEMBER_SHARE = 0.7;
 /** How often a partition drops packets, in a hunt that asks for that. */
 const BLACKHOLE_SHARE = 0.5;
 /** How often settings are drawn before a kind is taken not to apply. */
-const TRIES = 10;
+const ATTEMPTS_MAX = 10;
 
-interface ScheduleOptions extends FaultSurroundings {
+interface ScheduleOptions extends FaultEnvironment {
   readonly prng: Prng;
   readonly drawFor: (plan: Plan, members?: number) => Draw;
   readonly phaseMs: number;
@@ -47,32 +47,32 @@ interface ScheduleOptions extends FaultSurroundings {
 }
 
 /** A partition of an application's holder that lasts until its lease has expired. */
-interface HolderCut {
+interface HolderPartition {
   readonly kind: FaultKind;
-  readonly written: Written;
+  readonly written: PlanFragment;
   /** Whether it is the hunt's first for this application. */
   readonly isFirst: boolean;
 }
 
 /** The plan's `faults`, and the kinds among them. */
 export function randomFaults(options: ScheduleOptions): {
-  readonly faults: readonly Written[];
+  readonly faults: readonly PlanFragment[];
   readonly kinds: readonly FaultKind[];
 } {
-  const { ground, plan, prng, upgrade } = options;
+  const { space, plan, prng, upgrade } = options;
   const schedule = new Schedule(options);
   const draw = options.drawFor(plan);
   // Half of the plans have one kind: a kill erases what a pause left in memory, and several kinds deny the quorum.
   const wanted = draw.pick([0, 1, 1, 1, 1, 1, 2, 2, 2, 3]);
   const kinds: FaultKind[] = [];
   const upgrades = upgrade === undefined ? [] : [upgrade.fault];
-  const cut = holderCutOf(ground, draw);
-  if (cut !== null && schedule.addHolderCut(cut)) {
-    kinds.push(cut.kind);
+  const partition = holderPartitionOf(space, draw);
+  if (partition !== null && schedule.addHolderPartition(partition)) {
+    kinds.push(partition.kind);
     // Another fault could end the hold or keep the successor away, and so hide a holder that never steps down.
-    if (cut.isFirst) return { faults: [...upgrades, ...schedule.faults], kinds };
+    if (partition.isFirst) return { faults: [...upgrades, ...schedule.faults], kinds };
   }
-  const disruptions = ground.faults.filter((kind) => !isBackground(kind) && !kinds.includes(kind));
+  const disruptions = space.faults.filter((kind) => !isBackground(kind) && !kinds.includes(kind));
   for (const kind of weightedOrder(disruptions, prng)) {
     if (kinds.length >= wanted) break;
     const isAlone = kind.ranges?.isAlone === true;
@@ -81,7 +81,7 @@ export function randomFaults(options: ScheduleOptions): {
     if (isAlone) return { faults: schedule.faults, kinds };
   }
   // Maintenance and monitoring go on whatever else happens, so they do not compete with the disruptions for a place.
-  for (const kind of ground.faults.filter(isBackground))
+  for (const kind of space.faults.filter(isBackground))
     if (draw.chance(backgroundShareOf(kind)) && schedule.addSeries(kind)) kinds.push(kind);
   if (kinds.length > 0 && draw.chance(0.6)) schedule.addTriggered(draw.pick(kinds));
   if (draw.chance(0.5)) schedule.addRestart();
@@ -90,25 +90,25 @@ export function randomFaults(options: ScheduleOptions): {
 
 /** Whether a result of `randomFaults` may act on several members at once, or with several kinds of fault. */
 export function mayDisruptSeveral(
-  faults: readonly Written[],
+  faults: readonly PlanFragment[],
   kinds: readonly FaultKind[],
   upgrade: Upgrade | undefined,
 ): boolean {
   const series = kinds.filter((kind) => !isBackground(kind)).length + (upgrade === undefined ? 0 : 1);
   if (series > 1 || kinds.some(({ ranges }) => ranges?.isAlone === true)) return true;
-  const isOnAll = (settings: unknown): boolean => (settings as Written | undefined)?.["member"] === "all";
+  const isOnAll = (settings: unknown): boolean => (settings as PlanFragment | undefined)?.["member"] === "all";
   return faults.some((fault) => fault["after"] !== undefined || Object.values(fault).some(isOnAll));
 }
 
 /** The applications with `leads` and leases take turns in the first plans of a hunt. Null for any other plan. */
-function holderCutOf({ faults, planIndex = Infinity }: Ground, draw: Draw): HolderCut | null {
+function holderPartitionOf({ faults, planIndex = Infinity }: SearchSpace, draw: Draw): HolderPartition | null {
   const kind = faults.find(({ ranges }) => ranges === PARTITION.appRanges);
   const holders = (draw.plan.apps ?? [])
     .filter(leads)
     .map(({ name }) => ({ app: name, isolate: "holder" }))
     .filter((written) => hasExpiringLease(draw, written));
-  if (kind === undefined || planIndex >= HOLDER_CUTS * holders.length) return null;
-  return { kind, written: holders[planIndex % holders.length] as Written, isFirst: planIndex < holders.length };
+  if (kind === undefined || planIndex >= HOLDER_PARTITIONS * holders.length) return null;
+  return { kind, written: holders[planIndex % holders.length] as PlanFragment, isFirst: planIndex < holders.length };
 }
 
 export function isBackground({ ranges }: FaultKind): boolean {
@@ -130,18 +130,18 @@ function weightedOrder(kinds: readonly FaultKind[], prng: Prng): readonly FaultK
 
 function placementOf(
   { ranges = {} }: FaultKind,
-  { entry, settings }: Drawn,
+  { entry, settings }: AcceptedFault,
   atMs: number,
   durationMs: number,
 ): Placement {
-  const { member } = settings as Written;
+  const { member } = settings as PlanFragment;
   const usesUp = ranges.usesUp?.(settings) ?? [];
   const claim = ranges.claim?.(settings);
   return { ranges, usesUp, claim, role: entry["role"], member, startMs: atMs, endMs: atMs + durationMs };
 }
 
 class Schedule {
-  readonly faults: Written[] = [];
+  readonly faults: PlanFragment[] = [];
   readonly #options: ScheduleOptions;
   readonly #draw: Draw;
   /** The triggers that the faults so far will fire. */
@@ -218,7 +218,7 @@ class Schedule {
     const durationMs = Math.min(range === "phase" ? 1000 : draw.integer(...range), this.#options.phaseMs / 2);
     const after = draw.pick(triggers).name;
     const atMs = draw.integer(1, 100) - 1;
-    const chosen = draw.chance(AIMED_SHARE) ? this.#aimed(kind, drawn) : drawn;
+    const chosen = draw.chance(TRIGGER_MEMBER_SHARE) ? this.#retargeted(kind, drawn) : drawn;
     const placement = placementOf(kind, chosen, atMs, durationMs);
     const firings = triggers.filter(({ name }) => name === after);
     if (firings.some((trigger) => mayConflictAfter(trigger, placement, this.#placements, draw.members))) return;
@@ -226,15 +226,17 @@ class Schedule {
   }
 
   /** Selects the trigger's member in place of a role, if the kind's validation shows that it knows that choice. */
-  #aimed(kind: FaultKind, drawn: Drawn): Drawn {
+  #retargeted(kind: FaultKind, drawn: AcceptedFault): AcceptedFault {
     const { entry } = drawn;
     const written = Object.entries(entry[kind.name] as object);
-    const aimed = Object.fromEntries(written.map(([key, value]) => [key, isRaftRole(value) ? TRIGGER_MEMBER : value]));
-    const { success, data } = kind.settings.safeParse(aimed);
+    const retargeted = Object.fromEntries(
+      written.map(([key, value]) => [key, isRaftRole(value) ? TRIGGER_MEMBER : value]),
+    );
+    const { success, data } = kind.settings.safeParse(retargeted);
     const errors = success ? (kind.validate?.(data, this.#options.plan) ?? []) : [];
     // Events concern only the role that serves the clients.
-    const canAim = errors.length === 1 && errors[0]?.message === NEEDS_TRIGGER && entry["role"] === undefined;
-    return canAim ? { entry: { ...entry, [kind.name]: aimed }, settings: data } : drawn;
+    const canRetarget = errors.length === 1 && errors[0]?.message === NEEDS_TRIGGER && entry["role"] === undefined;
+    return canRetarget ? { entry: { ...entry, [kind.name]: retargeted }, settings: data } : drawn;
   }
 
   /** Restarts all members after the other faults have healed, so that they must recover from what those left. */
@@ -245,13 +247,13 @@ class Schedule {
   }
 
   /** Returns false if the partition is impossible in the plan. */
-  addHolderCut({ kind, written }: HolderCut): boolean {
+  addHolderPartition({ kind, written }: HolderPartition): boolean {
     const drawn = this.#accept(kind, written, undefined);
     if (drawn !== null) this.#addUntilExpiry(drawn);
     return drawn !== null;
   }
 
-  #addUntilExpiry({ entry }: Drawn): void {
+  #addUntilExpiry({ entry }: AcceptedFault): void {
     const { phaseMs } = this.#options;
     // By then the instances have their leases, and the successors are waiting.
     const at = this.#draw.duration(Math.ceil(phaseMs / 2), phaseMs - 500);
@@ -259,7 +261,7 @@ class Schedule {
   }
 
   /** A plan has at most one such fault, since a second could keep the successor away for just as long. */
-  #mayOutlastLease({ endsLeases }: FaultKind, { settings }: Drawn): boolean {
+  #mayOutlastLease({ endsLeases }: FaultKind, { settings }: AcceptedFault): boolean {
     const isFirst = this.faults.every(({ until }) => until !== LEASE_EXPIRED);
     return endsLeases === true && isFirst && hasExpiringLease(this.#draw, settings as object);
   }
@@ -273,10 +275,10 @@ class Schedule {
     return this.#draw.pick(fresh);
   }
 
-  #drawFault(kind: FaultKind): Drawn | null {
+  #drawFault(kind: FaultKind): AcceptedFault | null {
     const { plan, prng, drawFor } = this.#options;
     const { target } = plan;
-    for (let tries = 0; tries < TRIES; tries++) {
+    for (let tries = 0; tries < ATTEMPTS_MAX; tries++) {
       const role = isFileTarget(target)
         ? prng.pick(target.roles.filter(({ isManaged }) => isManaged !== true))
         : undefined;
@@ -291,9 +293,9 @@ class Schedule {
   }
 
   /** Returns null if these settings are invalid, or impossible in the plan. */
-  #accept(kind: FaultKind, drawn: object, role: Role | undefined): Drawn | null {
+  #accept(kind: FaultKind, drawn: object, role: Role | undefined): AcceptedFault | null {
     const mayDrop =
-      this.#options.ground.drawsBlackholes === true && kind.dropsPackets !== undefined && !("direction" in drawn);
+      this.#options.space.drawsBlackholes === true && kind.dropsPackets !== undefined && !("direction" in drawn);
     const written = mayDrop && this.#draw.chance(BLACKHOLE_SHARE) ? { ...drawn, as: "blackhole" } : drawn;
     return acceptedFault(kind, written, role, this.#options);
   }

@@ -1,4 +1,4 @@
-/** Plans that aim at a crash, a pair or availability have what they aim at, on every kind of target. */
+/** Directed plans have what their goal needs, on every kind of target. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { z } from "zod";
@@ -11,36 +11,36 @@ import { BUILT_IN } from "../../../../../../src/harness/registry.ts";
 import { activitiesOf } from "../../../../../../src/harness/reproduce/hunt/generate/directed/activities.ts";
 import { pairKey, possiblePairs } from "../../../../../../src/harness/reproduce/hunt/generate/directed/pairs.ts";
 import { activityOf } from "../../../../../../src/harness/reproduce/hunt/generate/directed/scenario.ts";
-import { type Aim, aimOf } from "../../../../../../src/harness/reproduce/hunt/generate/goal.ts";
-import { aimedPlan } from "../../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
-import type { Ground } from "../../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import { type Goal, goalOf } from "../../../../../../src/harness/reproduce/hunt/generate/goal.ts";
+import { directedPlan } from "../../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
+import type { SearchSpace } from "../../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { buildOf } from "../../../../cluster/programs.ts";
-import { groundFor, hasFault } from "../search-spaces.ts";
+import { hasFault, searchSpaceFor } from "../search-spaces.ts";
 
-const TS = groundFor("ts");
-const INSTRUMENTED = groundFor("etcd@3.7.5+instrumented");
+const TS = searchSpaceFor("ts");
+const INSTRUMENTED = searchSpaceFor("etcd@3.7.5+instrumented");
 
-function planOf(ground: Ground, aim: Aim, seed = 1): Plan {
-  return aimedPlan(seed, "aimed", ground, aim) ?? assert.fail(`impossible: ${JSON.stringify(aim)}`);
+function planOf(space: SearchSpace, goal: Goal, seed = 1): Plan {
+  return directedPlan(seed, "directed", space, goal) ?? assert.fail(`impossible: ${JSON.stringify(goal)}`);
 }
 
 function kindsIn({ faults }: Plan, phase: string): readonly string[] {
   return faults.filter((planned) => planned.phase === phase).map(({ fault }) => fault.kind);
 }
 
-function aimedFaults(plan: Plan, ground: Ground): readonly PlannedFault[] {
-  return plan.faults.filter((planned) => activityOf(planned, ground) !== null);
+function directedFaults(plan: Plan, space: SearchSpace): readonly PlannedFault[] {
+  return plan.faults.filter((planned) => activityOf(planned, space) !== null);
 }
 
 test("a member crashes during each activity, and all restart after it has run again", () => {
-  for (const ground of [TS, INSTRUMENTED, groundFor("etcd@3.4.23"), groundFor("kine-postgres")])
-    for (const [seed, activity] of activitiesOf(ground).entries()) {
-      const plan = planOf(ground, { kind: "crash", activity, rounds: 2 }, seed);
+  for (const space of [TS, INSTRUMENTED, searchSpaceFor("etcd@3.4.23"), searchSpaceFor("kine-postgres")])
+    for (const [seed, activity] of activitiesOf(space).entries()) {
+      const plan = planOf(space, { kind: "crash", activity, rounds: 2 }, seed);
       const phases = plan.phases.map(({ name }) => name).filter((name) => !name.startsWith("catch-up"));
       assert.deepEqual(phases, ["steady", "changes-1", "crash-2", "changes-2", "again", "quiet"], activity);
-      const crashes = aimedFaults(plan, ground).filter(({ phase }) => phase !== "again");
+      const crashes = directedFaults(plan, space).filter(({ phase }) => phase !== "again");
       assert.deepEqual(
-        crashes.map((crash) => [crash.phase, activityOf(crash, ground)]),
+        crashes.map((crash) => [crash.phase, activityOf(crash, space)]),
         [
           ["steady", activity],
           ["crash-2", activity],
@@ -71,20 +71,21 @@ test("the changes after a crash leave out an operation that a workload rules out
 });
 
 test("no known bug of compactions ends a crash plan, even if the hunt includes known bugs", () => {
-  const ground = groundFor("etcd@3.5.4");
+  const space = searchSpaceFor("etcd@3.5.4");
   for (let seed = 0; seed < 6; seed++) {
-    const { phases } = planOf(ground, { kind: "crash", activity: "start" }, seed);
+    const { phases } = planOf(space, { kind: "crash", activity: "start" }, seed);
     assert.doesNotMatch(JSON.stringify(phases), /rewrite|look-back/);
   }
 });
 
 test("a crash waits for its activity's trigger, or acts at a site", () => {
-  const crashOf = (ground: Ground, aim: Aim): PlannedFault | undefined => aimedFaults(planOf(ground, aim), ground)[0];
+  const crashOf = (space: SearchSpace, goal: Goal): PlannedFault | undefined =>
+    directedFaults(planOf(space, goal), space)[0];
   const sender = crashOf(TS, { kind: "crash", activity: "sending a snapshot" });
   assert.deepEqual([sender?.after, sender?.fault["member"]], ["snapshot", "leader"]);
   const starting = crashOf(INSTRUMENTED, { kind: "crash", activity: "start", crashesAtSites: 1 });
   assert.deepEqual([starting?.fault.kind, starting?.fault["restart"]], ["kill-at-lock", true]);
-  assert.equal(aimedPlan(1, "aimed", TS, { kind: "crash", activity: "start", crashesAtSites: 1 }), null);
+  assert.equal(directedPlan(1, "directed", TS, { kind: "crash", activity: "start", crashesAtSites: 1 }), null);
 });
 
 test("a sweep spares one member, restarts only one for its survey, and ends within about a minute", () => {
@@ -99,20 +100,20 @@ test("a sweep spares one member, restarts only one for its survey, and ends with
 
 test("a crash of a joining member cannot hit the old process, and no later replacement wipes its disk", () => {
   const plan = planOf(INSTRUMENTED, { kind: "crash", activity: "joining", crashesAtSites: 100 });
-  const members = aimedFaults(plan, INSTRUMENTED).map((aimed) => {
-    const [kill, replacement] = plan.faults.filter(({ phase }) => phase === aimed.phase);
-    const { member } = aimed.fault;
+  const members = directedFaults(plan, INSTRUMENTED).map((directed) => {
+    const [kill, replacement] = plan.faults.filter(({ phase }) => phase === directed.phase);
+    const { member } = directed.fault;
     assert.deepEqual([kill?.fault, replacement?.fault["member"]], [{ kind: "kill", member }, member]);
-    assert.ok(kill !== undefined && kill.atMs < aimed.atMs && aimed.atMs < kill.atMs + kill.durationMs);
+    assert.ok(kill !== undefined && kill.atMs < directed.atMs && directed.atMs < kill.atMs + kill.durationMs);
     return member;
   });
   assert.deepEqual(members.sort(), ["n1", "n2", "n3"]);
 });
 
 test("a build without small segments gets a load that fills a large one", () => {
-  const aim = { kind: "crash", activity: "new WAL segment" } as const;
-  assert.equal(planOf(INSTRUMENTED, aim).env?.["FAULTLINE_WAL_SEGMENT_BYTES"], 8192);
-  const { keys, phases } = planOf(groundFor("etcd@3.7.5"), aim);
+  const goal = { kind: "crash", activity: "new WAL segment" } as const;
+  assert.equal(planOf(INSTRUMENTED, goal).env?.["FAULTLINE_WAL_SEGMENT_BYTES"], 8192);
+  const { keys, phases } = planOf(searchSpaceFor("etcd@3.7.5"), goal);
   const { loop, durationMs } = phases[0] ?? assert.fail();
   assert.ok(loop.kind === "open" && (loop.ratePerSecond * Number(keys.valueBytes) * durationMs) / 1000 > 70e6);
 });
@@ -136,7 +137,7 @@ test("the first of two activities is held open on the member of the second", () 
   const holds = [1, 2, 3, 4, 5, 6].map((seed) => {
     const plan = planOf(INSTRUMENTED, { kind: "pair", first: "defragmentation", second: "receiving a snapshot" }, seed);
     const cause = plan.faults.find(({ until }) => until === "needs-snapshot");
-    const [hold] = aimedFaults(plan, INSTRUMENTED);
+    const [hold] = directedFaults(plan, INSTRUMENTED);
     assert.ok(hasFault(plan, "defragment"));
     assert.deepEqual([hold?.after, hold?.fault["member"]], [cause?.name, cause?.fault["isolate"]]);
     return hold?.fault.kind;
@@ -147,7 +148,7 @@ test("the first of two activities is held open on the member of the second", () 
 test("a start is held from before the kill, and waits for a snapshot that is to meet it", () => {
   const plan = planOf(TS, { kind: "pair", first: "start", second: "receiving a snapshot" });
   const [cause, kill] = plan.faults;
-  const [hold] = aimedFaults(plan, TS);
+  const [hold] = directedFaults(plan, TS);
   assert.deepEqual([cause?.until, kill?.fault.kind, kill?.after], ["needs-snapshot", "kill", cause?.name]);
   assert.deepEqual([hold?.after, hold?.atMs, hold?.durationMs], [undefined, 0, plan.phases[0]?.durationMs]);
 });
@@ -174,13 +175,13 @@ test("an availability plan excuses no overload, and goes on beyond both recovery
 });
 
 test("a build with the race detector, whose timeouts prove nothing, gets no availability plan", () => {
-  const ground = groundFor("etcd@3.7.5+race");
-  const kinds = new Set(Array.from({ length: 100 }, (_, seed) => aimOf(seed, ground).kind));
+  const space = searchSpaceFor("etcd@3.7.5+race");
+  const kinds = new Set(Array.from({ length: 100 }, (_, seed) => goalOf(seed, space).kind));
   assert.deepEqual([...kinds].sort(), ["crash", "pair", "swarm"]);
 });
 
 test("most seeds keep a swarm plan", () => {
-  const kinds = Array.from({ length: 400 }, (_, seed) => aimOf(seed, TS).kind);
+  const kinds = Array.from({ length: 400 }, (_, seed) => goalOf(seed, TS).kind);
   assert.equal(new Set(kinds).size, 4);
   assert.ok(kinds.filter((kind) => kind === "swarm").length > 200);
   assert.deepEqual(kinds.slice(1, 4), ["swarm", "swarm", "swarm"], "the hunts in containers and pods use these seeds");
@@ -188,13 +189,13 @@ test("most seeds keep a swarm plan", () => {
 
 test("scenarios leave out the triggers of a checkout's known bugs", () => {
   const { release: _, ...checkout } = buildOf("etcd@3.4.23");
-  const ground = groundFor("etcd@3.4.23", {
+  const space = searchSpaceFor("etcd@3.4.23", {
     builds: { initial: checkout, others: new Map() },
     includeKnownBugs: false,
   });
-  for (const [seed, activity] of activitiesOf(ground).entries()) {
-    const plan = planOf(ground, { kind: "crash", activity }, seed);
-    assert.doesNotMatch(JSON.stringify([plan.phases, plan.faults]), /rewrite|look-back|needs-snapshot|"grow"/);
+  for (const [seed, activity] of activitiesOf(space).entries()) {
+    const plan = planOf(space, { kind: "crash", activity }, seed);
+    assert.doesNotMatch(JSON.stringify([plan.phases, plan.faults]), /rewrite|look-back|constraints-snapshot|"grow"/);
   }
 });
 
@@ -206,20 +207,20 @@ test("a plugin's activity and state are crashed and paired like the others", () 
     inject: () => Promise.reject(new Error("nothing runs here")),
     ranges: { activities },
   });
-  const groundWith = (...faults: readonly object[]): Ground =>
-    groundFor("ts", { registry: withPlugin(BUILT_IN, { faults }, "plugin") });
-  const ground = groundWith(
+  const spaceWith = (...faults: readonly object[]): SearchSpace =>
+    searchSpaceFor("ts", { registry: withPlugin(BUILT_IN, { faults }, "plugin") });
+  const space = spaceWith(
     faultWith("rotate", [{ name: "key rotation" }]),
     faultWith("heat", [{ name: "hot", isState: true }]),
   );
-  assert.deepEqual(kindsIn(planOf(ground, { kind: "crash", activity: "key rotation" }), "again"), ["rotate"]);
+  assert.deepEqual(kindsIn(planOf(space, { kind: "crash", activity: "key rotation" }), "again"), ["rotate"]);
   const pair = { first: "hot", second: "key rotation" };
-  assert.ok(possiblePairs(ground).map(pairKey).includes(pairKey(pair)));
-  assert.deepEqual(kindsIn(planOf(ground, { kind: "pair", ...pair }), "steady").slice(0, 2), ["heat", "rotate"]);
-  assert.throws(() => groundWith(faultWith("odd", "rotation")), /activities must be a list/);
-  assert.throws(() => groundWith(faultWith("odd", [{ name: "a", shownBy: "b" }])), /shownBy .* must be one of/);
-  assert.throws(() => groundWith(faultWith("odd", [{ name: "a", until: "b" }])), /until .* must be one of/);
-  assert.throws(() => groundWith({ ...faultWith("odd", []), ranges: { hold: {} } }), /hold must have a function/);
+  assert.ok(possiblePairs(space).map(pairKey).includes(pairKey(pair)));
+  assert.deepEqual(kindsIn(planOf(space, { kind: "pair", ...pair }), "steady").slice(0, 2), ["heat", "rotate"]);
+  assert.throws(() => spaceWith(faultWith("odd", "rotation")), /activities must be a list/);
+  assert.throws(() => spaceWith(faultWith("odd", [{ name: "a", shownBy: "b" }])), /shownBy .* must be one of/);
+  assert.throws(() => spaceWith(faultWith("odd", [{ name: "a", until: "b" }])), /until .* must be one of/);
+  assert.throws(() => spaceWith({ ...faultWith("odd", []), ranges: { hold: {} } }), /hold must have a function/);
   const broken = faultWith("broken", [{ name: "breaking", settings: () => assert.fail("broken") }]);
-  assert.throws(() => activitiesOf(groundWith(broken)), PluginError);
+  assert.throws(() => activitiesOf(spaceWith(broken)), PluginError);
 });
