@@ -24,19 +24,20 @@ plans:
   - plan: watch-fan-out
     metrics: [watch.steady.p99]
   - plan: lease-churn
-    metrics: [put.steady.p99]
+    metrics: [put.steady.p99, keepalive.steady.p50, grant.steady.p50, revoke.steady.p50]
   # The leader is partitioned from its peers.
   - plan: quickstart
     metrics: [put.run.outage, get-linearizable.run.outage]
     thresholds: [put.run.outage < 15s]
   - plan: kubernetes
-    metrics: [update.steady.p99, update.run.outage]
+    metrics: [update.steady.p99, update.run.outage, list.steady.p50, list-unpaged.steady.p50]
   # The whole API under faults. Old releases of Go etcd have known bugs in the watches that it opens.
   - plan: api
     targets: [ts, etcd@3.7.3]
   # Locks and historical reads. Old releases of Go etcd diverge on the latter (etcd issue 18667).
   - plan: locks
     targets: [ts, etcd@3.7.3]
+    metrics: [handover.steady.p50]
   # Two members must serve without the third. Old releases of Go etcd have known bugs in its locks and watches.
   - plan: failover
     targets: [ts, etcd@3.7.3]

@@ -237,15 +237,14 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
   degradation: "300ms",
   failover: "10s",
 };
+const SUBJECT_GROUPS = { class: "each class", application: "each application", workload: "lists, leases, locks" };
 const RESTRICTIONS = {
   comparisons: " Only for the limits of `compare`.",
   run: " Only for `run`.",
 } as const;
 
 function measureRow([name, { subjects, byPlace, definition, only, better, unit }]: [string, Measure]): string[] {
-  const names = subjects.map((subject) =>
-    subject === "class" || subject === "application" ? `each ${subject}` : `\`${subject}\``,
-  );
+  const names = subjects.map((subject) => SUBJECT_GROUPS[subject] ?? `\`${subject}\``);
   return [
     name === "percentile" ? "`p50`, `p99.9` or any other percentile" : `\`${name}\``,
     `${names.join(", ")}${byPlace ? "; `@`" : ""}`,

@@ -3,11 +3,11 @@
 import { labelledBuildText } from "../../harness/model/build.ts";
 import { formatCount, formatDuration, formatMicros, NO_VALUE, plural } from "../../harness/model/format.ts";
 import { OPERATIONS, type OperationClass } from "../../harness/model/operations.ts";
-import type { ClassSummary, Samples } from "../../harness/model/samples.ts";
+import { type ClassSummary, type Samples, workloadEntries } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
-import { classesOf, errorRate } from "../../harness/report/run/periods.ts";
+import { COLUMNS, classesOf, errorRate, requestCells } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
@@ -35,7 +35,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
   const limit = limitText(limitsIn(samples, samples.stretches ?? []));
-  return [[...intervalBlocks(samples), limit], [{ facts }]].map((blocks) => ({
+  return [[...intervalBlocks(samples), limit], workloadBlocks(samples), [{ facts }]].map((blocks) => ({
     only: ["terminal"],
     verbose: true,
     blocks,
@@ -57,6 +57,15 @@ function intervalBlocks(samples: Samples): readonly TextBlock[] {
     .flatMap(withSides)
     .flatMap((row) => (row.classes.length + row.watchDelivery.count === 0 ? [] : rowsOf(row, classes, samples)));
   return [{ columns, rows }, ...legendFor(rows)];
+}
+
+/** Lists, lease requests and handovers, which would be too many further columns for the table of the mix. */
+function workloadBlocks({ stretches = [] }: Samples): readonly TextBlock[] {
+  const rows = stretches.flatMap(withSides).flatMap((row) => {
+    const own = workloadEntries(row).map(([name, summary]) => [`  ${name}`, ...requestCells(summary)]);
+    return own.length === 0 ? [] : [[row.label], ...own];
+  });
+  return rows.length === 0 ? [] : [{ columns: ["", ...COLUMNS], rows }, ...legendFor(rows)];
 }
 
 function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): string[][] {

@@ -38,9 +38,10 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...(verdict.outcome.status === "PASS" ? [...sideStalenessFacts(samples, verdict), ...thresholdFacts(verdict)] : []),
     ...droppedFacts(samples),
   ];
-  // The table says nothing about an application, or about a load outside the operation mix.
+  // The table says nothing about an application, and little about a load outside the operation mix.
+  const showsMix = table.length > 0 && samples.overview?.classes.length !== 0;
   const checks = verdict.checks.filter(
-    ({ verdict, subject }) => verdict === "valid" && (subject === "application" || table.length === 0),
+    ({ verdict, subject }) => verdict === "valid" && (subject === "application" || !showsMix),
   );
   return [checks.map(checkText), table, [{ facts }]].map((blocks) => ({
     only: ["terminal"],

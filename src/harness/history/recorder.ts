@@ -107,7 +107,7 @@ export class Recorder {
   readonly reserved: Reservation[] = [];
   /** How the requests ended that are not among `operations`. It is not part of the history. */
   readonly account: Account = new Account();
-  /** @internal Like the account, they are not part of the history. A run in epochs takes them out with each epoch. */
+  /** @internal Like the account, they are not part of the history. */
   readonly timings: Timing[] = [];
   readonly usage: Usage;
   /** During a handover, returns the number of operations that have started, on any thread. */
@@ -413,6 +413,12 @@ export class Recorder {
   timing(timing: Timing): void {
     this.timings.push(timing);
     this.usage.add("timings");
+  }
+
+  /** @internal Removes and returns the timings before the first that ended after `untilNs`, an epoch's end. */
+  takeTimings(untilNs: number): readonly Timing[] {
+    const later = this.timings.findIndex(({ endNs }) => endNs > untilNs);
+    return this.timings.splice(0, later < 0 ? this.timings.length : later);
   }
 
   /** Records a finished list, compaction or lock request. */

@@ -3,9 +3,9 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { AccountEntry } from "../model/account.ts";
-import type { LeaseRecord } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
+import type { Timing } from "../model/timings.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import { type Interval, isHitIn, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
@@ -88,12 +88,10 @@ export class DivisionTallies {
 
   /** Counts a success towards the throughput of the interval in which it ended, if there is one. */
   addCompleted({ name, member, endNs }: MeasuredRequest): void {
-    const { intervals } = this.#division;
-    // The end is included, because a slice ends with its last response.
-    const index = partitionPoint(intervals, (interval) => interval.endNs < endNs);
-    if (endNs < (intervals[index]?.startNs ?? Infinity)) return;
+    const index = this.#indexOfEnd(endNs);
+    if (index < 0) return;
     for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).completed++;
-    const interval = intervals[index] as Interval;
+    const interval = this.#division.intervals[index] as Interval;
     const { phase } = interval;
     if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0)
       this.#sideOutages.add(interval, member, name, true, endNs);
@@ -102,20 +100,39 @@ export class DivisionTallies {
     if (side !== null) side.of(name).completed++;
   }
 
-  /** Counts a keepalive in the interval of its sending, unless a fault started while it was in flight. */
-  addKeepalive({ member, startNs, endNs, outcome }: LeaseRecord): void {
+  /** The interval in which a response arrived, or -1. The end is included, since a slice ends with its last one. */
+  #indexOfEnd(endNs: number): number {
+    const { intervals } = this.#division;
+    const index = partitionPoint(intervals, (interval) => interval.endNs < endNs);
+    return endNs < (intervals[index]?.startNs ?? Infinity) ? -1 : index;
+  }
+
+  /** Like `addScheduled`, with the timing's start as its scheduled one. Returns whether it is in an interval. */
+  addTiming({ subject, member, startNs, endNs, latencyNs = endNs - startNs, outcome }: Timing): boolean {
     const first = this.#division.latestAt(startNs);
     const interval = this.#division.intervals[first];
-    if (interval === undefined || !isWithin(startNs, interval)) return;
+    if (interval === undefined || !isWithin(startNs, interval)) return false;
     const index = this.#division.intervalOf(startNs, endNs, interval.phase.name);
-    if (index < 0) return;
+    if (index < 0) return false;
     const isOk = outcome.kind === "ok";
     const side = this.#sideTally(this.#sideIndexOf(member, first, index), member, startNs, isOk ? endNs : Infinity);
     const isStalled = this.#stalled.touches(startNs, endNs);
-    for (const { keepalives } of [this.total.at(this.#division, index), ...(side === null ? [] : [side])]) {
-      keepalives.add(outcome.kind, "reason" in outcome ? outcome.reason : "", endNs - startNs, isStalled);
-      if (isOk) keepalives.completed++;
-    }
+    for (const tally of [...this.#timingTallies(member, index), side])
+      tally?.ofWorkload(subject).add(outcome.kind, isOk ? "" : outcome.reason, latencyNs, isStalled);
+    return true;
+  }
+
+  /** Like `addCompleted`. */
+  addCompletedTiming({ subject, member, endNs }: Timing): void {
+    const index = this.#indexOfEnd(endNs);
+    if (index < 0) return;
+    for (const tally of [...this.#timingTallies(member, index), this.#sideTally(index, member, Infinity, endNs)])
+      if (tally !== null) tally.ofWorkload(subject).completed++;
+  }
+
+  /** A timing must not mark a place as loaded, or the mix would have an outage wherever it sends nothing. */
+  #timingTallies(member: string, index: number): readonly PeriodTally[] {
+    return this.#talliesOf(member).map((tallies) => tallies.ofGroup(this.#division, index));
   }
 
   /** Counts the event of a put, which watchers on `member` received at these times, in ascending order. */

@@ -5,10 +5,12 @@ import { HEALTHY, type MetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { isSide } from "../model/sides.ts";
+import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
-import { intervalsByName } from "./known.ts";
+import { coversRelists, intervalsByName } from "./known.ts";
 import { SpanSet } from "./span-set.ts";
+import { listsPerStorm, workloadRate } from "./workload-rates.ts";
 
 /** The faults that are certain to take their time, and that of the recovery, from the interval `healthy`. */
 export interface PlannedDisruptions {
@@ -37,6 +39,7 @@ export function expectedIntervals(
 
 /** The requests or watch events of a latency metric in these intervals. Infinite if a closed loop sends any. */
 export function expectedSamples(metric: MetricName, intervals: readonly Interval[], plan: Plan): number {
+  if (isWorkloadSubject(metric.what)) return expectedTimings(metric.what, metric, intervals, plan);
   return sum(
     intervals.map((interval) => {
       const { loop } = interval.phase;
@@ -46,6 +49,18 @@ export function expectedSamples(metric: MetricName, intervals: readonly Interval
       return (perRequest * Math.max(loop.ratePerSecond, loop.to ?? 0) * lengthOf([interval])) / 1e9;
     }),
   );
+}
+
+function expectedTimings(
+  subject: WorkloadSubject,
+  metric: MetricName,
+  intervals: readonly Interval[],
+  plan: Plan,
+): number {
+  const periodic = sum(intervals.map((one) => (workloadRate(subject, plan, one.phase) * lengthOf([one])) / 1e9));
+  if (!coversRelists(metric, plan)) return periodic;
+  const storms = Math.max(1, intervals.filter(({ faults }) => faults.length > 0).length);
+  return periodic + storms * listsPerStorm(plan);
 }
 
 function samplesPerRequest({ what, place }: MetricName, { mix, ask = "any" }: Phase, plan: Plan): number {

@@ -1,6 +1,13 @@
 /** Finds the latencies that the load generator's own delay may have changed. */
 import type { OperationClass } from "../model/operations.ts";
-import type { IntervalSummary, LatencySummary, RequestMeasurements, Samples } from "../model/samples.ts";
+import {
+  type IntervalSummary,
+  type LatencySummary,
+  type RequestMeasurements,
+  type Samples,
+  workloadEntries,
+  workloadSummaries,
+} from "../model/samples.ts";
 import { TIMER_GRANULARITY_NS } from "./latency-start.ts";
 import { latenciesOf } from "./percentiles.ts";
 
@@ -46,12 +53,14 @@ export function withIndicative(
   const mark = (latency: LatencySummary): LatencySummary =>
     wasSaturated ? marked(latency, () => true) : markIndicative(latency, startLag);
   const markRequests = <Summary extends RequestMeasurements>(unmarked: Summary): Summary => {
-    const { classes, requests, keepalives } = unmarked;
+    const { classes, requests } = unmarked;
     return {
       ...unmarked,
       classes: classes.map((ofClass) => ({ ...ofClass, latency: mark(ofClass.latency) })),
       ...(requests === undefined ? {} : { requests: { ...requests, latency: mark(requests.latency) } }),
-      ...(keepalives && { keepalives: { ...keepalives, latency: mark(keepalives.latency) } }),
+      ...workloadSummaries(
+        workloadEntries(unmarked).map(([name, one]) => [name, { ...one, latency: mark(one.latency) }]),
+      ),
     };
   };
   // A lag counts from the acknowledgement, so it includes no scheduling delay.

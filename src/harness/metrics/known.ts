@@ -17,13 +17,18 @@ import {
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { mayRelist, OCCURRENCES_MAX, occurrencesOf, type Phase, type Plan } from "../model/plan.ts";
 import { SIDES } from "../model/sides.ts";
+import { WORKLOAD_SUBJECTS } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
 import { placesOf, plannedMembers } from "./places.ts";
 import { possibleSchedules, type Schedule } from "./possible-schedules.ts";
+import { workloadRate } from "./workload-rates.ts";
 
-/** The parts of a plan that decide its metrics. Without a target and members, there are none by member or site. */
+/**
+ * The parts of a plan that decide its metrics, together with the settings of any workloads that it has. Without a
+ * target and members, there are none by member or site.
+ */
 export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology"> &
   Partial<Pick<Plan, "target" | "members">>;
 
@@ -76,7 +81,12 @@ function plannedScopes(
     }
   }
   return [...phasesByName].flatMap(([where, phases]) =>
-    [...subjectsIn([...phases], plan)].map((subject) => ({ ...subject, where, plan, hasFaults: faulted.has(where) })),
+    [...subjectsIn([...phases], plan), ...workloadSubjectsIn(where, [...phases], plan)].map((subject) => ({
+      ...subject,
+      where,
+      plan,
+      hasFaults: faulted.has(where),
+    })),
   );
 }
 
@@ -96,6 +106,23 @@ function* subjectsIn(
   }
   for (const subject of ["member", "cluster", "harness"] as const) yield { what: subject, subject, phases };
   for (const { name, leads } of apps) if (leads !== undefined) yield { what: name, subject: "application", phases };
+}
+
+function workloadSubjectsIn(
+  where: string,
+  phases: readonly Phase[],
+  plan: object,
+): readonly Pick<PlannedScope, "what" | "subject" | "phases">[] {
+  return WORKLOAD_SUBJECTS.map((what) => ({
+    what,
+    subject: "workload",
+    phases: phases.filter((phase) => coversRelists({ what, where }, plan) || workloadRate(what, plan, phase) > 0),
+  }));
+}
+
+/** Whether a metric counts the lists that follow cancelled watches. */
+export function coversRelists({ what, where }: Pick<PlannedScope, "what" | "where">, plan: object): boolean {
+  return what === "list" && mayRelist(plan) && (where === RELIST || where === WHOLE_RUN);
 }
 
 /** The members and sites that the plan's metrics can name. */

@@ -128,11 +128,11 @@ export type MeasureName =
 
 const TIME = { unit: "ns", better: "lower", isTimed: true, isComparable: true } as const;
 const SHARE = { unit: "share", better: "lower", aggregation: "ratio" } as const;
-const OF_REQUESTS = { subjects: ["request", "class"], byPlace: true } as const;
+const OF_REQUESTS = { subjects: ["request", "class", "workload"], byPlace: true } as const;
 const OF_SERIALIZABLE_READS = { subjects: ["get-serializable"], byPlace: true, isComparable: false } as const;
 const LATENCY = {
   ...TIME,
-  subjects: ["request", "class", "watch"],
+  subjects: ["request", "class", "workload", "watch"],
   byPlace: true,
   isLatency: true,
   read: readLatency,
@@ -223,6 +223,8 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
   outage: {
     ...OF_REQUESTS,
     ...TIME,
+    // Without a schedule, a gap between two successes may be the client's own pause.
+    subjects: ["request", "class"],
     label: "outage",
     definition:
       "The longest time in which none of the subject's requests succeeded. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests do not count, but the wait for a restore does. Open loops only.",

@@ -1,9 +1,11 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
+
 import { splitMetricName } from "../model/metric.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { IN_CONTAINER, NO_PROXY, pathOf } from "../model/proxies.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
+import { isWorkloadSubject } from "../model/timings.ts";
 import { MEASURES, measureOf } from "./measures.ts";
 
 /** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
@@ -50,9 +52,10 @@ function revisionOf(metric: string, run: MeasuredRun): number | undefined {
   return measure === MEASURES.throughput && isSliced ? undefined : measure?.revision;
 }
 
-/** No timer starts a request of a closed loop, and a watch's lag counts from the put's response. */
+/** Closed loops and workloads have no scheduled starts, and a watch's lag counts from the put's response. */
 function isOpenLoopLatency(metric: string, run: MeasuredRun): boolean {
-  if (measureOf(metric)?.isLatency !== true || splitMetricName(metric)?.what === "watch-lag") return false;
+  const { what } = splitMetricName(metric) ?? {};
+  if (measureOf(metric)?.isLatency !== true || what === "watch-lag" || isWorkloadSubject(what)) return false;
   const phase = phaseOf(metric, run);
   return hasOpenLoop(phase === undefined ? run.plan.phases : [phase]);
 }

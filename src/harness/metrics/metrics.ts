@@ -1,7 +1,8 @@
 /** Turns a run's samples into a flat list of metrics named SUBJECT.INTERVAL.MEASURE. */
+
 import { assert } from "../../base/assert.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
-import type { Plan } from "../model/plan.ts";
+import { listDeadlineMsOf, type Plan } from "../model/plan.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
 import { metricFields } from "../model/released.ts";
 import type { Samples } from "../model/samples.ts";
@@ -24,13 +25,17 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
 export function withTimeouts(
   metrics: readonly Metric[],
   samples: Samples,
-  { clients }: Pick<Plan, "clients">,
+  plan: Pick<Plan, "clients">,
 ): readonly Metric[] {
   const corrected = scopesOf(samples)
     .filter(({ population }) => (population?.timeouts ?? 0) > 0)
-    .flatMap((scope) => metricsIn(scope, clients.deadlineMs * 1e6))
+    .flatMap((scope) => metricsIn(scope, deadlineMsOf(scope, plan) * 1e6))
     .filter(({ name }) => measureOf(name)?.isLatency);
   return [...new Map([...metrics, ...corrected].map((metric) => [metric.name, metric])).values()];
+}
+
+function deadlineMsOf({ what }: Scope, plan: Pick<Plan, "clients">): number {
+  return what === "list" || what === "list-unpaged" ? listDeadlineMsOf(plan) : plan.clients.deadlineMs;
 }
 
 function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {

@@ -2,7 +2,7 @@
 
 import { sum } from "../../base/sum.ts";
 import { memberCount, memberNames, type Plan } from "../model/plan.ts";
-import type { PlaceSummary, SideSummary } from "../model/samples.ts";
+import { hasMeasuredRequests, type PlaceSummary, type SideSummary } from "../model/samples.ts";
 import type { Side } from "../model/sides.ts";
 import { siteOf } from "../model/topology.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
@@ -35,7 +35,7 @@ export class Place extends IntervalTallies {
   /** Returns null if the place had no request in the intervals. */
   summary(intervals: readonly Interval[], division: Division, percentiles: readonly number[]): PlaceSummary | null {
     const summaries = this.sum(intervals).summariesIn(intervals, percentiles);
-    if (summaries.classes.length === 0) return null;
+    if (!hasMeasuredRequests(summaries)) return null;
     // An interval in which the load went to other members is no outage of this place.
     const isLoaded = (interval: Interval): boolean => interval.phase.loop.kind === "open" && this.has(interval);
     const own = division.intervals.filter(isLoaded);

@@ -9,6 +9,7 @@ import type { RunEvent } from "../model/events.ts";
 import { CANCELLED_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/history.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
+import type { Timing } from "../model/timings.ts";
 import { DivisionTallies } from "./division-tallies.ts";
 import { forEachFanOut } from "./fan-outs.ts";
 import { HealthyTime } from "./healthy.ts";
@@ -22,7 +23,7 @@ import { type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
 
-/** A keepalive that its client stopped waiting for is no error of the store. */
+/** A request that its client stopped waiting for is no error of the store. */
 const UNAWAITED_REASONS: readonly string[] = [CANCELLED_REASON, LOAD_ENDED_REASON];
 
 /** What the plan says about a run's metrics. */
@@ -124,13 +125,20 @@ export class RunTallies {
     });
   }
 
+  /** The history has all keepalives, so they need no timings of their own. */
   addKeepalives(leases: readonly LeaseRecord[]): void {
-    for (const record of leases) {
-      const { action, outcome } = record;
-      if (action !== "keepalive" || ("reason" in outcome && UNAWAITED_REASONS.includes(outcome.reason))) continue;
-      this.named.addKeepalive(record);
-      this.healthy.addKeepalive(record);
-    }
+    for (const { action, member, startNs, endNs, outcome } of leases)
+      if (action === "keepalive") this.addTiming({ subject: action, member, startNs, endNs, outcome });
+  }
+
+  addTiming(timing: Timing): void {
+    const { outcome } = timing;
+    if (outcome.kind !== "ok" && UNAWAITED_REASONS.includes(outcome.reason)) return;
+    const isMeasured = this.named.addTiming(timing);
+    this.healthy.addTiming(timing);
+    if (!isMeasured || outcome.kind !== "ok") return;
+    this.named.addCompletedTiming(timing);
+    this.healthy.addCompletedTiming(timing);
   }
 
   addEntries(entries: readonly AccountEntry[]): void {

@@ -1,10 +1,12 @@
 /** Computes a run's `Samples` (throughput, latency, outages and time series) from its history, whole or in segments. */
+
 import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { LeaseRecord } from "../model/history.ts";
 import type { Samples } from "../model/samples.ts";
+import type { Timing } from "../model/timings.ts";
 import { RecentPuts } from "./puts.ts";
 import { type Disturbances, RunTallies, type SamplesSettings } from "./run-tallies.ts";
 import { type RunFacts, summarizeRun } from "./summaries.ts";
@@ -24,19 +26,21 @@ interface MeasuredSegment extends Disturbances {
   readonly entries?: readonly AccountEntry[] | undefined;
   /** Without them, keepalives are not measured. */
   readonly leases?: readonly LeaseRecord[] | undefined;
+  /** None may end after the segment. Only a live run has them. */
+  readonly timings?: readonly Timing[] | undefined;
   /** All events of the run so far, sorted by time. */
   readonly events: readonly RunEvent[];
   /** When the segment ended. */
   readonly untilNs: number;
 }
 
-export type SamplesInput = SamplesSettings & RunFacts & Pick<MeasuredSegment, "entries" | "leases">;
+export type SamplesInput = SamplesSettings & RunFacts & Pick<MeasuredSegment, "entries" | "leases" | "timings">;
 
 /** Summarizes the measured phases of a whole history. */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const accumulator = new SamplesAccumulator(input);
-  const { entries, leases, events, durationNs } = input;
-  accumulator.add({ operations, watchEvents, entries, leases, events, untilNs: durationNs });
+  const { entries, leases, timings, events, durationNs } = input;
+  accumulator.add({ operations, watchEvents, entries, leases, timings, events, untilNs: durationNs });
   return accumulator.samples(input);
 }
 
@@ -77,10 +81,11 @@ export class SamplesAccumulator {
   }
 
   #count(segments: readonly MeasuredSegment[]): void {
-    for (const { operations, watchEvents, entries, leases = [], untilNs } of segments) {
+    for (const { operations, watchEvents, entries, leases = [], timings = [], untilNs } of segments) {
       this.#tallies.addOperations(operations);
       this.#tallies.addWatchEvents(watchEvents, this.#puts);
       this.#tallies.addKeepalives(leases);
+      for (const timing of timings) this.#tallies.addTiming(timing);
       if (entries !== undefined) this.#tallies.addEntries(entries);
       this.#puts.release(untilNs);
       this.#countedNs = untilNs;

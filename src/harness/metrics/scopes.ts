@@ -2,22 +2,27 @@
 import { sum } from "../../base/sum.ts";
 import { HEALTHY, type MetricName, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
-import type {
-  IntervalSummary,
-  LatencySummary,
-  RequestMeasurements,
-  RequestSummary,
-  Samples,
-  SideSummary,
+import {
+  type IntervalSummary,
+  type LatencySummary,
+  type RequestMeasurements,
+  type RequestSummary,
+  type Samples,
+  type SideSummary,
+  workloadEntries,
 } from "../model/samples.ts";
 import type { StalenessSummary, Verdict } from "../model/verdict.ts";
 
-/** What a measure is taken of. `class` stands for each operation class, and `watch` includes `watch-lag`. */
+/**
+ * What a measure is taken of. `class` stands for each operation class, `workload` for each `WorkloadSubject`, and
+ * `watch` includes `watch-lag`.
+ */
 export type MeasureSubject =
   | "request"
   | "class"
   | "get-serializable"
   | "watch"
+  | "workload"
   | "member"
   | "cluster"
   | "application"
@@ -85,8 +90,9 @@ function subjectsIn(interval: IntervalSummary): SubjectData[] {
     watchersOf("watch", interval.watchDelivery),
     watchersOf("watch-lag", interval.watchLag),
     requestsIn(interval),
+    ...workloadsIn(interval),
     ...(interval.places ?? []).flatMap((place) =>
-      [...classesIn(place), requestsIn(place)].map((data) => ({ ...data, place: place.name })),
+      [...classesIn(place), requestsIn(place), ...workloadsIn(place)].map((data) => ({ ...data, place: place.name })),
     ),
   ];
 }
@@ -104,6 +110,7 @@ function sidesIn(
       watchersOf("watch", side.watchDelivery),
       watchersOf("watch-lag", side.watchLag),
       requestsIn(side),
+      ...workloadsIn(side),
     ];
     const reads = allReads.filter((row) => row.side === side.name);
     if (reads.length > 0) subjects.push({ what: "get-serializable", subject: "get-serializable", reads });
@@ -123,6 +130,10 @@ function requestsIn({ requests, outageNs }: Partial<RequestMeasurements>): Subje
   const sent = sentOf(requests);
   const measured = { population: requests, outage: { ns: outageNs, requests: sent } };
   return { what: "request", subject: "request", ...(sent > 0 && measured) };
+}
+
+function workloadsIn(measurements: RequestMeasurements): SubjectData[] {
+  return workloadEntries(measurements).map(([what, population]) => ({ what, subject: "workload", population }));
 }
 
 function watchersOf(what: string, latency: LatencySummary | undefined): SubjectData {

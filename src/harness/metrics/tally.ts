@@ -1,13 +1,21 @@
 /** Counts requests by class and outcome, with the latencies of the successful ones. */
 
 import { assert } from "../../base/assert.ts";
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import { isBackpressure, isTimeout } from "../model/etcd-errors.ts";
 import type { OperationOutcome } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import { isIdle } from "../model/plan.ts";
-import type { ClassSummary, RequestMeasurements, RequestSummary } from "../model/samples.ts";
+import {
+  type ClassSummary,
+  type RequestMeasurements,
+  type RequestSummary,
+  type WorkloadSummaries,
+  workloadSummaries,
+} from "../model/samples.ts";
+import type { WorkloadSubject } from "../model/timings.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { Latencies } from "./latencies.ts";
 import { latencyStartNs } from "./latency-start.ts";
@@ -163,7 +171,7 @@ export class ClassTallies {
   }
 }
 
-/** The tallies of one period: its operations by class, its keepalives, and the watch delivery latencies of its puts. */
+/** The tallies of one period: its operations by class, its workloads' timings, and its puts' watch deliveries. */
 export class PeriodTally extends ClassTallies {
   readonly deliveries: Latencies = new Latencies();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
@@ -172,20 +180,20 @@ export class PeriodTally extends ClassTallies {
   readonly startLags: Histogram = new Histogram();
   /** The successful reads, and how many of them found their key. */
   readonly reads = { count: 0, hits: 0 };
-  /** Null without any, because a tally is large and most plans send none. */
-  #keepalives: Tally | null = null;
+  readonly #workloads = new Map<WorkloadSubject, Tally>();
 
-  get keepalives(): Tally {
-    this.#keepalives ??= new Tally();
-    return this.#keepalives;
+  ofWorkload(subject: WorkloadSubject): Tally {
+    return getOrAdd(this.#workloads, subject, () => new Tally());
   }
 
   override summariesIn(
     intervals: readonly Interval[],
     percentiles: readonly number[],
-  ): Pick<RequestMeasurements, "classes" | "requests" | "keepalives"> {
-    const keepalives = this.#keepalives?.summary(lengthOf(intervals), percentiles);
-    return { ...super.summariesIn(intervals, percentiles), ...(keepalives && { keepalives }) };
+  ): Pick<RequestMeasurements, "classes" | "requests"> & WorkloadSummaries {
+    const entries = [...this.#workloads]
+      .filter(([, { ok, failed, unknown }]) => ok + failed + unknown > 0)
+      .map(([subject, tally]) => [subject, tally.summary(lengthOf(intervals), percentiles)] as const);
+    return { ...super.summariesIn(intervals, percentiles), ...workloadSummaries(entries) };
   }
 
   /** Merges the tallies of several periods. */
@@ -198,7 +206,7 @@ export class PeriodTally extends ClassTallies {
       all.reads.hits += period.reads.hits;
       all.lags.merge(period.lags);
       all.startLags.merge(period.startLags);
-      if (period.#keepalives !== null) all.keepalives.merge(period.#keepalives);
+      for (const [subject, tally] of period.#workloads) all.ofWorkload(subject).merge(tally);
     }
     return all;
   }

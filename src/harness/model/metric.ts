@@ -5,9 +5,10 @@ import type { ValueQualifier } from "./qualifiers.ts";
 export interface Metric {
   /**
    * SUBJECT.INTERVAL.MEASURE, such as `put.steady.p99`. The subject is an operation class, `request` (all classes),
-   * `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), `member` or `cluster`. The
-   * interval is a phase until its first fault, a fault, `after-` a fault (`NamedIntervalSummary.name`), `healthy` or
-   * `run`. Requests to one member, site or side have its name after the subject, as in `put@n3.steady.p99`.
+   * `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), a `WorkloadSubject` such as
+   * `list`, `member` or `cluster`. The interval is a phase until its first fault, a fault, `after-` a fault
+   * (`NamedIntervalSummary.name`), `healthy` or `run`. Requests to one member, site or side have its name after the
+   * subject, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;

@@ -7,6 +7,7 @@ import type { OperationClass } from "./operations.ts";
 import type { EnvironmentQualifier } from "./qualifiers.ts";
 import type { RestoreCost } from "./restore.ts";
 import type { Side } from "./sides.ts";
+import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "./timings.ts";
 
 /**
  * Latencies of successful requests, in nanoseconds from `latencyStartNs`; null if there are too few samples
@@ -70,14 +71,54 @@ export interface WindowSummary {
   readonly watchDelivery: LatencySummary;
 }
 
+/**
+ * What the workloads beside the operation mix sent, which is not among `requests`. Each is absent if there were none.
+ * Releases up to 0.5.0 measured at most `keepalives`.
+ */
+export interface WorkloadSummaries {
+  readonly lists?: RequestSummary;
+  readonly unpagedLists?: RequestSummary;
+  readonly grants?: RequestSummary;
+  readonly keepalives?: RequestSummary;
+  readonly revokes?: RequestSummary;
+  readonly handovers?: RequestSummary;
+}
+
+const WORKLOAD_FIELDS: Readonly<Record<WorkloadSubject, keyof WorkloadSummaries>> = {
+  list: "lists",
+  "list-unpaged": "unpagedLists",
+  grant: "grants",
+  keepalive: "keepalives",
+  revoke: "revokes",
+  handover: "handovers",
+};
+
+type WorkloadEntry = readonly [WorkloadSubject, RequestSummary];
+
+/** The subjects that were measured, in display order. */
+export function workloadEntries(summaries: WorkloadSummaries): readonly WorkloadEntry[] {
+  return WORKLOAD_SUBJECTS.flatMap((subject) => {
+    const summary = summaries[WORKLOAD_FIELDS[subject]];
+    return summary === undefined ? [] : [[subject, summary] as const];
+  });
+}
+
+/** The inverse of `workloadEntries`. */
+export function workloadSummaries(entries: readonly WorkloadEntry[]): WorkloadSummaries {
+  return Object.fromEntries(entries.map(([subject, summary]) => [WORKLOAD_FIELDS[subject], summary]));
+}
+
+/** Whether the operation mix or a workload sent anything that was measured. */
+export function hasMeasuredRequests(summary: WorkloadSummaries & Pick<IntervalSummary, "classes">): boolean {
+  return summary.classes.length > 0 || workloadEntries(summary).length > 0;
+}
+
 /** The measurements of one interval, or of all intervals together. */
-export interface IntervalSummary {
+export interface IntervalSummary extends WorkloadSummaries {
   readonly durationNs: number;
   readonly classes: readonly ClassSummary[];
   /** The summary of all operation classes together. Absent in runs of earlier versions. */
   readonly requests?: RequestSummary;
-  /** The keepalives of the workload `leases`, from their sending. They are not among `requests`. Absent if none. */
-  readonly keepalives?: RequestSummary;
   /** Time from the start of a put to the delivery of its event, over all watchers. */
   readonly watchDelivery: LatencySummary;
   /**
@@ -122,7 +163,7 @@ export interface IntervalSummary {
 /** The measurements of a set of requests. */
 export type RequestMeasurements = Pick<
   IntervalSummary,
-  "classes" | "requests" | "keepalives" | "outagesNs" | "outageNs"
+  "classes" | "requests" | keyof WorkloadSummaries | "outagesNs" | "outageNs"
 >;
 
 /** The requests of an interval that went to one member, or to the members of one site. */

@@ -5,6 +5,10 @@ import type { OperationOutcome } from "./history.ts";
 export const WORKLOAD_SUBJECTS = ["list", "list-unpaged", "grant", "keepalive", "revoke", "handover"] as const;
 export type WorkloadSubject = (typeof WORKLOAD_SUBJECTS)[number];
 
+export function isWorkloadSubject(name: string | undefined): name is WorkloadSubject {
+  return WORKLOAD_SUBJECTS.some((subject) => subject === name);
+}
+
 /**
  * One finished list, lease request or handover. Only the metrics read it. The history cannot stand in for it, because
  * it neither links the pages of a list nor has the grants that failed.

@@ -10,6 +10,7 @@ import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
 import type { Threshold } from "../model/threshold.ts";
+import { isWorkloadSubject } from "../model/timings.ts";
 import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
 import { kindOf, launchedSettings } from "./launch/extra-targets.ts";
@@ -64,9 +65,14 @@ function samplesRemedy(metric: MetricName, expected: number, plan: Plan, disrupt
     seconds <= SUGGESTED_MAX_SECONDS &&
     expectedSamples(metric, expectedIntervals(metric.where, longer, disruptions) ?? [], longer) >=
       samplesNeeded(metric.measure);
-  const options = [...(isLongEnough ? [`--duration ${seconds}s`] : []), ...(rate > RATE_MAX ? [] : [`--rate ${rate}`])];
+  const isOfMix = !isWorkloadSubject(metric.what);
+  const otherwise = isOfMix ? "give such requests more of the `mix`" : "let the workload send more of them";
+  const options = [
+    ...(isLongEnough ? [`--duration ${seconds}s`] : []),
+    ...(!isOfMix || rate > RATE_MAX ? [] : [`--rate ${rate}`]),
+  ];
   return [
-    options.length === 0 ? "give such requests more of the `mix`" : `run the plan with ${options.join(" or ")}`,
+    options.length === 0 ? otherwise : `run the plan with ${options.join(" or ")}`,
     ...(measure === undefined ? [] : [`use ${joinMetricName({ ...metric, measure })}`]),
   ].join(", or ");
 }

@@ -35,8 +35,10 @@ export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly Serv
   const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
   const scopes = scopesOf(run);
   const inherited = inheritedOutages(scopes, stretches);
+  // The margins for an unlucky election assume an open loop, which the workloads are not.
+  const hasMargins = ({ subject, where }: Scope): boolean => subject !== "workload" || !faulted.has(where);
   return scopes
-    .filter(isCompared)
+    .filter((scope) => isCompared(scope) && hasMargins(scope))
     .flatMap((scope) =>
       readingsOf(scope, deadlineNs).map(({ measure, ...values }) => ({
         name: joinMetricName({ ...scope, measure }),

@@ -66,7 +66,7 @@ test("all API servers list again at once after the partition, in an interval of 
   running.process.kill("SIGINT");
   const { code, stdout, stderr } = await running.ended;
   assert.equal(code, 130, stdout + stderr);
-  assert.match(stdout, /^relist +linearizable get .*\n +update .*\n +keepalive /m);
+  assert.match(stdout, /^relist +linearizable get .*\n +update .*\n +watch delivery .*\n +list .*\n +keepalive /m);
   assert.match(stdout, /^relist +.*lists of all keys completed in .*\nmemory +a member had up to .* before it$/m);
   const read = (file: string): string => readFileSync(join(workspace.runs()[0] as string, file), "utf8");
   const { stretches = [], relists } = JSON.parse(read("samples.json")) as Samples;

@@ -143,7 +143,7 @@ class ComparisonRunner {
   #pairPlan(rate: number): Plan {
     const { plan, phase, limits, durationMs } = this.#options;
     const required = limits.filter(({ required }) => required).map(({ figure }) => figure);
-    return pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, required));
+    return pairPlan(plan, phase, rate, durationMs ?? measuredMs(plan, phase, rate, required));
   }
 
   /** Profiles one more pair after a regression. The comparison is already concluded, so that pair cannot change it. */

@@ -70,7 +70,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
     [
       ...ofRuns,
       // Attach the duration of all pairs to one piece of evidence only, because all metrics come from the same runs.
-      ...compareErrorRates(pairs, phase, names).map((one, i) =>
+      ...compareErrorRates(pairs, phase, names, limits).map((one, i) =>
         i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
       ),
       ...compareHitRates(pairs, phase, names),
@@ -87,7 +87,7 @@ export function isDecided(findings: ComparisonFindings, isLook: boolean): boolea
   const { pairs, limits, units, looks, phase, names } = findings;
   if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
   const judged = evaluateLimits(pairs, limits, units, looks);
-  const work = compareErrorRates(pairs, phase, names).map(({ kind }) => statusOf(kind));
+  const work = compareErrorRates(pairs, phase, names, limits).map(({ kind }) => statusOf(kind));
   if (work.includes("FAIL") || judged.some(({ decision }) => decision === "fail")) return true;
   // More pairs cannot decide a default metric that no run has, such as a p99 at a low rate.
   const isOpen = (one: LimitResult): boolean => one.decision !== "pass" && (one.limit.required || one.pairs > 0);

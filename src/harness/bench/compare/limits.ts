@@ -35,11 +35,9 @@ export function comparedMetrics(
   metricsOf: typeof knownMetrics,
 ): ReadonlyMap<string, MetricUnit> {
   // A comparison does not measure by member or site, or the interval `healthy`.
-  const { phases, faults } = steadyPlan(plan, phase, 1, phase.durationMs);
+  const { target: _target, apps: _apps, ...pooled } = steadyPlan(plan, phase, 1, phase.durationMs);
   const intervals = [metricScopeOf(phase), WHOLE_RUN];
-  const metrics = [...metricsOf({ phases, faults })].filter(([name]) =>
-    intervals.includes(splitMetricName(name)?.where ?? ""),
-  );
+  const metrics = [...metricsOf(pooled)].filter(([name]) => intervals.includes(splitMetricName(name)?.where ?? ""));
   return new Map(metrics).set(capacityMetric(phase), MEASURES.capacity.unit);
 }
 

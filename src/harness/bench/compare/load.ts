@@ -3,9 +3,11 @@
 import { sum } from "../../../base/sum.ts";
 import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
+import { workloadRate } from "../../metrics/workload-rates.ts";
 import { withNames } from "../../model/fault-names.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
+import { isWorkloadSubject } from "../../model/timings.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
 /**
@@ -74,15 +76,15 @@ export function sustainableRate(capacityPerSecond: number): number {
 }
 
 /** How long to measure so that the percentiles among `metrics` get enough samples: from `MEASURED_MS` to a minute. */
-export function measuredMs({ mix }: Phase, ratePerSecond: number, metrics: readonly string[]): number {
-  const total = sum(Object.values(mix));
-  const weights: Readonly<Record<string, number>> = { ...mix, request: total };
+export function measuredMs(plan: Plan, phase: Phase, ratePerSecond: number, metrics: readonly string[]): number {
+  const total = sum(Object.values(phase.mix));
+  const weights: Readonly<Record<string, number>> = { ...phase.mix, request: total };
   const neededMs = metrics.flatMap((metric) => {
     const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
-    const weight = weights[what];
-    return weight === undefined
-      ? []
-      : [(1000 * SAMPLES_MARGIN * samplesNeeded(measure) * total) / (weight * ratePerSecond)];
+    const rate = isWorkloadSubject(what)
+      ? workloadRate(what, plan, phase)
+      : (ratePerSecond * (weights[what] ?? 0)) / total;
+    return rate === 0 ? [] : (1000 * SAMPLES_MARGIN * samplesNeeded(measure)) / rate;
   });
   return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...neededMs)));
 }

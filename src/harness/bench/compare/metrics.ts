@@ -8,7 +8,7 @@ import type { Phase, Plan } from "../../model/plan.ts";
 import { metricFields } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
-import { capacityMetric } from "./limits.ts";
+import { capacityMetric, comparedMetrics } from "./limits.ts";
 import { metricScopeOf, pairPlan } from "./load.ts";
 
 /** The metrics of the compared phase, with timeouts in their latencies, and its capacity. None if no load ran. */
@@ -49,7 +49,7 @@ export function readPairedThresholds(
   const paired = pairPlan({ ...plan, faults: [] }, phase, 1, durationMs);
   const phases = paired.phases.map((each) => ({ ...each, measured: each.loop.kind === "open" }));
   const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
-  const measured = planMetrics({ phases, faults: paired.faults });
+  const measured = comparedMetrics(plan, { ...phase, durationMs }, planMetrics);
   const undecidable = thresholds
     .filter(({ figure }) => unitOf(figure, measured) === undefined)
     .map(({ figure }) => ({ message: `a comparison does not measure ${figure}; put this threshold on a run` }));

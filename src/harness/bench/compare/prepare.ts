@@ -2,7 +2,7 @@
 
 import { fitWarning } from "../../model/fit.ts";
 import type { Evidence } from "../../model/outcome.ts";
-import { isFileTarget, type Phase, type Runtime, type Target } from "../../model/plan.ts";
+import { isFileTarget, type Phase, type Plan, type Runtime, type Target } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { RunError } from "../../run/error.ts";
 import { requireFitted } from "../../run/fit/load.ts";
@@ -104,7 +104,7 @@ export async function prepareComparison(
   refuse("--limit", errors);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);
-  const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(phase, limits));
+  const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(plan, phase, limits));
   refuse(String(file), read.errors);
   const safety = await loadSafetyPlan(sources, { ...options, registry }, targets);
   return {
@@ -119,8 +119,9 @@ export async function prepareComparison(
 }
 
 /** The rate is not known yet, and at a low one the phase is lengthened until the limits have their samples. */
-function longestMeasuredMs(phase: Phase, limits: readonly Limit[]): number {
+function longestMeasuredMs(plan: Plan, phase: Phase, limits: readonly Limit[]): number {
   return measuredMs(
+    plan,
     phase,
     1,
     limits.map(({ figure }) => figure),

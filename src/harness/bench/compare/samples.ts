@@ -18,7 +18,7 @@ type LoopKind = Phase["loop"]["kind"];
  */
 export function samplesOfLoop(kind: LoopKind, recorded: Recorded, percentiles: readonly number[] = []): Samples {
   const { plan, load, journal } = recorded;
-  const { operations, watchEvents, account } = load.driver.recorder;
+  const { operations, watchEvents, account, leases, timings } = load.driver.recorder;
   const phases = measuringOnly(kind, plan);
   const saturated = load.saturated.filter(({ phase }) =>
     phases.some(({ name, measured }) => measured && name === phase),
@@ -26,7 +26,7 @@ export function samplesOfLoop(kind: LoopKind, recorded: Recorded, percentiles: r
   const measurements = measurementsOf("", { ...recorded, load: { ...load, saturated } });
   const settings = { phases, keysPerRange: keysPerRange(plan.keys), percentiles, entries: account.entries };
   return samplesWith({ ...measurements, events: withoutFaults(journal.events), disrupted: [] }, (facts) =>
-    samplesOf({ ...facts, ...settings }, operations, watchEvents),
+    samplesOf({ ...facts, ...settings, leases, timings }, operations, watchEvents),
   );
 }
 

@@ -3,11 +3,13 @@
 import { leadershipIn, unlikeLeadership } from "../../metrics/difference/leadership.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { formatMetric } from "../../model/format.ts";
+import { splitMetricName } from "../../model/metric.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import { classified, type Evidence } from "../../model/outcome.ts";
+import { WORKLOAD_SUBJECTS } from "../../model/timings.ts";
 import { median } from "../../stats/median.ts";
 import { hodgesLehmann } from "../../stats/signed-rank.ts";
-import type { Pair } from "./comparison.ts";
+import type { Limit, Pair } from "./comparison.ts";
 
 export const WORK_SUBJECT = "same work";
 
@@ -23,14 +25,19 @@ const HIT_RATE_GAP_MAX = 0.05;
 
 /**
  * Compares the error rates of each class over at least one pair. More errors in B, if proven, are a regression. Any
- * other gap is inconclusive, because the builds' costs are then not comparable.
+ * other gap is inconclusive, because the builds' costs are then not comparable. Lists, lease requests and handovers
+ * count if one of `limits` names them, so that a build cannot meet it by refusing the slow ones.
  */
 export function compareErrorRates(
   pairs: readonly Pair[],
   phase: string,
   [a, b]: readonly [string, string],
+  limits: readonly Limit[] = [],
 ): Evidence[] {
-  const gaps = OPERATION_CLASSES.flatMap((name): Evidence[] => {
+  const limited = WORKLOAD_SUBJECTS.filter((name) =>
+    limits.some(({ figure }) => splitMetricName(figure)?.what === name),
+  );
+  const gaps = [...OPERATION_CLASSES, ...limited].flatMap((name): Evidence[] => {
     const metric = `${name}.${phase}.errors`;
     const rates = (side: "a" | "b"): number[] => pairs.map((pair) => pair[side][metric] ?? 0);
     const differences = pairs.map((pair) => (pair.b[metric] ?? 0) - (pair.a[metric] ?? 0));

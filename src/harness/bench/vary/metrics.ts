@@ -68,6 +68,7 @@ function mainMetrics(plan: Plan): readonly string[] {
   };
   return [
     ...ofMainClasses(first(true), ["p50", "p99"]),
+    ...["list", "keepalive", "handover"].map((what) => `${what}.${first(true)}.p50`),
     `request.${first(true)}.cpu`,
     `request.${first(false)}.throughput`,
     `request.${WHOLE_RUN}.errors`,

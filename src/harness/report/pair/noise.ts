@@ -3,6 +3,7 @@
  * noise is estimated by the method of batch means: from how the ratio of B to A varies between consecutive parts of an
  * interval. Pairing the parts cancels what both runs have in common, such as a ramp or the warm-up of a JIT compiler.
  */
+
 import { sum } from "../../../base/sum.ts";
 import { busyHost } from "../../metrics/indicative.ts";
 import { overlapNs } from "../../metrics/intervals.ts";
@@ -13,6 +14,7 @@ import { type Metric, type MetricName, splitMetricName, WHOLE_RUN } from "../../
 import { OPERATION_CLASSES } from "../../model/operations.ts";
 import type { BucketSummary, TimeBucket } from "../../model/samples.ts";
 import type { ProcessSample } from "../../model/server.ts";
+import { isWorkloadSubject } from "../../model/timings.ts";
 import { BATCHES_MAX, batchMeansMargin } from "../../stats/batch-means.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 
@@ -94,6 +96,8 @@ function isErrorJump(a: Metric, b: Metric, factor: number): boolean {
 
 /** How far the logarithm of the ratio may be off by chance. */
 function logMarginOf([a, b]: RunPair, { what, where, measure }: MetricName): number | null {
+  // Buckets have only the operation mix.
+  if (isWorkloadSubject(what)) return null;
   const [inA, inB] = [bucketsOf(a, where, what), bucketsOf(b, where, what)];
   const count = Math.min(BATCHES_MAX, inA.length, inB.length);
   const batch = (buckets: Batch, i: number): Batch =>

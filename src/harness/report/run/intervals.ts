@@ -3,7 +3,14 @@
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
 import { HEALTHY, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { ClassSummary, LatencySummary, RequestSummary, Samples } from "../../model/samples.ts";
+import {
+  type ClassSummary,
+  hasMeasuredRequests,
+  type LatencySummary,
+  type RequestSummary,
+  type Samples,
+  workloadEntries,
+} from "../../model/samples.ts";
 import type { IntervalRow, StoredRun } from "../../model/stored-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
@@ -11,7 +18,6 @@ import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { sideLabel } from "../text/sides.ts";
 import { storeTexts } from "../text/store.ts";
-import { KEEPALIVE_LABEL } from "./periods.ts";
 
 /** The loop type and duration: "closed loop, 2.00 s". */
 export function intervalDetails({ loop, durationNs }: IntervalRow): string {
@@ -37,7 +43,7 @@ export function withSides(row: IntervalRow): readonly LabelledRow[] {
   }));
   return [
     { ...row, label: name },
-    ...ofSides.filter(({ classes, watchDelivery }) => classes.length + watchDelivery.count > 0),
+    ...ofSides.filter((side) => hasMeasuredRequests(side) || side.watchDelivery.count > 0),
   ];
 }
 
@@ -60,9 +66,9 @@ export function classDot(name: OperationClass): Html {
   return html`<span class="dot" style="background:var(--${name})"></span>`;
 }
 
-/** Every interval, with a row for each operation class, keepalives and watch delivery; null if none was measured. */
+/** Every interval, with a row for each class, workload subject and watch delivery; null if none was measured. */
 export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
-  const rows = [...sumRow(samples), ...healthyRow(samples), ...intervals].filter(({ classes }) => classes.length > 0);
+  const rows = [...sumRow(samples), ...healthyRow(samples), ...intervals].filter(hasMeasuredRequests);
   if (rows.length === 0) return null;
   const table = (some: readonly IntervalRow[]): Html =>
     dataTable(
@@ -84,7 +90,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         .flatMap((row) => [
           heading(row),
           ...row.classes.map((summary) => classRow(row, summary, samples)),
-          ...keepaliveRow(row),
+          ...workloadRows(row),
           ...watchRow(row),
         ]),
     );
@@ -120,9 +126,8 @@ function classRow(row: IntervalRow, summary: ClassSummary, samples: Samples): Ro
   ];
 }
 
-function keepaliveRow({ keepalives }: IntervalRow): readonly Row[] {
-  if (keepalives === undefined) return [];
-  return [[KEEPALIVE_LABEL, formatRate(keepalives.perSecond), ...outcomeCells(keepalives), null]];
+function workloadRows(row: IntervalRow): readonly Row[] {
+  return workloadEntries(row).map(([name, one]) => [name, formatRate(one.perSecond), ...outcomeCells(one), null]);
 }
 
 function outcomeCells({ ok, failed, unknown, latency }: RequestSummary): readonly string[] {

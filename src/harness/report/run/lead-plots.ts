@@ -1,9 +1,11 @@
 /** Chooses the charts that a run's page opens on: that of a missed threshold, or those that sum up a pass. */
+
 import { measureOf } from "../../metrics/measures.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { isSide } from "../../model/sides.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
+import { isWorkloadSubject } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { keysOf } from "../plot/draw.ts";
 import type { Plot } from "../plot/model.ts";
@@ -38,7 +40,7 @@ function decisiveThreshold({ outcome, thresholds = [] }: Verdict): ThresholdResu
 /** The requests of the decisive threshold, if that is about one side of a fault, which their pooled charts hide. */
 export function decisiveOnSide(verdict: Verdict): string | null {
   const { what = "", place } = splitMetricName(decisiveThreshold(verdict)?.figure ?? "") ?? {};
-  return isSide(place) && !what.startsWith("watch") ? what : null;
+  return isSide(place) && !what.startsWith("watch") && !isWorkloadSubject(what) ? what : null;
 }
 
 /** The one of `plots` for the decisive threshold; undefined if none draws its metric. */
@@ -68,6 +70,8 @@ export function summaryPlots({ thresholds = [] }: Verdict, plots: readonly Plot[
 
 function plotIdOf(metric: string): string | undefined {
   const { what, place, measure = "" } = splitMetricName(metric) ?? {};
+  // The charts of requests have only the operation mix.
+  if (isWorkloadSubject(what)) return undefined;
   if (what === "harness") return "harness-memory";
   if (what === "watch-lag" || (what === "watch" && place === "hit")) return "watch-lag";
   if (what === "watch") return measureOf(metric)?.isLatency ? "watch-latency" : "watch-events";

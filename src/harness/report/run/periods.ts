@@ -1,10 +1,20 @@
 /** Compares the read modes, writes and watches in each period of a run, for its summary and for its page. */
+
 import type { Staleness } from "../../metrics/scopes.ts";
 import { formatCount, formatDuration, formatRate, formatShare, plural } from "../../model/format.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
-import type { IntervalSummary, LatencySummary, RequestSummary, Samples, SideSummary } from "../../model/samples.ts";
+import {
+  hasMeasuredRequests,
+  type IntervalSummary,
+  type LatencySummary,
+  type RequestSummary,
+  type Samples,
+  type SideSummary,
+  workloadEntries,
+} from "../../model/samples.ts";
 import type { Side } from "../../model/sides.ts";
 import type { IntervalRow } from "../../model/stored-run.ts";
+import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Fact } from "../document/result.ts";
 import { latencyText } from "../text/indicative.ts";
@@ -25,14 +35,13 @@ export interface Period {
   /** Whose requests it covers. Absent unless the faults had sides. */
   readonly who?: string;
   readonly side?: Side;
-  /** For each class of `classesOf`, keepalives and watches: name, successes per second, `LATENCIES` and error rate. */
+  /** For each class of `classesOf`, workloads and watches: name, successes per second, `LATENCIES` and error rate. */
   readonly rows: readonly (readonly string[])[];
 }
 
 const DURING_FAULTS = "during faults";
 export const AFTER_FAULTS = "after faults";
 export const WITHOUT_SIDES = "all or none hit";
-export const KEEPALIVE_LABEL = "keepalive";
 export const WATCH_LABEL = "watch delivery";
 
 /** The measurements of all members in one period. */
@@ -44,7 +53,7 @@ interface PooledPeriod extends IntervalSummary {
 export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples): readonly PooledPeriod[] {
   const named = (name: string, summary: IntervalSummary | undefined): readonly PooledPeriod[] =>
     summary === undefined ? [] : [{ ...summary, name }];
-  const open = stretches.filter(({ loop, classes }) => loop === "open" && classes.length > 0);
+  const open = stretches.filter((interval) => interval.loop === "open" && hasMeasuredRequests(interval));
   const relists = open.filter(({ isRelist }) => isRelist).slice(0, PHASES_MAX);
   if (overview?.loop === "open" && overview.conditions !== undefined) {
     const { healthy: before, faults, recovery } = overview.conditions;
@@ -60,16 +69,11 @@ export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples):
 
 /** The parts of the table, in which each side of the faults has its own. */
 export function periodsOf(samples: Samples): readonly Period[] {
-  const periods = pooledPeriodsOf(samples).flatMap((period) =>
+  return pooledPeriodsOf(samples).flatMap((period) =>
     period.name === DURING_FAULTS
       ? faultPeriods(period, samples.overview?.faultsWithoutSides)
       : pooled(period.name, period),
   );
-  // A relist is known to starve keepalives. In other runs, their rows would only lengthen the table.
-  if (samples.relists !== undefined) return periods;
-  return periods
-    .map((period) => ({ ...period, rows: period.rows.filter(([label]) => label !== KEEPALIVE_LABEL) }))
-    .filter(({ rows }) => rows.length > 0);
 }
 
 /** The period of all members; none if nothing was measured in it. */
@@ -93,18 +97,36 @@ function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | unde
 }
 
 /** `whole` chooses the rows, so that a side whose watchers never got an event still has theirs. */
-function requestRows(
-  { classes, keepalives, watchDelivery }: IntervalSummary | SideSummary,
-  whole: IntervalSummary,
-): Period["rows"] {
-  const times = (latency: LatencySummary): string[] => LATENCIES.map((measure) => latencyText(latency, measure));
-  const cells = (one: RequestSummary): string[] => [perSecond(one.perSecond), ...times(one.latency), errorRate(one)];
+function requestRows(summary: IntervalSummary | SideSummary, whole: IntervalSummary): Period["rows"] {
+  const { classes, watchDelivery } = summary;
   const shown = classesOf([whole]);
+  const subjects = workloadSubjectsOf(whole);
   return [
-    ...classes.filter((one) => shown.includes(one.class)).map((one) => [OPERATIONS[one.class].label, ...cells(one)]),
-    ...(keepalives === undefined ? [] : [[KEEPALIVE_LABEL, ...cells(keepalives)]]),
-    ...(whole.watchDelivery.count === 0 ? [] : [[WATCH_LABEL, "", ...times(watchDelivery), ""]]),
+    ...classes
+      .filter((one) => shown.includes(one.class))
+      .map((one) => [OPERATIONS[one.class].label, ...requestCells(one)]),
+    ...(whole.watchDelivery.count === 0 ? [] : [[WATCH_LABEL, "", ...latencyCells(watchDelivery), ""]]),
+    ...workloadEntries(summary).flatMap(([name, one]) =>
+      subjects.includes(name) ? [[name, ...requestCells(one)]] : [],
+    ),
   ];
+}
+
+/** The cells under `COLUMNS`. */
+export function requestCells(summary: RequestSummary): readonly string[] {
+  return [perSecond(summary.perSecond), ...latencyCells(summary.latency), errorRate(summary)];
+}
+
+function latencyCells(latency: LatencySummary): readonly string[] {
+  return LATENCIES.map((measure) => latencyText(latency, measure));
+}
+
+/**
+ * Leaves out what only accompanies a workload's main requests: unpaginated lists, and the grants of leases that are
+ * never revoked. The tables by interval have those too.
+ */
+function workloadSubjectsOf({ revokes }: IntervalSummary): readonly WorkloadSubject[] {
+  return WORKLOAD_SUBJECTS.filter((name) => name !== "list-unpaged" && (name !== "grant" || revokes !== undefined));
 }
 
 /** Such as "during faults, hit: n1". */

@@ -4,6 +4,7 @@ import { metricsOf } from "../../metrics/metrics.ts";
 import { formatMetric } from "../../model/format.ts";
 import { HEALTHY, joinMetricName, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
+import { isWorkloadSubject } from "../../model/timings.ts";
 import { withCaveat } from "./indicative.ts";
 import { metricWords } from "./metric-change.ts";
 
@@ -38,6 +39,8 @@ export function worstPlaceTexts(
     const outliers = metrics.flatMap((metric) => {
       const parts = splitMetricName(metric.name);
       if (parts?.place === undefined || parts.measure !== measure) return [];
+      // A workload's clients send at their own pace, so the members' samples are from different times.
+      if (isWorkloadSubject(parts.what)) return [];
       // This also leaves out the sides of the faults, which cover only a part of the run.
       if (parts.where !== intervalByPlace.get(parts.place)) return [];
       // A place that is cut off serves only the fast classes, which would make a healthy one look slow.

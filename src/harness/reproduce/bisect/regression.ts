@@ -132,7 +132,7 @@ export class RegressionSymptom implements Symptom {
     return {
       folder,
       builds: { a: await this.#session.build(a), b: await this.#session.build(b) },
-      load: { ...pairPlan(plan, phase, rate, durationMs ?? measuredMs(phase, rate, [limit.figure])), seed },
+      load: { ...pairPlan(plan, phase, rate, durationMs ?? measuredMs(plan, phase, rate, [limit.figure])), seed },
       first: new Prng(seed).pick(["a", "b"] as const),
       percentiles: percentilesIn([limit]),
     };

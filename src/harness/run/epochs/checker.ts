@@ -39,7 +39,7 @@ export interface CheckerSetup {
 
 export interface EpochJob extends EpochInput {
   readonly measurements: Measurements;
-  /** Those that have ended since the previous epoch was completed. */
+  /** They are in none of the epoch's files. */
   readonly timings: readonly Timing[];
   /** What the report must redact. Each thread has its own list. */
   readonly secrets: readonly string[];
@@ -87,14 +87,14 @@ export class EpochChecker {
   /** Rejects if the epoch cannot be read. A write error is an `obstacle`, so that it cannot hide a finding. */
   async check(job: EpochJob): Promise<RunSoFar> {
     const { folder, header } = this.#setup;
-    const { facts, measurements } = job;
+    const { facts, measurements, timings } = job;
     const { segment, result } = await checkStoredEpoch(folder, this.#carry, this.#archive, job);
     const findingNs = earliestFindingNs(result, this.#merged, facts);
     this.#carry = result.carry;
     this.#merged = mergeEpochs(this.#merged, result);
     const { operations, watchEvents, entries, leases, events, untilNs } = segment;
     const { disrupted, stalled } = measurements;
-    this.#accumulator.add({ operations, watchEvents, entries, leases, events, untilNs, disrupted, stalled });
+    this.#accumulator.add({ operations, watchEvents, entries, leases, timings, events, untilNs, disrupted, stalled });
     const samples = samplesWith(measurements, (run) =>
       facts.isLast ? this.#accumulator.samples(run) : this.#accumulator.interim(run),
     );

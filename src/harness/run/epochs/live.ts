@@ -140,7 +140,7 @@ export class LiveEpochs {
       this.#endEarly("limit", `the host stalled more than ${formatCount(STALLS_MAX)} times`);
     const facts = factsOf(span, measurements);
     completeEpoch(folder, facts, recorder.account.take());
-    const timings = recorder.timings.splice(0);
+    const timings = recorder.takeTimings(span.untilNs);
     this.#backlog.push(facts);
     this.#checking = this.#checking
       .then(() => this.#check(facts, measurements, timings))

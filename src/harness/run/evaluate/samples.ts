@@ -144,10 +144,14 @@ export function samplesWith(measurements: Measurements, summarize: (facts: RunFa
 /** Computes the metrics of a run that has just ended, from its whole history. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { plan, load, journal } = recorded;
-  const { operations, watchEvents, account, leases } = load.driver.recorder;
+  const { operations, watchEvents, account, leases, timings } = load.driver.recorder;
   const { events } = journal;
   const samples = samplesWith(measurementsOf(run, recorded), (facts) =>
-    samplesOf({ ...facts, ...samplesSettingsOf(plan), entries: account.entries, leases }, operations, watchEvents),
+    samplesOf(
+      { ...facts, ...samplesSettingsOf(plan), entries: account.entries, leases, timings },
+      operations,
+      watchEvents,
+    ),
   );
   const failovers = (plan.apps ?? []).flatMap(({ name }) => {
     const all = failoversOf(

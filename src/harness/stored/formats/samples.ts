@@ -45,7 +45,12 @@ const classes = z.array(requests.extend({ class: operationClass }));
 const requestMeasurements = {
   classes,
   requests: requests.optional(),
+  lists: requests.optional(),
+  unpagedLists: requests.optional(),
+  grants: requests.optional(),
   keepalives: requests.optional(),
+  revokes: requests.optional(),
+  handovers: requests.optional(),
   outagesNs: z.partialRecord(operationClass, number),
   outageNs: number.optional(),
 };

@@ -97,5 +97,5 @@ test("the release gate limits the median and the tail of each class, and its loa
   const classes = Object.keys(phase.mix);
   assert.ok(["put", "update", "range"].every((name) => classes.includes(name)));
   assert.deepEqual(metrics.toSorted(), classes.flatMap((name) => [`${name}.steady.p50`, `${name}.steady.p98`]).sort());
-  assert.equal(measuredMs(phase, 600, metrics), MEASURED_MS);
+  assert.equal(measuredMs(plan, phase, 600, metrics), MEASURED_MS);
 });

@@ -61,7 +61,7 @@ test("both builds get the plan's rate, or at most a quarter of the slower build'
 });
 
 test("a run lasts long enough for its limits' percentiles, but at most a minute", () => {
-  assert.equal(measuredMs(phase, 1000, ["request.steady.cpu"]), 20_000);
-  assert.equal(measuredMs(phase, 500, ["put.steady.p99"]), 25_556);
-  assert.equal(measuredMs(phase, 100, ["put.steady.p99"]), 60_000);
+  assert.equal(measuredMs(plan, phase, 1000, ["request.steady.cpu"]), 20_000);
+  assert.equal(measuredMs(plan, phase, 500, ["put.steady.p99"]), 25_556);
+  assert.equal(measuredMs(plan, phase, 100, ["put.steady.p99"]), 60_000);
 });

@@ -319,8 +319,9 @@ export class Leases {
       this.#streams[member]?.[0]?.keep(lease);
       await this.#queryTtl((member + 1) % this.#members.length, lease);
     }
+    let attempts = 0;
     const isGrantedOrStopped = async (): Promise<boolean> =>
-      this.#timer === null || (await this.#grant(member, deadlineMs)) === null;
+      this.#timer === null || (await this.#grant(member, deadlineMs, attempts++ > 0)) === null;
     await pollUntil(isGrantedOrStopped, { clock, intervalMs: RETRY_MS });
   }
 
@@ -354,13 +355,13 @@ export class Leases {
   }
 
   /** Grants a lease and schedules its keepalives. Returns null on success, otherwise the error. */
-  async #grant(member: number, timeoutMs: number): Promise<GrpcError | "not connected" | null> {
-    const { error, lease } = await this.#requestLease(member, this.#options.plan.ttlSeconds, timeoutMs);
+  async #grant(member: number, timeoutMs: number, isRetry = false): Promise<GrpcError | "not connected" | null> {
+    const { error, lease } = await this.#requestLease(member, this.#options.plan.ttlSeconds, timeoutMs, isRetry);
     if (error === null) this.#keep(lease);
     return error;
   }
 
-  async #requestLease(member: number, ttl: number, timeoutMs: number): Promise<Result> {
+  async #requestLease(member: number, ttl: number, timeoutMs: number, isRetry = false): Promise<Result> {
     const name = this.#nameOf(member);
     let header: ResponseHeader | null | undefined;
     const result = await this.#call(member, Lease.LeaseGrant, timeoutMs, (connection, options, done) =>
@@ -372,7 +373,11 @@ export class Leases {
     const [{ startNs, error, lease }, endNs] = [result, this.#nowNs()];
     // The term of the grant tells the lease check which members may follow a leader that never saw it.
     if (header) this.#options.recorder.identity(name, header, startNs, endNs);
-    if (error === null) this.#record("grant", lease, name, startNs, endNs, outcomeFrom(result));
+    const outcome = outcomeFrom(result);
+    if (error === null) this.#record("grant", lease, name, startNs, endNs, outcome);
+    // Retries that are refused at once would make the error rate a measure of `RETRY_MS`.
+    if (!isRetry || outcome.kind !== "failed")
+      this.#options.recorder.timing({ subject: "grant", member: name, startNs, endNs, outcome });
     return result;
   }
 
@@ -432,15 +437,9 @@ export class Leases {
       );
       const { error } = result;
       const outcome = error === null ? ({ kind: "ok", ttlSeconds: 0, revision } as const) : outcomeFrom(result);
-      const times = { startNs, endNs: this.#nowNs() };
-      record({
-        type: "lease",
-        lease: leaseName(lease),
-        action: "revoke",
-        member: this.#nameOf(member),
-        ...times,
-        outcome,
-      });
+      const ended = { member: this.#nameOf(member), startNs, endNs: this.#nowNs(), outcome };
+      record({ type: "lease", lease: leaseName(lease), action: "revoke", ...ended });
+      if (first !== undefined) recorder.timing({ subject: "revoke", ...ended });
       if (error === null || (error !== "not connected" && isLeaseNotFound(error.message))) return true;
     }
     return false;

@@ -1,4 +1,5 @@
 /** What the lock and election workloads share: clients that take turns in wait queues, each turn on a new lease. */
+
 import type { Method } from "../../../../base/codec.ts";
 import type { Prng } from "../../../../base/prng.ts";
 import type { Timer } from "../../../../env/clock.ts";
@@ -11,9 +12,11 @@ import type { LeaseRecord, LockRecord } from "../../../model/history.ts";
 import { KeepAliveStream } from "../../keepalive.ts";
 import type { LoadMember, WorkloadContext } from "../../kind.ts";
 import { type Connection, Link } from "../../link.ts";
-import { outcomeOf, reasonOf } from "../../outcomes.ts";
+import { MissedTurns } from "../../missed-turns.ts";
+import { CancelledInFlight, outcomeOf, reasonOf, timedOutcome } from "../../outcomes.ts";
 import { Pauses } from "../../pause.ts";
 import { leaseName } from "../../values.ts";
+import { Handovers } from "./handovers.ts";
 
 /** The share of attempts whose lease gets no keepalives, so that it expires if the wait queue is long. */
 const LAPSING_SHARE = 0.25;
@@ -21,6 +24,8 @@ const LAPSING_SHARE = 0.25;
 const VALUE_MAX_BYTES = 64;
 const TICK_MS = 50;
 const LONG_WAIT_MS = 1000;
+/** A client without a connection counts one failed grant in this time. */
+const MISSED_GRANT_EVERY_MS = 1000;
 export const RETRY_MS = 50;
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -57,9 +62,19 @@ export type LocksContext = Pick<
   | "canceller"
 >;
 
-interface Timing {
+interface Client {
+  readonly prng: Prng;
+  readonly missedGrants: MissedTurns;
+}
+
+interface Times {
   readonly startNs: number;
   readonly endNs: number;
+}
+
+/** A finished call. Its result is null if there was no connection. */
+interface Ended<Response> extends Times {
+  readonly result: Response | GrpcError | null;
 }
 
 /** One attempt to take a lock or to lead. Each has its own lease, so a delayed request cannot affect a later one. */
@@ -67,6 +82,8 @@ export interface LockAttempt {
   readonly member: number;
   readonly lease: bigint;
   readonly name: string;
+  /** From when its lease may be gone because it gets no keepalives. Default: never. */
+  readonly lapsesNs?: number;
 }
 
 /** What the history keeps of a successful response. */
@@ -104,13 +121,15 @@ export abstract class Contenders {
   protected readonly names: readonly string[];
   readonly #links: readonly Link[];
   readonly #streams: readonly KeepAliveStream[];
-  readonly #clients: readonly Prng[];
+  readonly #clients: readonly Client[];
   /** The leases that get keepalives, with their stream and next due time. */
   readonly #kept = new Map<bigint, { readonly stream: KeepAliveStream; dueNs: number }>();
   /** Pending calls without a deadline, since they block for as long as the wait queue takes. */
   protected readonly waiting: Set<ClientCall> = new Set();
   /** The attempts that wait for their turn, oldest first. */
   readonly #waiters = new Set<LockAttempt>();
+  readonly #handovers: ReadonlyMap<string, Handovers>;
+  #isPhaseOver = false;
   /** The interval between keepalives: a third of the TTL, as in etcd's own client. */
   readonly #keepEveryNs: number;
   #timer: Timer;
@@ -124,6 +143,9 @@ export abstract class Contenders {
     this.names = Array.from({ length: plan.names }, (_, i) =>
       lockName(keys.prefix, `${label}${i}`, context.rootPrefix),
     );
+    this.#handovers = new Map(
+      this.names.map((name) => [name, new Handovers(deadlineMs * 1e6, (timing) => context.recorder.timing(timing))]),
+    );
     const link = ({ address, scheme = "http" }: LoadMember) => ({ ...context, address, scheme, prng: prng.fork() });
     this.#links = members.map((member) => new Link(link(member)));
     this.#streams = members.map(
@@ -136,7 +158,10 @@ export abstract class Contenders {
             this.#recordLease("keepalive", lease, member.name, { startNs, endNs }, outcome),
         }),
     );
-    this.#clients = Array.from({ length: plan.clients }, () => prng.fork());
+    this.#clients = Array.from({ length: plan.clients }, () => ({
+      prng: prng.fork(),
+      missedGrants: new MissedTurns(MISSED_GRANT_EVERY_MS),
+    }));
     this.#timer = context.clock.after(TICK_MS, this.#tick);
   }
 
@@ -144,12 +169,14 @@ export abstract class Contenders {
   async run(ended: AbortSignal): Promise<void> {
     const { clock, members } = this.#context;
     const pauses = new Pauses(clock, ended);
+    this.#isPhaseOver = ended.aborted;
     ended.addEventListener("abort", () => {
+      this.#isPhaseOver = true;
       for (const call of this.waiting) call.cancel();
     });
-    const clients = this.#clients.map(async (prng, client) => {
+    const clients = this.#clients.map(async (client, index) => {
       while (!ended.aborted)
-        if (!(await this.#attempt(client % members.length, prng, pauses))) await pauses.wait(RETRY_MS);
+        if (!(await this.#attempt(index % members.length, client, pauses))) await pauses.wait(RETRY_MS);
     });
     await Promise.all([...clients, ...members.map((_, member) => this.#examineLongWaits(member, pauses))]);
   }
@@ -172,9 +199,11 @@ export abstract class Contenders {
     { show, whenEmpty, ...step }: LockRequest<Response>,
   ): Promise<Response | null> {
     const blocks = step.action === "lock" || step.action === "campaign";
-    if (blocks) this.#waiters.add(attempt);
-    const { result, ...timing } = await this.#call(attempt.member, method, request, blocks ? this.waiting : null);
-    if (blocks) this.#waiters.delete(attempt);
+    if (step.action === "unlock" || step.action === "resign")
+      this.#handovers.get(attempt.name)?.release(attempt.lease, this.#context.nowNs());
+    const { result, ...timing } = await (blocks
+      ? this.#awaitTurn(attempt, method, request)
+      : this.#call(attempt.member, method, request));
     const record = (outcome: LockRecord["outcome"]): void =>
       this.record(attempt.member, { name: attempt.name, lease: leaseName(attempt.lease), ...step, ...timing, outcome });
     if (result === null) record({ kind: "failed", reason: "not connected" });
@@ -182,6 +211,26 @@ export abstract class Contenders {
     else if (result.message === whenEmpty) record({ kind: "ok", revision: 0 });
     else record({ kind: outcomeOf(result), reason: reasonOf(result) });
     return result instanceof GrpcError ? null : result;
+  }
+
+  /** Makes the call that blocks until it is the attempt's turn. */
+  async #awaitTurn<Request, Response extends WithHeader>(
+    attempt: LockAttempt,
+    method: Method<Request, Response>,
+    request: Request,
+  ): Promise<Ended<Response>> {
+    const { member, lease, name, lapsesNs = Number.POSITIVE_INFINITY } = attempt;
+    const handovers = this.#handovers.get(name) as Handovers;
+    const wait = { lease, member: this.#nameOf(member), startNs: this.#context.nowNs() };
+    this.#waiters.add(attempt);
+    handovers.begin(wait);
+    const ended = await this.#call(member, method, request, this.waiting);
+    this.#waiters.delete(attempt);
+    const { result, endNs } = ended;
+    const hasGivenUp = this.#isPhaseOver || result instanceof CancelledInFlight || endNs >= lapsesNs;
+    if (result instanceof GrpcError && hasGivenUp) handovers.abandon(wait, endNs);
+    else handovers.end(wait, endNs, timedOutcome(result));
+    return ended;
   }
 
   /** Records the wait queue at the revision of a response, up to the attempt's own key. */
@@ -231,7 +280,7 @@ export abstract class Contenders {
   }
 
   /** Makes one attempt. Returns false if its turn did not come. */
-  async #attempt(member: number, prng: Prng, pauses: Pauses): Promise<boolean> {
+  async #attempt(member: number, { prng, missedGrants }: Client, pauses: Pauses): Promise<boolean> {
     const { ttlSeconds, holdMs } = this.#plan;
     const name = this.names[prng.below(this.names.length)] as string;
     const lapses = prng.float() < LAPSING_SHARE;
@@ -241,13 +290,22 @@ export abstract class Contenders {
       Lease.LeaseGrant,
       LeaseGrantRequest.create({ ttl: ttlSeconds }),
     );
+    const isMissed = missedGrants.isMissed(result !== null, timing.endNs);
+    if (result !== null || isMissed)
+      this.#context.recorder.timing({
+        subject: "grant",
+        member: this.#nameOf(member),
+        ...timing,
+        outcome: timedOutcome(result),
+      });
     if (result instanceof GrpcError || result === null) return false;
     const lease = result.id;
     this.#recordLease("grant", lease, this.#nameOf(member), timing, { kind: "ok", ttlSeconds: result.ttl });
     const stream = this.#streams[member] as KeepAliveStream;
     if (!lapses) this.#kept.set(lease, { stream, dueNs: timing.startNs + this.#keepEveryNs });
+    const attempt = { member, lease, name, ...(lapses && { lapsesNs: timing.startNs + result.ttl * 1e9 }) };
     try {
-      return !pauses.over && (await this.takeTurn({ member, lease, name }, () => pauses.wait(heldMs)));
+      return !pauses.over && (await this.takeTurn(attempt, () => pauses.wait(heldMs)));
     } finally {
       this.#kept.delete(lease);
     }
@@ -273,7 +331,7 @@ export abstract class Contenders {
     method: Method<Request, Response>,
     request: Request,
     waiting: Set<ClientCall> | null = null,
-  ): Promise<Timing & { readonly result: Response | GrpcError | null }> {
+  ): Promise<Ended<Response>> {
     const { nowNs, deadlineMs } = this.#context;
     const startNs = nowNs();
     const connection = this.#links[member]?.connectionFor(method, request) ?? null;
@@ -293,7 +351,7 @@ export abstract class Contenders {
     action: LeaseRecord["action"],
     lease: bigint,
     member: string,
-    { startNs, endNs }: Timing,
+    { startNs, endNs }: Times,
     outcome: LeaseRecord["outcome"],
   ): void {
     const record = { type: "lease", lease: leaseName(lease), action, member, startNs, endNs, outcome } as const;
