@@ -31,7 +31,8 @@ kubernetes:
   compactEvery: 5m
   keysPerLease: 500
 
-leases: { count: 200, ttl: 60s, keepAliveEvery: 1s, abandon: false }
+# Go etcd serves the keepalives of a stream one by one, so more of them would mostly measure their own queue.
+leases: { count: 60, ttl: 60s, keepAliveEvery: 1s, abandon: false }
 
 phases:
   - name: warm-up

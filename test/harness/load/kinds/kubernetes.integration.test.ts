@@ -185,3 +185,13 @@ test("neither the end of a phase nor an interrupt waits for a list's own deadlin
   );
   assert.deepEqual(events, []);
 });
+
+test("with a list deadline, a new phase does not bring a compaction forward", async (t) => {
+  for (const listDeadlineMs of [undefined, LONG_MS]) {
+    const { server, runUntil, cancelWatch } = await start(t, 7, { relistAfterMs: 0, listDeadlineMs });
+    await runUntil(0, () => true);
+    cancelWatch();
+    await runUntil(1, () => true);
+    assert.equal(server.compacted > 0, listDeadlineMs === undefined);
+  }
+});

@@ -103,6 +103,7 @@ export class ApiServer {
   #periodicLists: Promise<void> = Promise.resolve();
   /** The revision at the previous compaction round, which is the target of the next compaction. */
   #nextCompaction = 0;
+  #compactionDueMs = Number.NEGATIVE_INFINITY;
   #compacted = 0;
   /** Set while a relist waits for the next phase. */
   #pausedRelist: Page | undefined;
@@ -132,7 +133,7 @@ export class ApiServer {
     const leaseCheckEveryMs = listEveryMs ?? LEASE_CHECK_EVERY_MS;
     await Promise.all([
       listEveryMs === undefined ? this.#listAtStart() : this.#listPeriodically(listEveryMs),
-      this.#repeat(plan.compactEveryMs, (connection) => this.#compact(connection)),
+      this.#compactPeriodically(),
       ...(index === 0 ? [this.#repeat(leaseCheckEveryMs, (connection) => this.#renewLease(connection))] : []),
     ]);
   }
@@ -313,6 +314,17 @@ export class ApiServer {
       watcher.requestProgress();
       await this.#wait(PROGRESS_EVERY_MS);
     }
+  }
+
+  async #compactPeriodically(): Promise<void> {
+    const { plan, clock } = this.#options;
+    // A round at the start of every phase would overtake the lists that are still in flight.
+    const remainingMs = this.#compactionDueMs - clock.monotonicMs();
+    if (outlastsPhases(plan) && remainingMs > 0) await this.#pause(remainingMs);
+    await this.#repeat(plan.compactEveryMs, async (connection) => {
+      await this.#compact(connection);
+      this.#compactionDueMs = clock.monotonicMs() + plan.compactEveryMs;
+    });
   }
 
   /**

@@ -40,7 +40,7 @@ const settings: z.ZodType<KubernetesPlan> = z
     listDeadline: duration
       .refine((ms) => ms <= LIST_DEADLINE_MAX_MS, { message: `must be at most ${LIST_DEADLINE_MAX_MS / 60_000}m` })
       .describe(
-        "Timeout of each page, stream or unpaginated list, up to 5m. With it, a phase does not wait for lists in flight. Default: `clients.deadline`.",
+        "Timeout of each page, stream or unpaginated list, up to 5m. With it, lists and the pause between compactions continue across phases. Default: `clients.deadline`.",
       )
       .optional(),
     relistBackoff: z
