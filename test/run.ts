@@ -5,11 +5,12 @@
  *
  * `--nightly` selects the files that have nightly cases, and runs those too.
  * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.
+ * A run of whole tiers leaves the time of each file in .build/test-times/.
  * Exits with 1 if a test fails, and with 64 if an argument selects no test.
  */
 import { spawnSync } from "node:child_process";
 import { setMaxListeners } from "node:events";
-import { readdirSync, statSync } from "node:fs";
+import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
 import { runGroups } from "./support/runner/processes.ts";
@@ -37,6 +38,10 @@ const IDLE_CONCURRENCY: Partial<Record<Tier, number>> = { integration: WAITING +
  */
 const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
+/** Quick tests end before inlined code has repaid the time that V8 takes to compile it. */
+const QUICK_V8_FLAGS = ["--no-turbo-inlining"];
+
+const TIMES_FOLDER = ".build/test-times";
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
 const OWN_OPTION = /^--(nightly|verbose|test-concurrency=[1-9]\d*)$/;
@@ -72,13 +77,19 @@ function largestFirst(files: readonly string[]): readonly string[] {
 
 function runTier(tier: Tier, files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
   const isUnit = tier === "unit" || tier === "thorough";
+  const isQuick = tier === "unit" && namedTiers.includes(tier);
   const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
   const launch = {
-    nodeOptions: [...(isUnit ? ["--import", UNIT_GUARD] : []), "--enable-source-maps", ...nodeOptions],
+    nodeOptions: [
+      ...(isUnit ? ["--import", UNIT_GUARD] : []),
+      ...(isQuick ? QUICK_V8_FLAGS : []),
+      "--enable-source-maps",
+      ...nodeOptions,
+    ],
     env: {
       ...process.env,
       ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }),
-      FAULTLINE_TEST_QUICK: tier === "unit" && namedTiers.includes(tier) ? "1" : undefined,
+      FAULTLINE_TEST_QUICK: isQuick ? "1" : undefined,
       FAULTLINE_TEST_NIGHTLY: namedTiers.length > 0 && !isNightly ? "0" : undefined,
       // Under another test runner, this would replace the reporter.
       NODE_TEST_CONTEXT: undefined,
@@ -120,6 +131,10 @@ clearInterval(progress);
 
 if (interruption.signal.aborted) console.log("interrupted: the remaining files did not run");
 summary.printEnd();
+if (words.every(isTier)) {
+  mkdirSync(TIMES_FOLDER, { recursive: true });
+  writeFileSync(`${TIMES_FOLDER}/${words.join("-")}.tsv`, summary.times());
+}
 if (summary.count("failed") > 0 || interruption.signal.aborted) process.exitCode = 1;
 else if (summary.count("passed") + summary.count("skipped") === 0) {
   console.error(`"${[...words, ...options].join(" ")}" selects no test`);

@@ -25,7 +25,7 @@ export function runs(count: number): number {
   return (IS_QUICK ? few : count) * Number(times);
 }
 
-/** Declares a test of the tier `thorough`: one that takes about a second or more, and cannot do with fewer cases. */
+/** Declares a test of the tier `thorough`: one that takes half a second or more, and cannot do with fewer cases. */
 export function slowTest(name: string, body: (context: TestContext) => void | Promise<void>): void {
   if (!IS_QUICK) test(name, body);
 }

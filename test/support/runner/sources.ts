@@ -2,8 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** Enough to spread the cost of loading the harness, and few enough to keep several cores busy until the end. */
-const FILES_PER_PROCESS = 40;
+/** Each loads and optimizes the harness anew, which takes seconds. Fewer would leave cores idle. */
+const SHARED_PROCESSES = 6;
+const FILES_PER_PROCESS_MIN = 10;
 
 /** Changes that can outlast a test, and measurements of a whole process. Node itself undoes what `t.mock` changes. */
 const NEEDS_OWN_PROCESS: readonly RegExp[] = [
@@ -30,7 +31,7 @@ function sourcesOf(file: string, sources = new Map<string, string>()): ReadonlyM
 
 /** Whether the tier `unit` runs only a part of the file's tests or random cases. */
 export function hasQuickForm(file: string): boolean {
-  return sourcesOf(file).has("test/support/effort.ts");
+  return hasNightlyCases(file) || sourcesOf(file).has("test/support/effort.ts");
 }
 
 export function hasNightlyCases(file: string): boolean {
@@ -52,6 +53,7 @@ export function groupsOf(files: readonly string[]): readonly (readonly string[])
   const alone = files.filter(needsOwnProcess);
   const sharing = files.filter((file) => !alone.includes(file));
   const groups: string[][] = [];
-  while (sharing.length > 0) groups.push(sharing.splice(0, FILES_PER_PROCESS));
+  const size = Math.max(FILES_PER_PROCESS_MIN, Math.ceil(sharing.length / SHARED_PROCESSES));
+  while (sharing.length > 0) groups.push(sharing.splice(0, size));
   return [...groups, ...alone.map((file) => [file])];
 }

@@ -62,9 +62,19 @@ export class Summary {
     console.log(`${seconds(performance.now())}  ${done}  ${running[0]?.path ?? ""}`);
   }
 
+  /** A line with the seconds and the path of each file. */
+  times(): string {
+    return this.#slowestFirst()
+      .map(({ path, durationMs }) => `${(durationMs! / 1000).toFixed(1)}\t${path}\n`)
+      .join("");
+  }
+
+  #slowestFirst(): readonly FileRun[] {
+    return this.#files.toSorted((first, second) => second.durationMs! - first.durationMs!);
+  }
+
   printEnd(): void {
-    const slow = this.#files.filter(({ durationMs }) => durationMs! >= SLOW_MS);
-    slow.sort((first, second) => second.durationMs! - first.durationMs!);
+    const slow = this.#slowestFirst().filter(({ durationMs }) => durationMs! >= SLOW_MS);
     for (const { path, durationMs } of slow.slice(0, SLOW_FILES_MAX))
       console.log(`slow: ${seconds(durationMs!)}  ${path}`);
 
