@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import { Output } from "../../src/grpc/output.ts";
+import { slowTest } from "../support/effort.ts";
 import { DirectStream } from "./direct.ts";
 
 const KIB = 1024;
@@ -37,7 +38,7 @@ test("a megabyte takes few writes, also after a connection was closed in the mid
   }
 });
 
-test("connections that stall, drain and flush in any order each send their own bytes", () => {
+slowTest("connections that stall, drain and flush in any order each send their own bytes", () => {
   const prng = new Prng(1);
   for (let round = 0; round < 20; round++) {
     const connections = [connect(), connect(), connect()];

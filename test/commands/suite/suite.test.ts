@@ -12,6 +12,7 @@ import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
 import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/suite/load.ts";
 import { suiteJsonSchema } from "../../../src/harness/suite/schema.ts";
 import type { Suite } from "../../../src/harness/suite/suite.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-suites-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -28,7 +29,7 @@ async function errorOf(text: string, options: Partial<LoadSuiteOptions> = {}): P
   return assert.fail("the suite was accepted");
 }
 
-test("every shipped suite loads", async () => {
+slowTest("every shipped suite loads", async () => {
   const suites = await Promise.all(
     shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { registry, against: "ts" } : { registry })),
   );

@@ -1,6 +1,6 @@
 /** A client that stops reading its watch uses bounded memory, delays no other client, and later gets every event. */
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import type { TestContext } from "node:test";
 import type { Revision } from "../../../src/base/ids.ts";
 import { MemoryStream } from "../../../src/env/memory-stream.ts";
 import { nodeClock } from "../../../src/env/node/clock.ts";
@@ -15,6 +15,7 @@ import { GrpcServer } from "../../../src/grpc/server.ts";
 import { WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../src/proto/gen/rpc.ts";
 import { ALLOW_ALL } from "../../support/callers.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const KEY = Buffer.from("k");
 const VALUE_BYTES = 10_000;
@@ -113,29 +114,32 @@ async function until(holds: () => boolean): Promise<void> {
   }
 }
 
-test("a paused watch client is sent a bounded amount, blocks no other stream, and catches up without gaps", async (context) => {
-  const served = new Served(context);
-  const connection = served.connect();
-  // Both streams share one connection, so only stream-level flow control separates them.
-  const slow = watch(connection);
-  await until(() => slow.created);
-  const quick = watch(connection);
-  await until(() => quick.created);
-  slow.stream.pause();
-  for (let i = 0; i < WRITES; i++) {
-    const revision = served.write();
-    if (i % 20 === 19) await until(() => quick.revisions.at(-1) === revision);
-  }
-  const all = Array.from({ length: WRITES }, (_, i) => i + 2);
-  assert.deepEqual(quick.revisions, all);
-  const [held, taken] = served.handedBytes as [number, number];
-  assert.ok(taken > WRITES * VALUE_BYTES);
-  assert.ok(held < 4 * 1024 * 1024, `${held} bytes for a client that reads nothing`);
-  assert.equal(served.hub.behindCount, 1);
-  slow.stream.resume();
-  await until(() => slow.revisions.length === WRITES);
-  assert.deepEqual(slow.revisions, all);
-  assert.equal(served.hub.behindCount, 0);
-  served.write();
-  await until(() => slow.revisions.length === WRITES + 1 && quick.revisions.length === WRITES + 1);
-});
+slowTest(
+  "a paused watch client is sent a bounded amount, blocks no other stream, and catches up without gaps",
+  async (context) => {
+    const served = new Served(context);
+    const connection = served.connect();
+    // Both streams share one connection, so only stream-level flow control separates them.
+    const slow = watch(connection);
+    await until(() => slow.created);
+    const quick = watch(connection);
+    await until(() => quick.created);
+    slow.stream.pause();
+    for (let i = 0; i < WRITES; i++) {
+      const revision = served.write();
+      if (i % 20 === 19) await until(() => quick.revisions.at(-1) === revision);
+    }
+    const all = Array.from({ length: WRITES }, (_, i) => i + 2);
+    assert.deepEqual(quick.revisions, all);
+    const [held, taken] = served.handedBytes as [number, number];
+    assert.ok(taken > WRITES * VALUE_BYTES);
+    assert.ok(held < 4 * 1024 * 1024, `${held} bytes for a client that reads nothing`);
+    assert.equal(served.hub.behindCount, 1);
+    slow.stream.resume();
+    await until(() => slow.revisions.length === WRITES);
+    assert.deepEqual(slow.revisions, all);
+    assert.equal(served.hub.behindCount, 0);
+    served.write();
+    await until(() => slow.revisions.length === WRITES + 1 && quick.revisions.length === WRITES + 1);
+  },
+);

@@ -11,6 +11,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { RunError } from "../../../src/harness/run/error.ts";
 import { meanMargin, welchPValue } from "../../../src/harness/stats/welch.ts";
+import { slowTest } from "../../support/effort.ts";
 import { METRIC, planWith, vary } from "./simulated-vary.ts";
 
 test("the rounds alternate their order, share a seed, and end within the budget", async () => {
@@ -136,7 +137,7 @@ test("equal combinations seem to differ in at most 5 % of the series, and the in
   assert.ok(covered > 3720 && covered < 3880, `${covered}`);
 });
 
-test("equal combinations get a winner in at most 5 % of the series, however many metrics they have", (t) => {
+slowTest("equal combinations get a winner in at most 5 % of the series, however many metrics they have", (t) => {
   const prng = new Prng(2);
   const noise = (): number => Math.exp([1, 2, 3, 4].reduce((sum) => sum + prng.below(1000) / 999 - 0.5, 0));
   const names = ["p50", "p90", "p99", "mean", "max", "outage"].map((measure) => `put.run.${measure}`);

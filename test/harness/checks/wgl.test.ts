@@ -12,7 +12,7 @@ import {
 } from "../../../src/harness/checks/wgl/search.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkPath } from "../../../src/harness/run/check-path.ts";
-import { runs } from "../../support/effort.ts";
+import { runs, slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { linearizableByTryingAll } from "./brute.ts";
 import { RECORDED_ABSENT, recorded } from "./recorded.ts";
@@ -23,15 +23,19 @@ function verdictOf(history: SearchHistory<RegisterInput>): string {
   return new LinearizationSearch(registerModel, history).run(GENEROUS);
 }
 
-test("50 histories that Jepsen recorded against etcd get their known verdicts", { skip: RECORDED_ABSENT }, async () => {
-  const lines = readFileSync(recorded("jepsen-etcd/verdicts.tsv"), "utf8").trim().split("\n");
-  equal(lines.length, 50);
-  for (const line of lines) {
-    const [file, expected] = line.split("\t");
-    const { verdict } = await checkPath(recorded(`jepsen-etcd/${file}`), BUILT_IN, false);
-    equal(verdict, expected === "Ok" ? "valid" : "invalid", file);
-  }
-});
+slowTest(
+  "50 histories that Jepsen recorded against etcd get their known verdicts",
+  { skip: RECORDED_ABSENT },
+  async () => {
+    const lines = readFileSync(recorded("jepsen-etcd/verdicts.tsv"), "utf8").trim().split("\n");
+    equal(lines.length, 50);
+    for (const line of lines) {
+      const [file, expected] = line.split("\t");
+      const { verdict } = await checkPath(recorded(`jepsen-etcd/${file}`), BUILT_IN, false);
+      equal(verdict, expected === "Ok" ? "valid" : "invalid", file);
+    }
+  },
+);
 
 test("4 histories of a store with append get their known verdicts, key by key", { skip: RECORDED_ABSENT }, async () => {
   for (const name of ["c01-ok", "c01-bad", "c10-ok", "c10-bad"]) {

@@ -16,6 +16,7 @@ import { readSurroundings } from "../../../src/harness/report/run/incidents/surr
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
 import { RUN_FILES } from "../../../src/harness/stored/run-files.ts";
+import { slowTest } from "../../support/effort.ts";
 import { removeOnExit } from "../../support/resources.ts";
 
 const FIXTURE = readFileSync(new URL("../../../../test/harness/history/deliveries.jsonl", import.meta.url), "utf8");
@@ -67,7 +68,7 @@ test("only version 3 has the record", async () => {
     await assert.rejects(recordsIn(FIXTURE.replace('"version":3', `"version":${version}`)), /file:3: type: expected/);
 });
 
-test("packing keeps every field, time and order, and starts above 1,000 watchers", async () => {
+slowTest("packing keeps every field, time and order, and starts above 1,000 watchers", async () => {
   const recorder = new Recorder(NAMES);
   const previous = { value: recorder.foreign("old"), createRevision: 1, modRevision: 1, version: 1, lease: "a" };
   for (let i = 0; i < 2 * DELIVERIES_MAX; i++) {

@@ -10,6 +10,7 @@ import type { RecordedKeyValue } from "../../../src/harness/model/calls.ts";
 import type { HistoryHeader, HistoryRecord, ListRecord } from "../../../src/harness/model/history.ts";
 import { readTables } from "../../../src/harness/run/evaluate/read-tables.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { checkOne } from "../checks/check-one.ts";
 import { writeHistory } from "./write-history.ts";
@@ -112,7 +113,7 @@ test("a later list takes the space and the memory of what changed, even if the f
   await assert.rejects(readTables(file, [], { bytesMax: 6e6 }), /too many records/);
 });
 
-test("a list with long keys is split into lines that the reader accepts", async () => {
+slowTest("a list with long keys is split into lines that the reader accepts", async () => {
   const list = listOf(pairs(200, "k".repeat(100_000)));
   await writeHistory(file, HEADER, [list]);
   assert.deepEqual(await readBack(), [list]);
@@ -151,7 +152,7 @@ test("pairs count as shared only when their list is returned", () => {
   assert.deepEqual(counts, [0, 0, 0, 0, 3]);
 });
 
-test("a damaged difference is refused with its line", async () => {
+slowTest("a damaged difference is refused with its line", async () => {
   const cases = [
     ['"version":3', '"version":1', /:5: type: expected "operation"/],
     ['"offset":0', '"offset":1', /:5: offset: expected 0, the number of keys so far, got 1$/],

@@ -11,6 +11,7 @@ import { TextTable } from "../../../src/harness/history/texts.ts";
 import type { HistoryRecord, LeaseRecord, OperationRequest } from "../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES } from "../../../src/harness/model/operations.ts";
 import { openHistory } from "../../../src/harness/stored/reader.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { writeHistory } from "./write-history.ts";
 
@@ -213,7 +214,7 @@ async function inDirectory(use: (directory: string) => Promise<void>): Promise<v
   }
 }
 
-test("lines written from the columns equal the JSON of their records, byte for byte", () => {
+slowTest("lines written from the columns equal the JSON of their records, byte for byte", () => {
   const odd = fc.oneof(fc.string({ unit: "binary" }), fc.constantFrom('"', "\\", "\ud800", "\u0000".repeat(3000)));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), odd, (steps, text) => {

@@ -15,6 +15,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
 import { fingerprintOf } from "../../../src/harness/suite/fingerprint.ts";
 import { RangeResponse, ResponseHeader } from "../../../src/proto/gen/etcdserverpb.ts";
+import { slowTest } from "../../support/effort.ts";
 import { Bench } from "./manual.ts";
 
 /** It serves as the response to both a transaction and a read. */
@@ -78,7 +79,7 @@ test("a preload gives up at once on a full store, and in time on a silent one", 
   assert.equal((await preload(() => "silence")).failure, "n1: no answer by the deadline");
 });
 
-test("a preload of single keys outlasts the epochs whose operations the recorder frees", async () => {
+slowTest("a preload of single keys outlasts the epochs whose operations the recorder frees", async () => {
   const count = 2 * RECENT_OPERATIONS;
   const bench = new Bench(5, count);
   const { recorder, clock } = bench;

@@ -11,6 +11,7 @@ import { failedReadsOfMix } from "../../../src/harness/run/observe/failed-reads.
 import { lastWrites } from "../../../src/harness/run/observe/written-keys.ts";
 import { RangeRequest, TxnRequest } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
+import { slowTest } from "../../support/effort.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 const DEADLINE_MS = 2000;
@@ -59,7 +60,7 @@ async function probe(serviceMs: number, options = {}, errorOf = (_key: string, _
   return { ...(await probing), ...seen, seconds: clock.nowMs / 1000 };
 }
 
-test("a slow cluster gets no timeouts from the probe, even if that outlasts the recovery time", async () => {
+slowTest("a slow cluster gets no timeouts from the probe, even if that outlasts the recovery time", async () => {
   for (const serviceMs of [30, 100, 200]) {
     const { failures, timeouts, seconds } = await probe(serviceMs);
     assert.deepEqual([failures, timeouts], [[], 0], `${serviceMs} ms for each request`);

@@ -144,7 +144,7 @@ test("nor if the heal ends the last phase", () => {
   });
 });
 
-test("a side's watch latency cannot pass if some of its events never arrived", () => {
+slowTest("a side's watch latency cannot pass if some of its events never arrived", () => {
   const texts = ["watch@hit.cut.max < 10s", "watch-lag@hit.run.p50 < 10s", "watch@hit.cut.max < 1s"];
   assert.deepEqual(verdictsOf(PARTITIONED, texts), ["met", "met", "missed"]);
   for (const epochNs of [END_NS, 3 * SECOND]) {
@@ -252,7 +252,7 @@ test("nor those of the others, unless it hits their member", () => {
   assertValues(hit, { "put@others.cut.errors": 0, "watch-lag@others.cut.max": 3 * MS });
 });
 
-test("a hit member's outage goes on through later faults, even if their members serve or all are hit", () => {
+slowTest("a hit member's outage goes on through later faults, even if their members serve or all are hit", () => {
   const laterFaults: readonly Cut[] = [
     ["kill", ["n1"], 13, 20, { placed: 13.3 }],
     ["nemesis", ["n1"], 13, 20],

@@ -22,6 +22,7 @@ import { type KindType, RESERVED_NAMES } from "../../../src/harness/plugins/rese
 import { BUILT_IN, hasPluginClients, type Registry } from "../../../src/harness/registry.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const PLAN = { name: "p", phases: [{ name: "a", open: { ratePerSecond: 1 }, duration: "1s", mix: { put: 1 } }] };
 const unused = (): never => assert.fail("nothing runs");
@@ -95,14 +96,17 @@ for (const name of laterKeys("workload", []).filter((key) => BUILT_IN.workloads.
     }
   });
 
-test("a plugin's fault may be named like any later key of a fault, and is read as leniently as another", async () => {
-  for (const name of laterKeys("fault", ["faults", 0])) {
-    const registry = withPlugin(BUILT_IN, { faults: [{ ...KIND, name }] }, "p.mjs");
-    const { faults } = await load({ faults: [{ [name]: { count: "1_000" }, phase: "a" }] }, registry);
-    assert.deepEqual(faults[0]?.fault, { kind: name, count: 1000 });
-    await assert.rejects(load({ faults: [{ [name]: { cont: 1 }, phase: "a" }] }, registry), /did you mean count/);
-  }
-});
+slowTest(
+  "a plugin's fault may be named like any later key of a fault, and is read as leniently as another",
+  async () => {
+    for (const name of laterKeys("fault", ["faults", 0])) {
+      const registry = withPlugin(BUILT_IN, { faults: [{ ...KIND, name }] }, "p.mjs");
+      const { faults } = await load({ faults: [{ [name]: { count: "1_000" }, phase: "a" }] }, registry);
+      assert.deepEqual(faults[0]?.fault, { kind: name, count: 1000 });
+      await assert.rejects(load({ faults: [{ [name]: { cont: 1 }, phase: "a" }] }, registry), /did you mean count/);
+    }
+  },
+);
 
 test("a plugin's fault named restore does not get the check of the built-in one", async () => {
   const settings = z.strictObject({ from: z.string(), bump: z.boolean() });

@@ -215,7 +215,7 @@ test("a workload's prefix never overlaps the plan's keys", () => {
   }
 });
 
-test("custom entries are copied, read back from the history's format, and limited", () => {
+slowTest("custom entries are copied, read back from the history's format, and limited", () => {
   const recorder = new Recorder({ members: [], clients: [], watchers: [], phases: [], keyText: String });
   const data = { seen: [1], skipped: undefined };
   assert.ok(recorder.custom("read", data, 1, 2));

@@ -8,6 +8,7 @@ import { environmentRemarks } from "../../../src/harness/report/text/environment
 import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
+import { slowTest } from "../../support/effort.ts";
 import { MS, SECOND, simulate, warmingUp } from "../metrics/simulated-store.ts";
 
 const EXAMPLE = "reports/example";
@@ -30,7 +31,7 @@ test("each limit is named with its evidence, and several share the line", () => 
   );
 });
 
-test("a generator that was busy waiting for a core is not blamed for the host", () => {
+slowTest("a generator that was busy waiting for a core is not blamed for the host", () => {
   const using = (generatorCores: number, load: object) => {
     const { samples } = simulate({ load: { ...BUSY, ...load } });
     const stretches = samples.stretches.map((interval) => ({

@@ -12,6 +12,7 @@ import { loadBasePlan } from "../../../src/harness/reproduce/hunt/base-plan.ts";
 import { loadFitted } from "../../../src/harness/run/fit/load.ts";
 import { refuseImpossible } from "../../../src/harness/run/launch/possible.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "faultline-fit-"));
 after(() => rmSync(FOLDER, { recursive: true }));
@@ -80,13 +81,17 @@ test("a shipped plan's flags are left out for a program that is not etcd, but th
   assert.deepEqual(loaded.flags, { "cache-size": 5 });
 });
 
-test("a program that may be a script around etcd gets a shipped plan's flags, unless its file says otherwise", async () => {
-  const flagsWith = async (more: string) => (await fitted("soak", replicated("", "--listen", more))).loaded.flags ?? {};
-  for (const more of ["", "deviations: [own-compaction]"])
-    assert.deepEqual(await flagsWith(more), { "snapshot-count": 10000 }, more);
-  for (const more of ["profile: kubernetes", "deviations: [no-key-version]", "availability: { mayLose: { s: 1 } }"])
-    assert.deepEqual(await flagsWith(more), {}, more);
-});
+slowTest(
+  "a program that may be a script around etcd gets a shipped plan's flags, unless its file says otherwise",
+  async () => {
+    const flagsWith = async (more: string) =>
+      (await fitted("soak", replicated("", "--listen", more))).loaded.flags ?? {};
+    for (const more of ["", "deviations: [own-compaction]"])
+      assert.deepEqual(await flagsWith(more), { "snapshot-count": 10000 }, more);
+    for (const more of ["profile: kubernetes", "deviations: [no-key-version]", "availability: { mayLose: { s: 1 } }"])
+      assert.deepEqual(await flagsWith(more), {}, more);
+  },
+);
 
 test("a fault that waits for a renamed one still follows it", async () => {
   const faults =
@@ -109,7 +114,7 @@ function behindFront(name: string, backend: string): string {
   return written(`${name}.yaml`, `{ name: store, availability: { mayLose: { db: minority } }, roles: ${roles} }`);
 }
 
-test("a fault moves to a role that may lose a process, or else is left out", async () => {
+slowTest("a fault moves to a role that may lose a process, or else is left out", async () => {
   const namesOf = async (plan: string, target: string) =>
     (await fitted(plan, target)).loaded.faults.map(({ name }) => name);
   const peers = 'command: [db, "{client}", "{peer}", "{peers}"]';

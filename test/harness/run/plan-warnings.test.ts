@@ -11,6 +11,7 @@ import { jsonSchemaOf, propertyOf } from "../../../src/harness/plan/json-schema.
 import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { loadPlanFile, loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import { planWarnings } from "../../../src/harness/run/plan-warnings.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const PLAN = `
 name: config-store
@@ -109,7 +110,7 @@ test("a fault that ends before its first flap is told how to repeat", async () =
     assert.equal(flaps, propertyOf(jsonSchemaOf(settings), "every")?.description === every.description, name);
 });
 
-test("no shipped plan has a warning", async () => {
+slowTest("no shipped plan has a warning", async () => {
   for (const { name } of shippedPlans()) {
     const { plan, registry } = await loadPlanFile(name, { trust: true });
     assert.deepEqual(planWarnings(plan, registry), [], name);

@@ -11,6 +11,7 @@ import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { argumentsOf } from "../../../src/harness/suite/run-arguments.ts";
 import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../src/harness/suite/warnings.ts";
+import { slowTest } from "../../support/effort.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "faultline-fit-"));
@@ -21,7 +22,7 @@ function suiteOf(keys: string, options: object = {}) {
   return loadSuite("-", { registry: BUILT_IN, ...options }, text);
 }
 
-test("the release suite loads for kine, and its list shows what is fitted and skipped", async () => {
+slowTest("the release suite loads for kine, and its list shows what is fitted and skipped", async () => {
   const suite = await loadSuite("release", { registry: BUILT_IN, target: ["kine"], against: "kine" });
   const warnings = suiteWarnings(suite);
   const { text } = suiteListing(suite, warnings);

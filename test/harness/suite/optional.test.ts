@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { slowTest } from "../../support/effort.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
@@ -37,7 +38,7 @@ async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RU
   return { outcome, plans, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
 }
 
-test("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
+slowTest("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
   const { outcome, plans, afterComparison } = await release(t, RELEASE.budgetMs, {}, "failover");
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
   assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);

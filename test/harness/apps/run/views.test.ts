@@ -5,6 +5,7 @@ import type { Etcd } from "../../../../src/client/app/etcd.ts";
 import { Examiner } from "../../../../src/harness/apps/run/examiner.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { LogicalCluster } from "../../../client/logical-cluster.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { FIRST, gist, Rig, SECOND } from "./rig.ts";
 
 const VIEW = {
@@ -146,26 +147,29 @@ test("another fault without changes is a warning, and so is a view that a later 
   match(killed.warnings?.[0] ?? "", /no later fault has reset/);
 });
 
-test("a lag warns, fails beyond `maxLag`, and is excused only by a fault that can affect the instance", async () => {
-  const stalled = async (view: object, members: string[], faultMs = 3000): Promise<string> => {
-    const result = await run({ ...WRITES, ...view }, async (cache) => {
-      const { rig } = cache;
-      rig.events.push({ atNs: 0, kind: "leader", member: "n2", term: 1 });
-      rig.recorder.add({ kind: "connected", instance: FIRST, member: "n1" });
-      cache.isWatching = false;
-      await rig.fault("fault", members, () => rig.time.sleep(faultMs));
-      await rig.time.sleep(3000 - faultMs);
-      recover(cache);
-    });
-    return gist(result);
-  };
-  const limit = { maxLag: "1s" };
-  equal(await stalled({}, [SECOND]), "warning");
-  equal(await stalled({ maxLag: "4s" }, [SECOND]), "valid");
-  for (const member of [SECOND, "n3"]) equal(await stalled(limit, [member]), "lagging view", member);
-  for (const member of [FIRST, "n1", "n2"]) equal(await stalled(limit, [member]), "valid", member);
-  equal(await stalled(limit, [FIRST], 1500), "lagging view");
-});
+slowTest(
+  "a lag warns, fails beyond `maxLag`, and is excused only by a fault that can affect the instance",
+  async () => {
+    const stalled = async (view: object, members: string[], faultMs = 3000): Promise<string> => {
+      const result = await run({ ...WRITES, ...view }, async (cache) => {
+        const { rig } = cache;
+        rig.events.push({ atNs: 0, kind: "leader", member: "n2", term: 1 });
+        rig.recorder.add({ kind: "connected", instance: FIRST, member: "n1" });
+        cache.isWatching = false;
+        await rig.fault("fault", members, () => rig.time.sleep(faultMs));
+        await rig.time.sleep(3000 - faultMs);
+        recover(cache);
+      });
+      return gist(result);
+    };
+    const limit = { maxLag: "1s" };
+    equal(await stalled({}, [SECOND]), "warning");
+    equal(await stalled({ maxLag: "4s" }, [SECOND]), "valid");
+    for (const member of [SECOND, "n3"]) equal(await stalled(limit, [member]), "lagging view", member);
+    for (const member of [FIRST, "n1", "n2"]) equal(await stalled(limit, [member]), "valid", member);
+    equal(await stalled(limit, [FIRST], 1500), "lagging view");
+  },
+);
 
 test("a probed view passes between slow probes, fails if it is stale, and is inconclusive without answers", async () => {
   const probed = async (answer?: string | number): Promise<CheckResult> => {

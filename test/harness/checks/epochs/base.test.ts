@@ -15,6 +15,7 @@ import {
 import { NameSet } from "../../../../src/harness/checks/name-set.ts";
 import type { Call, CallResult, RecordedKeyValue } from "../../../../src/harness/model/calls.ts";
 import type { HistoryRecord } from "../../../../src/harness/model/history.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { TINY_MARGINS } from "./cases.ts";
 import { asStored, historyOfRecords, MODEL_OPTIONS } from "./equivalence.ts";
 
@@ -28,7 +29,7 @@ function named(change: KeyChange): unknown[] {
   return [change.key.name, ...plain(change)];
 }
 
-test("a store on a base answers like one with the whole log", () => {
+slowTest("a store on a base answers like one with the whole log", () => {
   let layersMax = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const prng = new Prng(seed);
@@ -175,7 +176,7 @@ function findingsOfRange(range: { key: string; rangeEnd?: string }, kvs: readonl
   return run.finish();
 }
 
-test("an untouched key that is wrong, lost or resurrected many epochs later is named", () => {
+slowTest("an untouched key that is wrong, lost or resurrected many epochs later is named", () => {
   const wrong = { ...created(1234), value: "5" };
   equal(findingsOfRange(ALL, EXISTING), "");
   equal(findingsOfRange({ key: wrong.key }, [created(1234)]), "");

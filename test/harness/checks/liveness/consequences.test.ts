@@ -8,6 +8,7 @@ import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { decideOutcome, evidenceOfPart } from "../../../../src/harness/model/outcome.ts";
 import { mergeEvidence } from "../../../../src/harness/policy/series.ts";
 import { policyLines } from "../../../../src/harness/report/text/policy.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { agreed } from "../carried-state.ts";
 import {
   allEvidenceOf,
@@ -264,7 +265,7 @@ test("a series adds up what its runs have checked", () => {
     ]);
 });
 
-test("epochs reach the verdict and the coverage of the whole history", () => {
+slowTest("epochs reach the verdict and the coverage of the whole history", () => {
   const statuses = [onMember("n1", 4, 24), between(4, 24, NO_LEADER)].map((put) => {
     const { records, events, liveness } = runOf({ events: FAILOVER, put });
     const run = { seconds: 150, header: HEADER, operations: records, events, options: { liveness } };

@@ -10,6 +10,7 @@ import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
 import { Availability } from "../../../../src/harness/policy/availability.ts";
 import { policyLines } from "../../../../src/harness/report/text/policy.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { agreed } from "../carried-state.ts";
 import {
   allEvidenceOf,
@@ -306,7 +307,7 @@ test("the coverage line names the fault that excused the rest", () => {
   assert.match(lineOf([...fault(FLOOR, 2, 5), ...fault(FLOOR, 6, 20, "g")]), /; g and 1 other fault excused the rest$/);
 });
 
-test("epochs find the outages of the whole history", () => {
+slowTest("epochs find the outages of the whole history", () => {
   const kinds = [11, 20, 38].map((until) => {
     const { records, events, liveness } = runOf({ events: DEAF_LEADER, put: between(2, until, DEADLINE_REASON) });
     const run = { seconds: 150, header: HEADER, operations: records, events, options: { liveness } };

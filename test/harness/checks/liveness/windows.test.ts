@@ -72,7 +72,7 @@ const faultsEvery = (period: number, seconds: number): RunEvent[] =>
     { atNs: (i * period + 60) * S, kind: "fault-healed", fault: "cut" },
   ]).flat();
 
-test("two minutes of failed writes fail a long run wherever they fall, and are reported once", () => {
+slowTest("two minutes of failed writes fail a long run wherever they fall, and are reported once", () => {
   for (const from of [0, 1, 1019, 1020, 1035, 2887])
     match(
       livenessOf({ seconds: 3007, puts: between(from, from + 120, REFUSED) }),
@@ -80,7 +80,7 @@ test("two minutes of failed writes fail a long run wherever they fall, and are r
     );
 });
 
-test("so do two minutes in which a closed loop hangs, although it sends few requests then", () => {
+slowTest("so do two minutes in which a closed loop hangs, although it sends few requests then", () => {
   const loop = { kind: "closed", concurrency: 1 } as const;
   for (const from of [0, 181, 209, 487]) {
     const puts = (second: number) => between(from, from + 120, { ...TIMED_OUT, count: 1 })(second) || { count: 10_000 };

@@ -3,6 +3,7 @@
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { runs } from "../../../support/effort.ts";
+import { sized } from "../../../support/nightly.ts";
 import type { Family } from "./cases.ts";
 import { compareCases, explain } from "./compare.ts";
 
@@ -14,7 +15,7 @@ function assertAgreement(family: Family, count: number): void {
 }
 
 test("the checks report a violation in a random history exactly if brute force does", () => {
-  assertAgreement("histories", runs(1500));
+  assertAgreement("histories", runs(sized({ usual: 500, nightly: 1500 })));
 });
 
 test("a compaction excuses only what it can have removed", () => {
@@ -23,5 +24,5 @@ test("a compaction excuses only what it can have removed", () => {
 });
 
 test("the checks find every change of one field that is a violation, and report no other", () => {
-  assertAgreement("mutations", runs(1000));
+  assertAgreement("mutations", runs(sized({ usual: 400, nightly: 1000 })));
 });

@@ -13,6 +13,7 @@ import { HuntFeedback } from "../../../../src/harness/reproduce/hunt/feedback/fi
 import { hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
 import { trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { FakeContext } from "../../run/series/series-context.ts";
 import { VALID, verdictOf } from "../failures.ts";
 import { plansFor } from "./generate/search-spaces.ts";
@@ -53,7 +54,7 @@ test("traffic says who sent what, and is unknown without contact or if some of i
   assert.equal(trafficIn(ELECTION, [...records, record("n2", { kind: "unobserved", reason: "v2" })]).size, 0);
 });
 
-test("faults on leases, watches and writes follow the traffic, whatever the application's checks suggest", () => {
+slowTest("faults on leases, watches and writes follow the traffic, whatever the application's checks suggest", () => {
   const targetsFor = (senders: SeenTraffic["senders"]): ReadonlySet<string> => {
     const faults = drawnFaults(["revoke-lease", "compact-watch", "lose-response"], { senders, ttlMs: 0 });
     return new Set(faults.map(({ fault }) => `${fault.kind} ${fault["member"]}`));
@@ -65,16 +66,19 @@ test("faults on leases, watches and writes follow the traffic, whatever the appl
   );
 });
 
-test("some faults last until the lease has expired, but only on an instance with a lease of at most two minutes", () => {
-  const awaitedFor = (seen: SeenTraffic): readonly unknown[] => {
-    const faults = drawnFaults(["pause"], seen).filter(({ fault }) => fault["app"] !== undefined);
-    assert.ok(faults.some(({ until }) => until === undefined));
-    return [...new Set(faults.filter(({ until }) => until === "lease-expired").map(({ fault }) => fault["member"]))];
-  };
-  assert.deepEqual(awaitedFor({ senders: { lease: "holder" }, ttlMs: 120_000 }), ["holder"]);
-  assert.deepEqual(awaitedFor({ senders: { lease: "all" }, ttlMs: 121_000 }), []);
-  assert.deepEqual(awaitedFor({ senders: { write: "all" }, ttlMs: 0 }), []);
-});
+slowTest(
+  "some faults last until the lease has expired, but only on an instance with a lease of at most two minutes",
+  () => {
+    const awaitedFor = (seen: SeenTraffic): readonly unknown[] => {
+      const faults = drawnFaults(["pause"], seen).filter(({ fault }) => fault["app"] !== undefined);
+      assert.ok(faults.some(({ until }) => until === undefined));
+      return [...new Set(faults.filter(({ until }) => until === "lease-expired").map(({ fault }) => fault["member"]))];
+    };
+    assert.deepEqual(awaitedFor({ senders: { lease: "holder" }, ttlMs: 120_000 }), ["holder"]);
+    assert.deepEqual(awaitedFor({ senders: { lease: "all" }, ttlMs: 121_000 }), []);
+    assert.deepEqual(awaitedFor({ senders: { write: "all" }, ttlMs: 0 }), []);
+  },
+);
 
 test("with verify, the baseline and each plan give the application its whole time without faults", () => {
   const base = planWith("verify: [b]");

@@ -10,6 +10,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { EXPIRY } from "../failures.ts";
 import { SEARCH, simulateShrinking } from "./simulated.ts";
 
@@ -96,7 +97,7 @@ test("a cut that loses the failure is not kept", async () => {
   assert.deepEqual([shrunk.before, pauses(shrunk.plan)], [{ failed: 1, runs: 1 }, 1]);
 });
 
-test("lanes shorten the search, and two removals that each keep the failure are not both taken", async () => {
+slowTest("lanes shorten the search, and two removals that each keep the failure are not both taken", async () => {
   const isEither = ({ faults }: Plan): number =>
     Number(faults.some(({ fault }) => fault["isolate"] === "follower" || fault["member"] === "leader"));
   const either = await shrunkOn(isEither, { lanesMax: 4 });
@@ -106,7 +107,7 @@ test("lanes shorten the search, and two removals that each keep the failure are 
   assert.ok(together.context.clockMs < 0.9 * alone.context.clockMs);
 });
 
-test("a failure in a third of the runs is shrunk, and its rate is reported", async () => {
+slowTest("a failure in a third of the runs is shrunk, and its rate is reported", async () => {
   for (const seed of [1, 2, 3]) {
     const { plan: small, after, stoppedBy } = await shrunkOn((one) => isHurt(one) / 3, { seed, runsMax: 400 });
     assert.deepEqual([isHurt(small), stoppedBy], [1, null]);

@@ -9,6 +9,7 @@ import { planMetrics } from "../../../../src/harness/metrics/known.ts";
 import { recordedDeliveries } from "../../../../src/harness/metrics/latest-latencies.ts";
 import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
 import { measureDegradation } from "../../../../src/harness/run/observe/degradation.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 const S = 1e9;
@@ -131,7 +132,7 @@ test("a leader in another site explains three round trips, and no more", async (
   assert.equal((await measure(() => 416, { plan })).slowdowns.length, 5);
 });
 
-test("if three requests in five stay 900 ms slower, that is the degradation, in any order", async () => {
+slowTest("if three requests in five stay 900 ms slower, that is the degradation, in any order", async () => {
   for (let seed = 1; seed <= 5; seed++)
     for (const plan of [{}, THRESHOLDS]) {
       const prng = new Prng(seed);

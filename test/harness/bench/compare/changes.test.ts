@@ -6,6 +6,7 @@ import { changeOf, evaluateChange, tailsOf } from "../../../../src/harness/bench
 import type { Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { BUDGET_MIN_MS, plannedLooks } from "../../../../src/harness/bench/compare/schedule.ts";
+import { slowTest } from "../../../support/effort.ts";
 import {
   type ByMetric,
   CAPACITY,
@@ -98,14 +99,17 @@ function comparisons(count: number, spreads: ByMetric, ratios: ByMetric = {}): R
   return ends;
 }
 
-test("with all default limits a build passes against itself, and false alarms stay under 1 % on any machine", (t) => {
-  const [quiet, noisy] = [comparisons(1000, QUIET), comparisons(2000, NOISY)];
-  t.diagnostic(JSON.stringify({ quiet, noisy }));
-  assert.ok(quiet["PASS"] === 1000, JSON.stringify(quiet));
-  assert.ok((noisy["FAIL"] as number) < 20, JSON.stringify(noisy));
-});
+slowTest(
+  "with all default limits a build passes against itself, and false alarms stay under 1 % on any machine",
+  (t) => {
+    const [quiet, noisy] = [comparisons(1000, QUIET), comparisons(2000, NOISY)];
+    t.diagnostic(JSON.stringify({ quiet, noisy }));
+    assert.ok(quiet["PASS"] === 1000, JSON.stringify(quiet));
+    assert.ok((noisy["FAIL"] as number) < 20, JSON.stringify(noisy));
+  },
+);
 
-test("a regression of twice its default limit is detected in every metric", (t) => {
+slowTest("a regression of twice its default limit is detected in every metric", (t) => {
   for (const [name, ratio] of Object.entries({ [CPU]: 1.1, [P50]: 1.4, [P99]: 2, [CAPACITY]: 0.6, [MEMORY]: 1.4 })) {
     const ends = comparisons(100, QUIET, { [name]: ratio });
     t.diagnostic(`${name}: ${JSON.stringify(ends)}`);
@@ -132,6 +136,24 @@ test("a pair without a value on both sides is ignored, and too few pairs are inc
   assert.equal(change.median.toFixed(3), "0.200");
   assert.equal(evaluateChange(change, LIMIT).decision, "inconclusive");
   assert.equal(evaluateChange(changeOf([], CPU, "ns", TAILS), LIMIT).decision, "inconclusive");
+});
+
+test("the analyses share the error probability, and the limits also share that of a false alarm", () => {
+  const capacity = { ...LIMIT, figure: CAPACITY, share: -0.2, required: false };
+  assert.deepEqual(tailsOf(LIMIT, [LIMIT, capacity], 2), { low: 0.0025, high: 0.005 });
+  assert.deepEqual(tailsOf(capacity, [LIMIT, capacity], 4), { low: 0.0025, high: 0.00125 });
+});
+
+test("a change fails only if it is significant and beyond the limit, and passes only if its interval is within", () => {
+  for (const [low, median, high, decision] of [
+    [0.01, 0.06, 0.1, "fail"],
+    [-0.01, 0.06, 0.1, "inconclusive"],
+    [0.01, 0.04, 0.06, "inconclusive"],
+    [0.01, 0.03, 0.04, "pass"],
+  ] as const) {
+    const change = { ...changeOf([], CPU, "ns", TAILS), pairs: 10, low, median, high };
+    assert.equal(evaluateChange(change, LIMIT).decision, decision, `${median} in [${low}, ${high}]`);
+  }
 });
 
 test("the budget determines the interim analyses", () => {

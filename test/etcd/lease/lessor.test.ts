@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdError } from "../../../src/etcd/errors.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import type { Node } from "./world.ts";
 import { ELECTION_MS, TIMEOUT_MS, World } from "./world.ts";
@@ -354,7 +355,7 @@ test("under any pauses and elections, a lease lives at least as long as was ackn
     { numRuns: 400 },
   );
   assert.ok(
-    seen.revoked > 40 && seen.acknowledged > 40,
+    seen.revoked > runs(400) / 10 && seen.acknowledged > runs(400) / 10,
     `the schedules cover too few revocations and renewals: ${JSON.stringify(seen)}`,
   );
 });

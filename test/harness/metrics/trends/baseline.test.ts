@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BaselineTracker, type ConfirmedRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
+import { slowTest } from "../../../support/effort.ts";
+import { nightlyTest } from "../../../support/nightly.ts";
 import { noisyHistory, series } from "./noise.ts";
 
 /** The open regression, if any, after each value. */
@@ -31,7 +33,7 @@ function farValues(values: readonly number[]): number[] {
 
 const SPREADS = Array.from({ length: 90 }, (_, i) => [0.01, 0.02, 0.03, 0.05, 0.1, 0.15, 0.25][i % 7] as number);
 
-test("over 90 unchanged series, fewer than 1 % of suite runs report a regression, in the first month too", (t) => {
+slowTest("over 90 unchanged series, fewer than 1 % of suite runs report a regression, in the first month too", (t) => {
   for (const [histories, length] of [
     [50, 30],
     [10, 365],
@@ -44,7 +46,7 @@ test("over 90 unchanged series, fewer than 1 % of suite runs report a regression
   }
 });
 
-test("a step after 30 values is found within 3 or 5 more, with or without an old outlier", (t) => {
+slowTest("a step after 30 values is found within 3 or 5 more, with or without an old outlier", (t) => {
   for (const [ratio, spread, least3, least5] of [
     [5, 0.25, 0.7, 0.95],
     [2, 0.1, 0.7, 0.95],
@@ -83,30 +85,33 @@ test("a moderate step takes five values while the baseline is growing, and more 
   assert.deepEqual(alarms(levels([1, 130], [5, 100], [10, 130])), [15]);
 });
 
-test("a step after a short baseline is found, the larger ones within five values and the others within ten", (t) => {
-  const noises = {
-    "independent values": (seed: number, length: number) => series(seed, length, 0.02),
-    "a shared host": (seed: number, length: number) => noisyHistory(seed, length, [0.02])[0] as number[],
-  };
-  for (const [name, noise] of Object.entries(noises))
-    for (const [good, ratio, within, leastOnSharedHost] of [
-      [3, 2, 5, 0.9],
-      [4, 1.6, 5, 0.9],
-      [5, 1.3, 5, 0.9],
-      [7, 1.2, 10, 0.9],
-      // Finding 9 in 10 of these would take several times the false alarms.
-      [10, 1.1, 10, 0.55],
-    ] as const) {
-      const delays = Array.from({ length: 1000 }, (_, seed) => {
-        const values = noise(700_000 + seed, good + 30).map((value, i) => (i >= good ? value * ratio : value));
-        return (alarms(values).find((i) => i >= good) ?? Number.POSITIVE_INFINITY) - good + 1;
-      });
-      const shareBy = (max: number): number => delays.filter((delay) => delay <= max).length / delays.length;
-      const text = `${ratio} times after ${good} values, ${name}: ${[5, 10, 30].map(shareBy).join(", ")} by 5, 10, 30`;
-      t.diagnostic(text);
-      assert.ok(shareBy(within) >= (name === "a shared host" ? leastOnSharedHost : 0.9), text);
-    }
-});
+nightlyTest(
+  "a step after a short baseline is found, the larger ones within five values and the others within ten",
+  (t) => {
+    const noises = {
+      "independent values": (seed: number, length: number) => series(seed, length, 0.02),
+      "a shared host": (seed: number, length: number) => noisyHistory(seed, length, [0.02])[0] as number[],
+    };
+    for (const [name, noise] of Object.entries(noises))
+      for (const [good, ratio, within, leastOnSharedHost] of [
+        [3, 2, 5, 0.9],
+        [4, 1.6, 5, 0.9],
+        [5, 1.3, 5, 0.9],
+        [7, 1.2, 10, 0.9],
+        // Finding 9 in 10 of these would take several times the false alarms.
+        [10, 1.1, 10, 0.55],
+      ] as const) {
+        const delays = Array.from({ length: 1000 }, (_, seed) => {
+          const values = noise(700_000 + seed, good + 30).map((value, i) => (i >= good ? value * ratio : value));
+          return (alarms(values).find((i) => i >= good) ?? Number.POSITIVE_INFINITY) - good + 1;
+        });
+        const shareBy = (max: number): number => delays.filter((delay) => delay <= max).length / delays.length;
+        const text = `${ratio} times after ${good} values, ${name}: ${[5, 10, 30].map(shareBy).join(", ")} by 5, 10, 30`;
+        t.diagnostic(text);
+        assert.ok(shareBy(within) >= (name === "a shared host" ? leastOnSharedHost : 0.9), text);
+      }
+  },
+);
 
 /** Microseconds of CPU per request of Go etcd 3.4.23, which ran with GOGC=2 from the fifth night. */
 const EARLY_STEP = [1654, 1885, 1844, 1896, 3002, 2937, 2840, 3423, 3034, 2932, 2865];
@@ -132,7 +137,7 @@ test("a level that the baseline has shown twice is not far, but a worse one is",
   assert.deepEqual(farValues(bimodal), [20, 22, 26]);
 });
 
-test("over 90 unchanged series, fewer than 30 % of the first month's suite runs have a far value", (t) => {
+nightlyTest("over 90 unchanged series, fewer than 30 % of the first month's suite runs have a far value", (t) => {
   const histories = Array.from({ length: 20 }, (_, seed) => noisyHistory(1000 + seed, 30, SPREADS));
   const share = histories.flatMap((history) => [...new Set(history.flatMap(farValues))]).length / (20 * 30);
   t.diagnostic(`${share} of the suite runs`);
@@ -144,25 +149,28 @@ test("a slow drift is found, since the baseline does not follow it", () => {
   assert.notEqual(reported(drifting).at(-1), null);
 });
 
-test("a drift of 1 % or 2 % per run is reported before it reaches 1.5 times, also while the baseline is young", (t) => {
-  for (const [rate, start] of [
-    [1.02, 0],
-    [1.02, 10],
-    [1.01, 0],
-  ] as const) {
-    const length = start + Math.ceil(Math.log(1.5) / Math.log(rate));
-    const shares = [0.01, 0.03, 0.05, 0.1].map((spread) => {
-      const isFound = (_: unknown, seed: number): boolean => {
-        const [noise] = noisyHistory(50_000 + seed, length, [spread]) as [number[]];
-        return alarms(noise.map((value, i) => value * rate ** Math.max(0, i - start))).some((i) => i > start);
-      };
-      return Array.from({ length: 200 }, isFound).filter(Boolean).length / 200;
-    });
-    const text = `${rate} times per run from run ${start}, at spreads of 1, 3, 5 and 10 %: ${shares.join(", ")}`;
-    t.diagnostic(text);
-    assert.ok(Math.min(...shares.slice(0, 3)) >= 0.9, text);
-  }
-});
+nightlyTest(
+  "a drift of 1 % or 2 % per run is reported before it reaches 1.5 times, also while the baseline is young",
+  (t) => {
+    for (const [rate, start] of [
+      [1.02, 0],
+      [1.02, 10],
+      [1.01, 0],
+    ] as const) {
+      const length = start + Math.ceil(Math.log(1.5) / Math.log(rate));
+      const shares = [0.01, 0.03, 0.05, 0.1].map((spread) => {
+        const isFound = (_: unknown, seed: number): boolean => {
+          const [noise] = noisyHistory(50_000 + seed, length, [spread]) as [number[]];
+          return alarms(noise.map((value, i) => value * rate ** Math.max(0, i - start))).some((i) => i > start);
+        };
+        return Array.from({ length: 200 }, isFound).filter(Boolean).length / 200;
+      });
+      const text = `${rate} times per run from run ${start}, at spreads of 1, 3, 5 and 10 %: ${shares.join(", ")}`;
+      t.diagnostic(text);
+      assert.ok(Math.min(...shares.slice(0, 3)) >= 0.9, text);
+    }
+  },
+);
 
 test("a drift is measured from its start, stays open where it levels off, and closes when it is undone", () => {
   const drifting = Array.from({ length: 20 }, (_, i) => 100 * 1.02 ** i);

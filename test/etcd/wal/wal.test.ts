@@ -7,6 +7,7 @@ import type { Entry, HardState, Identity } from "../../../src/etcd/model.ts";
 import { encodeBatch, type WalBatch } from "../../../src/etcd/wal/record.ts";
 import { type OpenedWal, openWal, type Wal } from "../../../src/etcd/wal/wal.ts";
 import { MemoryDisk } from "../../support/disk.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 
 const IDENTITY: Identity = { cluster: 0xc1n as ClusterId, member: 0xffff_ffff_ffff_fff1n as MemberId };
@@ -164,7 +165,7 @@ test("any changed byte in a complete last batch is detected, except a zeroed fin
   }
 });
 
-test("a changed byte is detected at any sector alignment, also between all-zero sectors", async () => {
+slowTest("a changed byte is detected at any sector alignment, also between all-zero sectors", async () => {
   for (const padding of [1, 300, 380, 400, 420]) {
     const first = { ...drafted(""), data: [new Uint8Array(padding).fill(1)] };
     const { disk, wal, batchBytes } = await written([first, { ...drafted(""), data: [new Uint8Array(1800)] }]);
@@ -208,7 +209,7 @@ test("a zeroed region anywhere but at the end of the log is detected", async () 
   }
 });
 
-test("a log that is zeroed from any offset to its end replays the batches before that offset", async () => {
+slowTest("a log that is zeroed from any offset to its end replays the batches before that offset", async () => {
   const all = Array.from({ length: 40 }, (_, index) => drafted(`value ${index}`, BigInt(index)));
   const { disk, logs, wal, batchBytes } = await written(all);
   await wal.close();

@@ -1,58 +1,19 @@
 /** The outcome and headline that follow from measured pairs, and how the report and Markdown show them. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
-import type { Build, Comparison, LimitResult, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
+import type { Comparison, LimitResult, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
-import { resultPage } from "../../../../src/harness/report/document/page.ts";
-import { HOSTILE } from "../../report/example.ts";
-import { fitsItsWindow, inBrowser, NO_BROWSER } from "../../report/in-browser.ts";
-import { type ByMetric, CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
-
-/** Pairs with these ratios of B to A, plus or minus 1 %. */
-function pairsWith(ratios: ByMetric, count = 10): readonly Pair[] {
-  return Array.from({ length: count }, (_, i) => pairOf((name) => (ratios[name] ?? 1) * (0.991 + i / 500)));
-}
+import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
+import { CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
 
 /** Pairs in which one metric is far too noisy to decide. */
 function noisy(metric: string): readonly Pair[] {
   return Array.from({ length: 10 }, (_, i) => pairOf((name) => (name !== metric ? 1 : i % 2 === 0 ? 2 : 0.5)));
-}
-
-const comparisonPage = (comparison: Comparison): Promise<string> => resultPage(comparisonDocument(comparison));
-
-function comparisonOf(findings: ComparisonFindings, targetOfB = "ts"): Comparison {
-  const build = (target: string): Build => ({
-    target,
-    label: "etcd-ts",
-    build: { version: "0.1.0", commit: "f09421d0123", dirty: true },
-    promises: { verdict: "kept", headline: "passed", run: "run-1", flushed: null },
-    capacityPerSecond: 5000,
-  });
-  return {
-    version: 1,
-    run: "compare-1",
-    command: "faultline compare 'ts=<old>' ts",
-    startedAt: "2026-01-01T00:00:00.000Z",
-    plan: "steady",
-    seed: 1,
-    ratePerSecond: 1000,
-    looks: [10],
-    tookMs: 480_000,
-    interrupted: false,
-    a: build("ts=<old>"),
-    b: build(targetOfB),
-    label: "<rc1>",
-    pairs: findings.pairs,
-    ...conclude(findings),
-  };
 }
 
 test("a significant regression in any default metric fails, and leads the headline", () => {
@@ -220,24 +181,6 @@ test("a comparison whose files cannot be written keeps its result, and is no pas
     /^INCONCLUSIVE {2}cannot write to \/dev\/null\/compare-1: .*No regression.*CPU per request/s,
   );
   assert.deepEqual([slower.outcome.exitCode, slower.outcome.reasons.at(-1)?.kind], [1, "environment"]);
-});
-
-test("Chromium renders the report without errors at a width of 400 pixels", { skip: NO_BROWSER }, async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), "faultline-comparison-"));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const page = join(folder, "report.html");
-  const findings = findingsOf(pairsWith({ [CPU]: 1.1 }));
-  const thresholds = [
-    { text: "put.steady.outage < 1s", figure: "put.steady.outage", comparison: "<", limit: 1e9 } as const,
-  ];
-  writeFileSync(page, await comparisonPage(comparisonOf({ ...findings, thresholds }, HOSTILE)));
-  await inBrowser(page, { width: 400, dark: true }, async (opened) => {
-    assert.equal(
-      await opened.evaluate("document.querySelectorAll('.chart .mark-symbol path').length"),
-      10 * findings.limits.length,
-    );
-    await fitsItsWindow(opened);
-  });
 });
 
 test("JSON keeps the released percentage of a large change, which no reader is shown", async () => {

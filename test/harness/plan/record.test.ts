@@ -12,6 +12,7 @@ import { shippedPlans } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import { readPlan } from "../../../src/harness/stored/run-files.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { searchSpaceFor } from "../reproduce/hunt/generate/search-spaces.ts";
 
@@ -29,7 +30,7 @@ test("a run's plan.json reads back, including that of release f09421d", () => {
   }
 });
 
-test("every shipped plan survives the round trip", () => {
+slowTest("every shipped plan survives the round trip", () => {
   const files = shippedPlans().map(({ name }) => `${name}.yaml`);
   assert.ok(files.length > 5);
   for (const file of files) {

@@ -18,6 +18,7 @@ import {
 } from "../../../src/harness/model/outcome.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { WAIVER_NAMES, waive } from "../../../src/harness/policy/waivers.ts";
+import { sized } from "../../support/nightly.ts";
 import { THREW, VALID, verdictOf } from "../reproduce/failures.ts";
 import {
   bisectedRun,
@@ -181,10 +182,14 @@ interface Case {
   readonly verdict: Verdict;
 }
 
+/** Each label is tried alone, and beside every so many waivers, which the labels take in turn. */
+const STRIDE = sized({ usual: 6, nightly: 1 });
+
 function casesWith(given: Label): readonly Case[] {
-  return LABELS.flatMap((label) => {
+  return LABELS.flatMap((label, row) => {
     const alone = verdictOf(factsOf([given, label]));
-    return [null, ...WAIVER_NAMES].map((waiver) => {
+    const waivers = WAIVER_NAMES.filter((_, column) => (row + column) % STRIDE === 0);
+    return [null, ...waivers].map((waiver) => {
       const beside = waiver === null ? [] : [waive(waiver, evidenceWith(LOWERS[waiver].from[0] as Label, "waived"))];
       return { label, waiver, labels: [given, label, ...beside.map(labelOf)], verdict: amendVerdict(alone, beside) };
     });

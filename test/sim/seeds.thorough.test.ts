@@ -10,6 +10,7 @@ import type { SeedResult } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { shrink } from "../../src/sim/shrink.ts";
 import { simulate } from "../../src/sim/simulation.ts";
+import { nightlyCases, sized } from "../support/nightly.ts";
 
 async function traced(seed: number): Promise<{ readonly result: SeedResult; readonly trace: readonly string[] }> {
   const trace: string[] = [];
@@ -35,7 +36,7 @@ async function caught(mutant: Mutant, first = 1): Promise<SeedResult> {
 }
 
 test("the unmodified server passes every check", async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= sized({ usual: 1, nightly: 6 }); seed++) {
     const result = await simulate(scenarioOf(seed));
     assert.equal(result.failure, null, explain(result));
     assert.deepEqual(result.undecided, [], `seed ${seed}`);
@@ -126,7 +127,7 @@ test("mutants are caught with the expected kind of failure", async () => {
  * Each mutation of the Raft core, with a seed that catches it. The search continues from that seed if the server's
  * behaviour has shifted; `npm run bench:mutants` finds new ones. commit-earlier-terms needs a sequence of events that
  * is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
- * read-unconfirmed is nearly as rare, and has a scenario in stories.integration.test.ts.
+ * read-unconfirmed is nearly as rare, and has a scenario in stories.thorough.test.ts.
  */
 const RAFT_MUTANT_SEEDS = {
   "vote-twice": 17,
@@ -139,7 +140,8 @@ const RAFT_MUTANT_SEEDS = {
   "forget-members": 11,
 };
 
-for (const [name, first] of Object.entries(RAFT_MUTANT_SEEDS)) {
+const [firstMutant, ...otherMutants] = Object.entries(RAFT_MUTANT_SEEDS);
+for (const [name, first] of [firstMutant, ...nightlyCases(...otherMutants)]) {
   test(`a server that ${named(name).description} is caught`, async (t) => {
     const { seed, failure } = await caught(named(name), first);
     t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);

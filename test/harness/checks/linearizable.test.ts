@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import type { OperationRecord, OperationResponse } from "../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { type Anomaly, anomalyOf, checkOne, checkSome } from "./check-one.ts";
@@ -373,7 +374,7 @@ for (const unknown of [0, 40])
       }),
       { numRuns: 3_000 },
     );
-    equal(Math.min(counts.valid, counts.invalid) > 300, true, JSON.stringify(counts));
+    equal(Math.min(counts.valid, counts.invalid) > runs(3_000) / 10, true, JSON.stringify(counts));
   });
 
 const MEDIUM: Shape = {

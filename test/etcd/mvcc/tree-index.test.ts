@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Slot } from "../../../src/etcd/mvcc/key-table.ts";
 import { TreeIndex } from "../../../src/etcd/mvcc/tree-index.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 
 /** A tree with string keys, which assigns slots in order of first use. */
@@ -103,7 +104,7 @@ test("the tree matches a sorted set under adds and removes", () => {
   );
 });
 
-test("removing 20,000 keys in any order keeps the rest intact and ends with an empty tree", () => {
+slowTest("removing 20,000 keys in any order keeps the rest intact and ends with an empty tree", () => {
   const names = Array.from({ length: 20_000 }, (_, index) => String(index).padStart(5, "0"));
   const shuffled = names.map((each, index) => [Math.imul(index, 2_654_435_761) >>> 0, each] as const);
   shuffled.sort((a, b) => a[0] - b[0]);
@@ -123,7 +124,7 @@ test("removing an absent key fails", () => {
   assert.throws(() => new NamedTree().remove("a"), /a removed key is present/);
 });
 
-test("100,000 keys stay in order whether they come ascending, descending or shuffled", () => {
+slowTest("100,000 keys stay in order whether they come ascending, descending or shuffled", () => {
   const ascending = Array.from({ length: 100_000 }, (_, index) => String(index).padStart(6, "0"));
   const shuffled = ascending.map((each, index) => [Math.imul(index, 2_654_435_761) >>> 0, each] as const);
   shuffled.sort((a, b) => a[0] - b[0]);
