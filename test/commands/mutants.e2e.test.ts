@@ -15,6 +15,7 @@ import { PLANS } from "../../src/mutants/plans.ts";
 import { RESTORE_MUTANTS } from "../../src/mutants/restores.ts";
 import { UNAVAILABLE } from "../../src/mutants/unavailable.ts";
 import { STALE_PLAN, Workspace } from "../support/faultline.ts";
+import { nightlyCases, nightlyTest } from "../support/nightly.ts";
 
 const ACCESS_PLAN = `
 name: access
@@ -56,7 +57,7 @@ test("the permission model finds each hole in logins and administration, however
   for (const [mutant, finding] of [
     ["auth-any-password", /forbidden login: .* login-with-wrong-password/],
     ["auth-open-admin", /forbidden administration: .* member-add/],
-    ["auth-open-disable", /forbidden administration: .* auth-disable/],
+    ...nightlyCases(["auth-open-disable", /forbidden administration: .* auth-disable/]),
   ] as const) {
     const { code, stdout, stderr } = await access.run("--target", `mutant:${mutant}`).ended;
     assert.equal(code, 2, stderr + stdout);
@@ -64,7 +65,7 @@ test("the permission model finds each hole in logins and administration, however
   }
 });
 
-test("mutant:read-locally violates linearizability when a member is partitioned", async () => {
+nightlyTest("mutant:read-locally violates linearizability when a member is partitioned", async () => {
   const { code, stdout, stderr } = await place.run("--target", "mutant:read-locally").ended;
   assert.equal(code, 2, stderr + stdout);
   const { checks } = readVerdict(place.runs().at(-1) as string);

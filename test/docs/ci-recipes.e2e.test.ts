@@ -20,6 +20,7 @@ import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { parse } from "yaml";
 import { eventually, isInstalled } from "../support/etcd-server.ts";
+import { nightlyTest } from "../support/nightly.ts";
 import { readPage } from "./markdown.ts";
 
 interface Step {
@@ -78,7 +79,7 @@ function project(name: string, files: Readonly<Record<string, string>>): string 
 }
 
 /** Copies the sources without packages or programs, as a runner downloads an action, and returns the action's path. */
-function actionPath(): string {
+function downloadedAction(): string {
   const root = join(scratch, "action");
   if (!existsSync(root)) {
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0").slice(0, -1))
@@ -92,7 +93,7 @@ function actionPath(): string {
 }
 
 /** Runs a workflow's `run` steps and our action as a runner does. Returns each failed step's exit code. */
-function runWorkflow(text: string, cwd: string) {
+function runWorkflow(text: string, cwd: string, actionPath = resolve(ACTION)) {
   const temporary = mkdtempSync(join(scratch, "runner-"));
   const [outputs, summary] = [join(temporary, "outputs"), join(temporary, "summary")];
   const runner = {
@@ -111,7 +112,7 @@ function runWorkflow(text: string, cwd: string) {
     if (needed === undefined ? failures.length > 0 : !succeeded.has(needed)) continue;
     const isAction = step.uses === USES_ACTION;
     const args = step.with?.args?.replace(/\$\{\{ github\.sha \}\}/, "abc1234");
-    const variables = isAction ? { ...runner, GITHUB_ACTION_PATH: actionPath(), FAULTLINE_ARGS: args } : runner;
+    const variables = isAction ? { ...runner, GITHUB_ACTION_PATH: actionPath, FAULTLINE_ARGS: args } : runner;
     for (const { run } of isAction ? action : [step]) {
       if (run === undefined) continue;
       const { status, output } = shell(run, cwd, variables);
@@ -180,7 +181,7 @@ test("cancelling the job interrupts faultline, which stops its cluster, and the 
   assert.ok(!hasRunFile("processes.json"));
 });
 
-test("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
+nightlyTest("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
   const suite = "name: mine\nbudget: 5m\ntargets: [etcd=./bin/etcd]\nplans: [plan.yaml]\nmustFail: null\n";
   const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
   const workflow = recipe(/^name: nightly\n/);
@@ -189,7 +190,7 @@ test("the nightly workflow carries its history from one empty runner to the next
     return join(scratch, name);
   };
   for (const name of ["first", "second"]) {
-    const { failures, log } = runWorkflow(workflow, runner(name));
+    const { failures, log } = runWorkflow(workflow, runner(name), downloadedAction());
     assert.deepEqual(failures, [], log);
   }
   const history = runOrFail("git show faultline-history:history.jsonl", origin).trim().split("\n");
@@ -204,35 +205,39 @@ test("the nightly workflow carries its history from one empty runner to the next
   assert.deepEqual([failures.length, outputs], [1, ""]);
 });
 
-test("the tutorial and the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code", {
-  skip,
-}, () => {
-  const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
-  // Without scripts: prepack would remove the build that is running this test.
-  const tarball = runOrFail(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
-  const variables = { FAULTLINE_PACKAGE: `./${tarball}`, npm_config_audit: "false" };
-  const junit = (): string => readFileSync(join(folder, "reports/junit.xml"), "utf8");
-  runOrFail("make build", folder);
-  runOrFail(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
-  assert.match(junit(), /failures="0" errors="0"/);
+nightlyTest(
+  "the tutorial and the GitLab, Jenkins and git bisect recipes install our package, and follow its exit code",
+  {
+    skip,
+  },
+  () => {
+    const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
+    // Without scripts: prepack would remove the build that is running this test.
+    const tarball = runOrFail(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
+    const variables = { FAULTLINE_PACKAGE: `./${tarball}`, npm_config_audit: "false" };
+    const junit = (): string => readFileSync(join(folder, "reports/junit.xml"), "utf8");
+    runOrFail("make build", folder);
+    runOrFail(parse(recipe(/^faultline:\n/)).faultline.script.join("\n"), folder, variables);
+    assert.match(junit(), /failures="0" errors="0"/);
 
-  const tutorial = readPage("docs/guide/tutorial.md", readFileSync("docs/guide/tutorial.md", "utf8")).blocks;
-  const [setUp, plan] = [/^npm install/, /^# my-plan/].map(
-    (start) => tutorial.find(({ text }) => start.test(text))?.text,
-  );
-  writeFileSync(join(folder, "my-plan.yaml"), plan as string);
-  const steps = `shopt -s expand_aliases\n${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
-  assert.match(runOrFail(steps, folder, variables), /my-plan/);
+    const tutorial = readPage("docs/guide/tutorial.md", readFileSync("docs/guide/tutorial.md", "utf8")).blocks;
+    const [setUp, plan] = [/^npm install/, /^# my-plan/].map(
+      (start) => tutorial.find(({ text }) => start.test(text))?.text,
+    );
+    writeFileSync(join(folder, "my-plan.yaml"), plan as string);
+    const steps = `shopt -s expand_aliases\n${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
+    assert.match(runOrFail(steps, folder, variables), /my-plan/);
 
-  writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
-  const jenkins = [...recipe(/^stage\(/).matchAll(/sh '(.*)'/g)].map(([, step]) => step).join("\n");
-  assert.equal(shell(jenkins, folder, variables).status, 1);
-  assert.match(junit(), /failures="1"/);
+    writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);
+    const jenkins = [...recipe(/^stage\(/).matchAll(/sh '(.*)'/g)].map(([, step]) => step).join("\n");
+    assert.equal(shell(jenkins, folder, variables).status, 1);
+    assert.match(junit(), /failures="1"/);
 
-  runOrFail(
-    "git commit -qam regression && git commit -q --allow-empty -m later && git bisect start HEAD HEAD~2",
-    folder,
-  );
-  runOrFail(recipe(/git bisect run/), folder, variables);
-  assert.equal(runOrFail("git log -1 --format=%s refs/bisect/bad", folder), "regression\n");
-});
+    runOrFail(
+      "git commit -qam regression && git commit -q --allow-empty -m later && git bisect start HEAD HEAD~2",
+      folder,
+    );
+    runOrFail(recipe(/git bisect run/), folder, variables);
+    assert.equal(runOrFail("git log -1 --format=%s refs/bisect/bad", folder), "regression\n");
+  },
+);

@@ -24,6 +24,7 @@ import { RUN_FILES, writeAccount, writeAppRecords, writeServer } from "../../src
 import { mergeFolders } from "../../src/harness/suite/merge-folders.ts";
 import { partitionedRun, S, writeRun } from "../harness/report/partitioned-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../harness/suite/fake-runner.ts";
+import { sized } from "../support/nightly.ts";
 
 const root = fs.mkdtempSync(join(tmpdir(), "faultline-stored-"));
 after(() => fs.rmSync(root, { recursive: true }));
@@ -44,6 +45,9 @@ const PRIVATE_LINE = `${JSON.stringify({ ts: new Date(Date.parse(RUN.samples.sta
 fs.mkdirSync(BAIT, { recursive: true });
 for (const file of [`${BAIT}.log`, join(BAIT, "n1.log"), join(BAIT, "report.html")])
   fs.writeFileSync(file, PRIVATE_LINE);
+
+/** Every so many fields get the marker. */
+const FIELD_STRIDE = sized({ usual: 5, nightly: 1 });
 
 type Commands = Readonly<Record<string, () => unknown>>;
 
@@ -107,7 +111,7 @@ async function assertHarmless(folder: string, commands: Commands, change: string
   }
 }
 
-/** Runs the commands on every marked and linked version of `paths` in `folder`. Returns the number of marked fields. */
+/** Runs the commands on marked and linked versions of `paths` in `folder`. Returns the number of string fields. */
 async function tryEveryChange(folder: string, commands: Commands, paths = pathsIn(folder)): Promise<number> {
   const original = fs.mkdtempSync(join(root, "original-"));
   fs.cpSync(folder, original, { recursive: true });
@@ -118,10 +122,10 @@ async function tryEveryChange(folder: string, commands: Commands, paths = pathsI
   let fields = 0;
   for (const path of paths.filter((name) => /\.jsonl?(\.gz)?$/.test(name)))
     for (const [field, content] of markedVersions(join(original, path))) {
+      if (fields++ % FIELD_STRIDE !== 0) continue;
       fs.writeFileSync(join(folder, path), content);
       await assertHarmless(folder, commands, `the marker in ${path} ${field}`);
       restore();
-      fields++;
     }
   for (const path of paths) {
     // A command may refuse the bait for its content, but not the real file or folder that was moved outside.

@@ -8,6 +8,7 @@ import { COMPARISON_FILES } from "../../../src/harness/bench/compare/document.ts
 import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
 import { Faultline, Workspace } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const workspace = new Workspace();
 after(() => workspace.remove());
@@ -21,10 +22,10 @@ for (const [name, cause] of [
     "read-locally",
     /^FAIL {2}safety run of mutant:read-locally: Consistency violation \(linearizable\).*stale read: client \d+'s get /ms,
   ],
-  [
+  ...nightlyCases([
     "answer-early",
     /^FAIL {2}safety run of mutant:answer-early: Consistency violation \(linearizable\).*stale read: client \d+'s get /ms,
-  ],
+  ]),
 ] as const)
   test(`mutant:${name} fails its safety checks, so no pair is measured`, async (t) => {
     if (name === "skip-sync" && !countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
@@ -44,7 +45,7 @@ for (const [name, cause] of [
     assert.equal(existsSync(join(folder, "data")), false);
   });
 
-for (const args of [["ts", "ts"], ["--calibrate"]])
+for (const args of [["ts", "ts"], ...nightlyCases(["--calibrate"])])
   test(`Ctrl-C leaves nothing behind: compare ${args.join(" ")}`, async () => {
     const before = existsSync(workspace.reports) ? readdirSync(workspace.reports) : [];
     const running = compare(...args);

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-doctor-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -226,7 +227,7 @@ test("a hanging, failing or unreachable engine is reported without blocking the 
   const fails = await engine(t, (_, response) => response.writeHead(500).end("no"));
   const talks = await engine(t, (_, response) => response.end("<html>"));
   for (const [host, found] of [
-    [hangs, "does not respond within 5 s"],
+    ...nightlyCases([hangs, "does not respond within 5 s"]),
     [stalls, "does not respond within 5 s"],
     [fails, "responds with HTTP status 500: no"],
     [talks, "responds, but is not a Docker engine"],

@@ -23,6 +23,7 @@ import { readEvents, readSamples, readServer } from "../../../src/harness/stored
 import { TargetError } from "../../../src/harness/targets/target.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { startThree } from "../../support/three-members.ts";
 import { CA, CLIENT, SERVER, UNTRUSTED } from "../../support/tls.ts";
 
@@ -108,7 +109,7 @@ async function interrupt(servers: readonly ServerProcess[]): Promise<void> {
   assert.match(stderr, /removed \d+ keys with the prefix calm\//);
 }
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`an external ${kind} with a foreign writer passes every check, and only the run's keys are removed`, async (t) => {
     const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);

@@ -9,7 +9,8 @@ import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { openRunHistory } from "../../../src/harness/stored/open-run.ts";
 import { readEvents } from "../../../src/harness/stored/run-files.ts";
-import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { Faultline, Workspace } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 
 const PLUGIN = fileURLToPath(new URL("relist-plugin.js", import.meta.url));
 /** An API server pauses for 1 ms between pages, so that a list of 100 pages meets other requests on any machine. */
@@ -127,7 +128,7 @@ test("a plan that could have no relist, or not tell it from a fault or the first
     ["kubernetes.listDeadline=6m", /listDeadline=6m: must be at most 5m/],
     ["faults.0.name=relist", /name=relist: is the name of the interval/],
   ] as const) {
-    const { code, stdout, stderr } = await faultline("validate", "relist-storm", "--set", setting);
+    const { code, stdout, stderr } = await faultlineInProcess("validate", "relist-storm", "--set", setting);
     assert.equal(code, 64);
     assert.match(stdout + stderr, message);
   }

@@ -9,6 +9,7 @@ import type { Samples } from "../../../src/harness/model/samples.ts";
 import { readEvents, readPlan, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { eventually, whyUnavailable } from "../../support/etcd-server.ts";
 import { faultline, STALE_PLAN, Workspace } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const places: Workspace[] = [];
 after(() => {
@@ -121,7 +122,7 @@ test("Go etcd passes the same plan, the partition takes effect, and the report n
 
 for (const [how, signals, expected] of [
   ["Ctrl-C, delivered twice as npm does,", ["SIGINT", "SIGINT"], 130],
-  ["SIGTERM", ["SIGTERM"], 143],
+  ...nightlyCases(["SIGTERM", ["SIGTERM"], 143]),
 ] as const)
   test(`${how} heals, stops every process and still writes a report`, async () => {
     const place = newWorkspace();

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { shardOfEnvironment } from "../../../src/commands/shared/shard.ts";
 import { faultline } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 
 test("invalid usage gives one error line and exit code 64", async () => {
   for (const [args, line] of [
@@ -14,7 +15,7 @@ test("invalid usage gives one error line and exit code 64", async () => {
     [["--seed", "1", "--schedule", "faults=x"], /expected a schedule as printed by --shrink/],
     [["--seed", "1", "--mutant", "kind"], /expected one of: skip-sync, /],
   ] as const) {
-    const { code, stdout, stderr } = await faultline("sim", ...args);
+    const { code, stdout, stderr } = await faultlineInProcess("sim", ...args);
     assert.equal(code, 64, stderr);
     assert.match(stderr, line);
     assert.equal(stderr.trimEnd().split("\n").length, 1, stderr);

@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../../harness/suite/fake-runner.ts";
 import { faultline } from "../../support/faultline.ts";
+import { faultlineInProcess } from "../../support/in-process.ts";
 
 const BROKEN: ScriptedResult = { exitCode: 2, headline: "A read was stale", broken: ["linearizable"] };
 
@@ -43,7 +44,7 @@ test("folders that are not runs of the same suite are rejected before anything i
     [[a, other], /a run of the suite other by faultline 1, but .* has a run of the suite own/],
     [[a, join(a, "nowhere")], /contains no finished suite run/],
   ] as const) {
-    const { code, stderr } = await faultline("merge", ...folders, "--out", out);
+    const { code, stderr } = await faultlineInProcess("merge", ...folders, "--out", out);
     assert.equal(code, 64, stderr);
     assert.match(stderr, line);
   }

@@ -14,6 +14,7 @@ import { type RegisteredProcess, readRegistry } from "../../../src/harness/host/
 import { Ports } from "../../../src/harness/host/ports.ts";
 import { eventually, isInstalled, whyUnavailable } from "../../support/etcd-server.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-up-"));
 const started: Faultline[] = [];
@@ -158,7 +159,7 @@ test("up prints working endpoints and example commands, and Ctrl-C (delivered tw
   assert.deepEqual(up.folders(), []);
 });
 
-test("Go etcd as the target: the same commands work", async (t) => {
+nightlyTest("Go etcd as the target: the same commands work", async (t) => {
   const unavailable = whyUnavailable("etcd") ?? (isInstalled("curl") ? null : NO_CURL);
   if (unavailable !== null) return t.skip(unavailable);
   const up = new Up(["--target", "etcd"]);

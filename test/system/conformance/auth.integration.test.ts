@@ -9,11 +9,12 @@ import { JwtTokens } from "../../../src/etcd/auth/jwt/tokens.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
 
-const KINDS: readonly ServerKind[] = ["etcd-ts", "etcd"];
+const KINDS: readonly ServerKind[] = ["etcd-ts", ...nightlyCases("etcd")];
 /** etcdctl commands in order, each with its expected output. */
 const SESSION: readonly (readonly [command: string, printed: string | RegExp])[] = [
   ["auth enable", "Error: etcdserver: root user does not exist\n"],

@@ -8,6 +8,7 @@ import type { EtcdClient } from "../../../src/client/client.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { killOnExit } from "../../support/resources.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
@@ -27,7 +28,7 @@ async function queueLength(client: EtcdClient, name: string): Promise<number> {
   return (await client.kv.range({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`), countOnly: true })).count;
 }
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`${kind}: a lock has one holder at a time and leaves no keys behind`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

@@ -13,6 +13,7 @@ import {
   ServerProcess,
   whyUnavailable,
 } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const missing = isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)";
 const ENVIRONMENT = { ...process.env, ETCDCTL_API: "3" };
@@ -54,7 +55,7 @@ async function serverOf(context: TestContext, kind: ServerKind): Promise<Etcdctl
 
 /** Defines a test for both etcd-ts and Go etcd. It is skipped, with the reason, if a program is not installed. */
 function conformance(title: string, run: (etcdctl: Etcdctl, context: TestContext) => Promise<void> | void): void {
-  for (const kind of ["etcd-ts", "etcd"] as const) {
+  for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const) {
     test(`${kind}: ${title}`, { skip: missing ?? whyUnavailable(kind) ?? false }, async (context) => {
       await run(await serverOf(context, kind), context);
     });

@@ -8,6 +8,7 @@ import { describe, type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../src/client/client.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const KEY = new TextEncoder().encode("k");
 
@@ -51,7 +52,7 @@ function statusWithHost(host: string, port: number): Promise<number> {
   });
 }
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
     test("--auto-compaction-retention compacts the history periodically", async (context) => {
       const { client } = await start(context, kind, () => ["--auto-compaction-retention=1s"]);

@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const KEY = new TextEncoder().encode("k");
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`${kind}: the surviving member keeps its data, serves alone and accepts new members`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

@@ -9,6 +9,7 @@ import { gzipSync } from "node:zlib";
 import { RangeRequest, RangeResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 import { KV } from "../../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 interface HttpResponse {
   readonly status: number;
@@ -80,7 +81,7 @@ const CALLS: readonly (readonly [path: string, body: string, expected: string])[
   ["/v3/election/leader", `{"name":"aGVsbG8="}`, "election: no leader"],
 ];
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`${kind}: unary calls in JSON`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const server = await start(context, kind);
     for (const [path, body, expected] of CALLS) {

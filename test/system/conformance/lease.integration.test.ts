@@ -15,6 +15,7 @@ import {
   ServerProcess,
   whyUnavailable,
 } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { startThree } from "../../support/three-members.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -240,7 +241,7 @@ conformance("the lease commands of Go's etcdctl work", async ({ server }, contex
   assert.equal(run("lease", "grant", "9000000001"), tooLarge);
 });
 
-for (const kind of ["etcd-ts", "etcd"] as const)
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const)
   test(`${kind}: leases`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const session = await start(context, kind);
     for (const [title, run] of cases) {
@@ -249,7 +250,7 @@ for (const kind of ["etcd-ts", "etcd"] as const)
     }
   });
 
-for (const kind of ["etcd-ts", "etcd"] as const)
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const)
   test(`${kind}: leases can be granted, renewed, inspected and revoked through any member`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

@@ -10,6 +10,7 @@ import {
   ServerProcess,
   whyUnavailable,
 } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { startThree } from "../../support/three-members.ts";
 
 const missing = isInstalled("etcdctl") ? null : "etcdctl is not installed (Debian package etcd-client)";
@@ -97,7 +98,7 @@ async function joiner(context: TestContext, kind: ServerKind, added: string): Pr
   return (name) => new ServerProcess(context, { kind, name, clientPort, peerPort, cluster, advertisePeerUrl, flags });
 }
 
-for (const kind of ["etcd-ts", "etcd"] as const) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const) {
   test(`${kind}: a learner joins, catches up, is promoted and changes its URL; the leader is removed; the new member restarts`, {
     skip: missing ?? whyUnavailable(kind) ?? false,
   }, async (context) => {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { startThree } from "../../support/three-members.ts";
 
 /**
@@ -62,7 +63,7 @@ test("each metric has the type that it has in Go etcd", { skip: whyUnavailable("
   );
 });
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   const skip = whyUnavailable(kind) ?? false;
 
   test(`${kind}: /metrics has every series that etcd's dashboard and alerts use`, { skip }, async (context) => {

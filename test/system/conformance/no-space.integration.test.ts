@@ -11,6 +11,7 @@ import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcError } from "../../../src/grpc/status.ts";
 import { AlarmAction, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { smallDisk, whyNoSmallDisk } from "../../support/small-disk.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -112,7 +113,7 @@ test("defragmentation without space for a copy of the store fails with the reaso
 const QUOTA_BYTES = 2 * 1024 * 1024;
 const NO_SPACE = "etcdserver: mvcc: database space exceeded";
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`${kind}: at the quota, puts are rejected until the alarm is disarmed, but freeing space is allowed`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

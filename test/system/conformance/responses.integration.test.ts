@@ -19,6 +19,7 @@ import {
 import { KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 import { clientOf } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { startThree } from "../../support/three-members.ts";
 
 const KEY = new TextEncoder().encode("k");
@@ -42,7 +43,7 @@ function connect(context: TestContext, server: ServerProcess): GrpcConnection {
 const watchKey = (): WatchRequest =>
   WatchRequest.create({ requestUnion: { kind: "createRequest", value: WatchCreateRequest.create({ key: KEY }) } });
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   describe(kind, { skip: whyUnavailable(kind) ?? false }, () => {
     test("5,000 watch streams share one connection, and half-closed streams still get events", async (context) => {
       const server = await startOne(context, kind);

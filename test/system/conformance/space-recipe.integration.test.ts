@@ -11,6 +11,7 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { freePorts, isInstalled, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { removeOnExit } from "../../support/resources.ts";
 
 const QUOTA_BYTES = 4 * 1024 * 1024;
@@ -38,7 +39,7 @@ const CLIENTS = [
 ] as const;
 
 for (const { client, missing } of CLIENTS)
-  for (const kind of ["etcd-ts", "etcd"] as const) {
+  for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const) {
     test(`${kind}: the space quota recovery procedure works without pauses, using ${client}`, {
       skip: missing ?? whyUnavailable(kind) ?? false,
     }, async (context) => {

@@ -9,6 +9,7 @@ import { tlsStreams } from "../../../src/env/node/streams-tls.ts";
 import { clientOf } from "../../client/member.ts";
 import { etcdctl } from "../../etcdctl/world.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { CA, CLIENT, pemFile, UNTRUSTED } from "../../support/tls.ts";
 
 const KEY = new TextEncoder().encode("k");
@@ -42,7 +43,7 @@ function httpsGet(url: string): Promise<string> {
   });
 }
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[]) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[]) {
   test(`${kind}: a cluster serves only clients with a certificate from its CA`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

@@ -16,6 +16,7 @@ import { TxnRequest, type TxnResponse } from "../../../src/proto/gen/etcdserverp
 import { Election, KV, Lock, Watch } from "../../../src/proto/gen/rpc.ts";
 import { clientOf, startMember } from "../../client/member.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const LOST = new GrpcError(StatusCode.UNAVAILABLE, "the connection was lost");
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
@@ -224,7 +225,7 @@ const CASES: Readonly<Record<string, (store: Store, context: TestContext) => Pro
   },
 };
 
-for (const kind of ["etcd-ts", "etcd"] as const satisfies readonly ServerKind[])
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const satisfies readonly ServerKind[])
   test(`${kind}: the client's wait queue`, { skip: whyUnavailable(kind) ?? false }, async (context) => {
     const [clientPort] = (await freePorts(context, 1)) as [number];
     const server = new ServerProcess(context, { kind, clientPort });

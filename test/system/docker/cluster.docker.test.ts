@@ -9,6 +9,7 @@ import type { Engine } from "../../../src/harness/runtimes/docker/engine/engine.
 import { LABEL, ownerOf } from "../../../src/harness/runtimes/docker/labels.ts";
 import { clientOf, LONG_TIMEOUT } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { clustersOf, engineFor, eventually, labelled, launch, put, timeout } from "./support.ts";
 
 const served = async (cluster: Cluster, member: string): Promise<boolean> =>
@@ -197,7 +198,7 @@ test("resource limits apply; a small disk keeps its data across a restart, and c
 test("a launch that is aborted at any stage leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
-  for (const present of ["network", "container", "running"]) {
+  for (const present of [...nightlyCases("network", "container"), "running"]) {
     const abort = new AbortController();
     const launching = launch(t, engine, { signal: abort.signal });
     launching.catch(() => undefined);

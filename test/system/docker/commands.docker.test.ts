@@ -6,6 +6,7 @@ import { sweepEngine } from "../../../src/harness/runtimes/docker/cleanup.ts";
 import { labelsOf, newOwner } from "../../../src/harness/runtimes/docker/labels.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { Faultline, faultline, GROW_PLAN, STALE_PLAN, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
 import { clustersOf, engineFor, eventually, timeout } from "./support.ts";
 
 test("a sweep removes what a dead owner left, and nothing whose owner is in doubt or unlabelled", {
@@ -52,7 +53,7 @@ test("Ctrl-C stops `up` cleanly, and nothing is left", { timeout }, async (t) =>
   assert.deepEqual(await clustersOf(engine, up.process.pid as number), []);
 });
 
-test("a mutant runs in containers, and its bug is detected", { timeout }, async (t) => {
+nightlyTest("a mutant runs in containers, and its bug is detected", { timeout }, async (t) => {
   if ((await engineFor(t)) === null) return;
   const place = new Workspace(STALE_PLAN);
   t.after(() => place.remove());
@@ -61,7 +62,7 @@ test("a mutant runs in containers, and its bug is detected", { timeout }, async 
   assert.equal(code, 2, stderr + stdout);
 });
 
-test("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
+nightlyTest("a cluster in containers grows, shrinks again, and leaves nothing", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;
   // Grow by two members: until they start, their two unresolvable host names are enough to occupy all of Node's default

@@ -6,6 +6,7 @@ import { after, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
 
 const workspace = new Workspace();
 after(() => workspace.remove());
@@ -107,7 +108,7 @@ test("a violation that only the compared plan provokes fails the comparison, and
 
 // The runs mostly wait, so two at a time cost no accuracy.
 describe("compare fails a build that", { concurrency: 2 }, () => {
-  test("hangs in its first safety run only", async () => {
+  nightlyTest("hangs in its first safety run only", async () => {
     const b = brokenBuild("hangs", "if (inSafetyRun && once()) return new Promise(() => {});");
     const { pairs } = await failing("hangs", b, /safety run of ts=\S+: Liveness failure: .*(put|writes)/);
     assert.deepEqual(pairs, []);
@@ -125,7 +126,7 @@ describe("compare fails a build that", { concurrency: 2 }, () => {
     assert.equal(Math.max(...judged.map((limit) => limit.pairs)), pairs.length);
   });
 
-  test("has a tenth of the capacity", async () => {
+  nightlyTest("has a tenth of the capacity", async () => {
     await failing(
       "narrow",
       "mutant:low-capacity",

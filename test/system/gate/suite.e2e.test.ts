@@ -7,6 +7,7 @@ import { after, describe, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
 import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -69,7 +70,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assert.equal(readSuiteHistory(reports).suiteRuns[0]?.runs[0]?.times, undefined);
   });
 
-  test("a threshold that only a search has is evaluated", async () => {
+  nightlyTest("a threshold that only a search has is evaluated", async () => {
     const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.outage < 1us]\n`);
     assertEnded(
       await faultline(...suite, "--budget", "30s"),
@@ -78,7 +79,7 @@ describe("suite and merge", { concurrency: 3 }, () => {
     );
   });
 
-  test("a search whose runs are inconclusive is inconclusive", async () => {
+  nightlyTest("a search whose runs are inconclusive is inconclusive", async () => {
     const { suite } = writeSuite("ts", `${SEARCH}thresholds: [put.steady.p99.9 < 30s]\n`);
     assertEnded(await faultline(...suite), 3, /^INCONCLUSIVE .*search runs were inconclusive: .*too few samples/);
   });
@@ -93,13 +94,13 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assertEnded(await faultline(...merge), 3, /^INCONCLUSIVE .*shard 1\/1 in .* is stale: it ended at/);
   });
 
-  test("an unrelated known watch bug does not excuse dropped events", async () => {
+  nightlyTest("an unrelated known watch bug does not excuse dropped events", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, issue: 15220 }]\n";
     const { suite } = writeSuite("mutant:watch-loss", ONCE + known);
     assertEnded(await faultline(...suite), 2, /^FAIL .*\(watch: Reliable\), which is not listed as known/);
   });
 
-  test("a known failure does not excuse a missed threshold", async () => {
+  nightlyTest("a known failure does not excuse a missed threshold", async () => {
     const known = "known: [{ target: mutant:watch-loss, plan: plan.yaml, check: watch, rule: Reliable }]\n";
     const { suite } = writeSuite("mutant:watch-loss", `${ONCE}${known}thresholds: [put.steady.outage < 1us]\n`);
     assertEnded(await faultline(...suite), 1, /^FAIL .*put\.steady\.outage < 1us: missed in 3 of 3 runs/);

@@ -15,6 +15,7 @@ import {
 import { EventType } from "../../../src/proto/gen/mvccpb.ts";
 import { KV, Lease, Maintenance } from "../../../src/proto/gen/rpc.ts";
 import { eventually, freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../support/etcd-server.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { ApiServer, bytes, COMPACT_REV_KEY, endOf, text } from "./api-server.ts";
 
 const COMPACTED = { code: StatusCode.OUT_OF_RANGE, message: "etcdserver: mvcc: required revision has been compacted" };
@@ -316,7 +317,7 @@ const PATTERNS: readonly AccessPattern[] = [
   },
 ];
 
-for (const kind of ["etcd-ts", "etcd"] as const) {
+for (const kind of ["etcd-ts", ...nightlyCases("etcd")] as const) {
   test(`Kubernetes API server access patterns, against ${kind}`, {
     skip: whyUnavailable(kind) ?? false,
   }, async (context) => {

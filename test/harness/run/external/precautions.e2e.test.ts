@@ -9,6 +9,7 @@ import { clientOf } from "../../../../src/harness/cluster/client.ts";
 import { run } from "../../../../src/index.ts";
 import { PermissionType } from "../../../../src/proto/gen/authpb.ts";
 import { freePorts, type ServerKind, ServerProcess, whyUnavailable } from "../../../support/etcd-server.ts";
+import { nightlyCases } from "../../../support/nightly.ts";
 
 const READS = { name: "steady", open: { ratePerSecond: 100 }, duration: "300ms", mix: { "get-linearizable": 1 } };
 const WRITES = { ...READS, mix: { "get-linearizable": 1, put: 1 } };
@@ -29,10 +30,7 @@ async function startStore(t: TestContext, kind: ServerKind) {
   return { client, runPlan: (plan: object, access = {}) => run({ ...common, ...plan }, { out, access }) };
 }
 
-for (const [kind, workers] of [
-  ["etcd", 1],
-  ["etcd-ts", 2],
-] as const)
+for (const [kind, workers] of [...nightlyCases(["etcd", 1]), ["etcd-ts", 2]] as const)
   test(`a burst of four times the quota leaves an external ${kind} writable`, async (t) => {
     const unavailable = whyUnavailable(kind);
     if (unavailable !== null) return t.skip(unavailable);
