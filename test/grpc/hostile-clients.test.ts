@@ -14,6 +14,7 @@ import {
   type GrpcServerOptions,
   type ServerStream,
 } from "../../src/grpc/server.ts";
+import { slowTest } from "../support/effort.ts";
 import fc from "../support/fast-check.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { blockOf, DirectStream, errorTrace, frameOf, turn } from "./direct.ts";
@@ -290,7 +291,7 @@ test("a failed assertion propagates without survivesAssertions, as on the peer s
   assert.throws(() => stream.receive(frameOf(FrameType.DATA, Flag.END_STREAM, 1, message("bug"))), BUG);
 });
 
-test("many small responses that waited for a window are sent in linear time", (context) => {
+slowTest("many small responses that waited for a window are sent in linear time", (context) => {
   const { server, connect } = rig(context);
   // Calling `Array.shift` for each message would copy 4 TB.
   const count = 500_000;

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PAGE_BYTES, PageSequence, TreeWriter } from "../../../src/etcd/bolt/tree.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 
 const BRANCH = 1;
@@ -69,7 +70,7 @@ test("trees of every size up to six levels are valid, with four children per bra
   assert.deepEqual(heightsFor(0, 125, 1000), [1, 2, 3, 4, 5, 6]);
 });
 
-test("trees of revision keys (123 per branch) are valid around the splits of the second and third level", () => {
+slowTest("trees of revision keys (123 per branch) are valid around the splits of the second and third level", () => {
   assert.deepEqual(heightsFor(120, 127, 17), [2, 3]);
   assert.deepEqual(heightsFor(243, 249, 17), [3]);
   assert.deepEqual(heightsFor(122 * 123, 122 * 123 + 3, 17), [3, 4]);

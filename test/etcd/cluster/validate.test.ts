@@ -16,6 +16,7 @@ import {
   validateUpdate,
 } from "../../../src/etcd/cluster/validate.ts";
 import type { Change, ClusterMember } from "../../../src/etcd/model.ts";
+import { slowTest } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 
 /**
@@ -151,7 +152,7 @@ test("a majority of voters is still up after any change that passes the strict c
   );
 });
 
-test("peer URLs are compared in linear time", () => {
+slowTest("peer URLs are compared in linear time", () => {
   // A pairwise comparison would take 40 billion steps.
   const urlsOf = (host: string): string[] => Array.from({ length: 200_000 }, (_, i) => `http://${host}${i}:1`);
   const view = new ClusterMembers({ cluster: 1n as ClusterId, member: id(1) }, [joining(1, urlsOf("a"))]);

@@ -6,6 +6,7 @@ import type { EtcdError } from "../../../src/etcd/errors.ts";
 import { LeaseForwarder } from "../../../src/etcd/lease/forwarder.ts";
 import type { Lessor } from "../../../src/etcd/lease/lessor.ts";
 import { type Answer, AnswerKind, Answers, Question, Questions } from "../../../src/proto/gen/leasepb.ts";
+import { slowTest } from "../../support/effort.ts";
 
 interface Sent {
   readonly questions: readonly Question[];
@@ -120,7 +121,7 @@ test("a peer's batch is answered in order, and a malformed or oversized one is n
   assert.equal(await forwarder.handlePeerRequest(Questions.encode({ questions: many })), null);
 });
 
-test("50,000 requests may be pending, and more are rejected", async () => {
+slowTest("50,000 requests may be pending, and more are rejected", async () => {
   const follower = new Follower();
   follower.leader = 0n as MemberId;
   for (let i = 0; i < 50_000; i++) void follower.forwarder.renew(1n);

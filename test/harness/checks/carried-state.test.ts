@@ -76,7 +76,7 @@ test("lease: a term that is seen in a later epoch makes a deviation of a violati
   equal(agreed({ ...leaseRun(leases), identities: [identity(0, 1)] }, countsOf), "invalid, premature expiry 2");
 });
 
-test("lease: random requests get the same verdict", () => {
+slowTest("lease: random requests get the same verdict", () => {
   const prng = new Prng(60);
   const verdicts = Array.from({ length: 60 }, () => {
     const requests = Array.from({ length: 5 }, () => {
@@ -128,22 +128,25 @@ test("lock: a second holder is found once, epochs after the first one's grant", 
   );
 });
 
-test("lock: old attempts are released, but a stale leader is still found, and a lagging stream prevents a pass", () => {
-  const locks = Array.from({ length: 1000 }, (_, i) => [
-    { ...lockRecord("campaign", `${i}`, i, { revision: i + 2 }), value: `v${i}` },
-    lockRecord("line", `${i}`, i + 0.1, { line: [`${i}`] }),
-    lockRecord("resign", `${i}`, i + 0.2),
-  ]).flat();
-  const run = { seconds: 1000, locks, options: { checks: ["lock"] } };
-  assertFlat(run, 100);
-  const leader = { lease: "5", value: "v5", createRevision: 7, modRevision: 7 };
-  const observed = lockRecord("observe", "", 800, { leader });
-  equal(countsOf(inEpochs({ ...run, locks: [...locks, observed] }, 100).verdict), "invalid, stale leader 1");
-  equal(
-    countsOf(inEpochs({ ...run, locks: [...locks, { ...observed, startNs: 0 }] }, 100).verdict),
-    "history-released",
-  );
-});
+slowTest(
+  "lock: old attempts are released, but a stale leader is still found, and a lagging stream prevents a pass",
+  () => {
+    const locks = Array.from({ length: 1000 }, (_, i) => [
+      { ...lockRecord("campaign", `${i}`, i, { revision: i + 2 }), value: `v${i}` },
+      lockRecord("line", `${i}`, i + 0.1, { line: [`${i}`] }),
+      lockRecord("resign", `${i}`, i + 0.2),
+    ]).flat();
+    const run = { seconds: 1000, locks, options: { checks: ["lock"] } };
+    assertFlat(run, 100);
+    const leader = { lease: "5", value: "v5", createRevision: 7, modRevision: 7 };
+    const observed = lockRecord("observe", "", 800, { leader });
+    equal(countsOf(inEpochs({ ...run, locks: [...locks, observed] }, 100).verdict), "invalid, stale leader 1");
+    equal(
+      countsOf(inEpochs({ ...run, locks: [...locks, { ...observed, startNs: 0 }] }, 100).verdict),
+      "history-released",
+    );
+  },
+);
 
 function operation(second: number, request: OperationRecord["request"], response: object): OperationRecord {
   const startNs = Math.round(second * S);

@@ -132,7 +132,7 @@ test("a put that hung at the isolated member counts against neither side's watch
   assertValues({ values }, { n1: 3 * MS, n2: 8 * SECOND, n3: 3 * MS });
 });
 
-test("nor does such a put count if the heal is recorded a little after it took effect", () => {
+slowTest("nor does such a put count if the heal is recorded a little after it took effect", () => {
   const run = measure([["nemesis", ["n2"], 10, 18.1], ...ONCE]);
   assertValues(run, { "put@hit.run.max": 1.95 * SECOND, "watch@others.run.max": 5 * MS });
 });
@@ -171,7 +171,7 @@ slowTest(
   },
 );
 
-test("a side's outage cannot pass if only the heal ended it", () => {
+slowTest("a side's outage cannot pass if only the heal ended it", () => {
   const texts = [
     "put@hit.cut.outage < 10s",
     "put@hit.run.outage < 3s",
@@ -231,17 +231,20 @@ test("overlapping faults hit the members of both, and a fault on all members hid
   assert.equal(run.samples.overview.faultsWithoutSides.durationNs, 13 * SECOND);
 });
 
-test("a later fault takes neither the late events nor the hanging requests of a member that was already hit", () => {
-  for (const later of [["n1"], ["n1", "n3"]]) {
-    assertValues(measure([...ONCE, ["kill", later, 11, 16]]), {
-      "watch-lag@hit.cut.max": 8 * SECOND,
-      // All 20 puts before the later fault timed out, and the heal saved 39 of the 40 after it.
-      "put@hit.cut.errors": 21 / 60,
-      "put@others.cut.errors": 0,
-      "watch@others.cut.max": 5 * MS,
-    });
-  }
-});
+slowTest(
+  "a later fault takes neither the late events nor the hanging requests of a member that was already hit",
+  () => {
+    for (const later of [["n1"], ["n1", "n3"]]) {
+      assertValues(measure([...ONCE, ["kill", later, 11, 16]]), {
+        "watch-lag@hit.cut.max": 8 * SECOND,
+        // All 20 puts before the later fault timed out, and the heal saved 39 of the 40 after it.
+        "put@hit.cut.errors": 21 / 60,
+        "put@others.cut.errors": 0,
+        "watch@others.cut.max": 5 * MS,
+      });
+    }
+  },
+);
 
 test("nor those of the others, unless it hits their member", () => {
   // The store cuts n1 off, but the events do not say so.
@@ -299,7 +302,7 @@ test("the hit side gets no credit for what it served before the fault was in pla
   });
 });
 
-test("faults that hit all members or none have one row, and a threshold on a side cannot pass", () => {
+slowTest("faults that hit all members or none have one row, and a threshold on a side cannot pass", () => {
   const removed = [{ atNs: SECOND, kind: "member-removed", member: "n3" }];
   for (const run of [
     measure([["cut", MEMBERS, 10, 18]]),

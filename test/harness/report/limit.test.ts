@@ -52,7 +52,7 @@ slowTest("a generator that was busy waiting for a core is not blamed for the hos
   assert.match(environmentRemarks(using(0.6, stolen(60_000)).environment).notes.join(), /bottleneck/);
 });
 
-test("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {
+slowTest("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {
   for (const load of [{}, cores(2), stolen(10)]) assert.equal(limitWith(load), null);
 });
 
@@ -84,7 +84,7 @@ test("a series counts the runs that each limit held back", () => {
   assert.deepEqual(seriesCaveats([[], []]), []);
 });
 
-test("a saturated generator marks the watch latency, although it started every put on time", () => {
+slowTest("a saturated generator marks the watch latency, although it started every put on time", () => {
   const { samples } = simulate({ watchLagNs: 5 * SECOND, load: BUSY });
   assert.equal(samples.startLag.maxNs, 0);
   assert.ok(samples.total.watchDelivery.indicative.includes("p99"));

@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { Progress } from "../../../src/commands/shared/progress.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { checkPath } from "../../../src/harness/run/check-path.ts";
+import { slowTest } from "../../support/effort.ts";
 
 async function progressOf(t: TestContext, fixture: string): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "faultline-progress-"));
@@ -24,7 +25,7 @@ test("the steps of a whole history count up to their total, also for a killed ru
   }
 });
 
-test("a run in epochs counts its epochs", async (t) => {
+slowTest("a run in epochs counts its epochs", async (t) => {
   assert.match(await progressOf(t, "stored/8f0eb037/epochs"), /checking epoch (\d+) of \1$/);
 });
 

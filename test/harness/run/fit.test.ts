@@ -75,7 +75,7 @@ test("only what a store lacks is taken out of a workload and of the clients", as
   assert.match(changesText(failover.changes), /the workload kubernetes, the setting clients\.progressEvery/);
 });
 
-test("a shipped plan's flags are left out for a program that is not etcd, but the user's own stay", async () => {
+slowTest("a shipped plan's flags are left out for a program that is not etcd, but the user's own stay", async () => {
   const { loaded, changes } = await fitted("soak", replicated("election", "--listen"), ["flags.cache-size=5"]);
   assert.deepEqual(changes, [{ kind: "flag", name: "snapshot-count" }]);
   assert.deepEqual(loaded.flags, { "cache-size": 5 });
@@ -131,7 +131,7 @@ slowTest("a fault moves to a role that may lose a process, or else is left out",
   assert.match(whyPointless ?? "ran", /none of its faults is possible .*db connects to no other process/);
 });
 
-test("a plan is pointless without all its faults, or without the workload that it tests", async () => {
+slowTest("a plan is pointless without all its faults, or without the workload that it tests", async () => {
   const cases = [
     ["quickstart", "kine", /none of its faults is possible .*kine connects to no other process/],
     ["locks", "kine", /the workload that it tests is impossible \(locks: outside the profile kubernetes/],
@@ -145,7 +145,7 @@ test("a plan is pointless without all its faults, or without the workload that i
   assert.equal((await fitted("quickstart", "kine-postgres")).loaded.faults[0].name, "partition-n1");
 });
 
-test("a mistake in the plan stays an error, and is not buried among what would be fitted", async () => {
+slowTest("a mistake in the plan stays an error, and is not buried among what would be fitted", async () => {
   const cases = [
     ["faults.0.kill.member=n7", /^[^\n]*n7[^\n]*$/],
     ["thresholds=[putt.run.p99 < 1s]", /^[^\n]*putt\.run\.p99[^\n]*$/],

@@ -10,6 +10,7 @@ import type { Plan } from "../../../src/harness/model/plan.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import type { PlanScale } from "../../../src/harness/plan/scale.ts";
 import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
+import { slowTest } from "../../support/effort.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-plans-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -53,7 +54,7 @@ test("rate and duration scale the open-loop phases and their faults, and an inva
   await assert.rejects(scaled({ ratePerSecond: 5 }, closed), /--rate and --duration apply to open-loop phases/);
 });
 
-test("a plan name cannot escape the folder of built-in plans", async () => {
+slowTest("a plan name cannot escape the folder of built-in plans", async () => {
   for (const name of ["bugs/absent", "../package", "bugs/../quickstart", "/etc/passwd", ""])
     await assert.rejects(load(name, { target: null, seed: 1 }), PlanError, name);
 });

@@ -7,6 +7,7 @@ import { type TestContext, test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
+import { slowTest } from "../../support/effort.ts";
 import { fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 
 const SUITE = "{ name: own, budget: 10m, mustFail: null, plans: [{ plan: steady, metrics: [put.steady.p99] }] }";
@@ -41,7 +42,7 @@ test("a first value has no baseline, and a metric that was not measured keeps it
   assert.match((await shownAfter(t, [p99(5), []])).text, / on ts +no value$/m);
 });
 
-test("a regression is shown against the baseline from before it", async (t) => {
+slowTest("a regression is shown against the baseline from before it", async (t) => {
   const { text } = await shownAfter(t, [5, 5, 5, 5, 5.2, 5.2, 5.2, 40, 40, 40].map(p99));
   assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times$/m);
 });

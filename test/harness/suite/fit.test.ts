@@ -33,7 +33,7 @@ slowTest("the release suite loads for kine, and its list shows what is fitted an
   assert.doesNotMatch(warnings.join("\n"), /cannot run on|always INCONCLUSIVE/);
 });
 
-test("each target runs its own fit, which its result reports and its command repeats", async (t) => {
+slowTest("each target runs its own fit, which its result reports and its command repeats", async (t) => {
   const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50]", { target: ["kine", "ts"] });
   const fake = fakeSuiteRunner(t);
   const { runs, outcome } = await fake.run(suite, () => ({}));
@@ -84,7 +84,7 @@ test("a threshold or a limit may name what is fitted in, and one on what is gone
   await assert.rejects(suiteOf("plans: [reads]", { thresholds }), /no plan has this metric once it is fitted/);
 });
 
-test("a typo in an entry stays an error", async () => {
+slowTest("a typo in an entry stays an error", async () => {
   await assert.rejects(suiteOf("plans: [{ plan: faults, thresholds: [putt.run.p50 < 1s] }]"), /putt/);
   await assert.rejects(suiteOf("plans: [{ plan: faults, set: { faults.0.kill.member: n7 } }]"), /n7/);
   await assert.rejects(suiteOf("plans: [faults], known: [{ target: kine, plan: faults, check: wach }]"), /wach/);

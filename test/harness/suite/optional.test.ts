@@ -67,7 +67,7 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
 });
 
-test("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
+slowTest("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {
   const load = (skip: boolean, more = {}) => {
     const text = `{ name: s, budget: 5m, mustFail: null, plans: [short, { plan: restore, skipIfUnsupported: ${skip} }] }`;
     return loadSuite("-", { registry: BUILT_IN, target: ["ts@git:."], ...more }, text);

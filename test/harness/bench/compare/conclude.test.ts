@@ -8,6 +8,7 @@ import { type ComparisonFindings, conclude, isDecided } from "../../../../src/ha
 import { comparisonDocument, saveComparison } from "../../../../src/harness/bench/compare/document.ts";
 import type { Threshold, ThresholdResult } from "../../../../src/harness/model/threshold.ts";
 import { sectionsMarkdown } from "../../../../src/harness/report/document/markdown.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { comparisonOf, comparisonPage, pairsWith } from "./comparisons.ts";
 import { CAPACITY, CPU, findingsOf, MEMORY, P50, P99, PUT_P50, pairOf, WATCH_P50 } from "./simulated.ts";
 
@@ -76,7 +77,7 @@ test("a large regression ends a comparison after three pairs, unless it is a tai
   assert.equal(isDecided(findingsOf(pairsWith({ [P50]: 4 }, 3), [`${P50} +500%`]), false), false);
 });
 
-test("a limit that fails without an interval says why, in its row and in its chart", async () => {
+slowTest("a limit that fails without an interval says why, in its row and in its chart", async () => {
   const comparison = comparisonOf(findingsOf(pairsWith({ [P50]: 100 }, 3)));
   assert.match(
     terminalText(comparisonDocument(comparison), { verbose: true }),

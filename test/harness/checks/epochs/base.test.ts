@@ -189,7 +189,7 @@ slowTest("an untouched key that is wrong, lost or resurrected many epochs later 
   match(findingsOfRange(ALL, EXISTING.toSpliced(7, 0, created(7))), /k\/0007/);
 });
 
-test("a count and the delete of a range see the untouched keys", () => {
+slowTest("a count and the delete of a range see the untouched keys", () => {
   for (const [count, expected] of [
     [KEYS - 1, /^$/],
     [KEYS, /is 2000 and should be 1999/],

@@ -62,7 +62,7 @@ slowTest("generated histories are legal, and cover the API", () => {
   );
 });
 
-test("most changes of one field are violations, but not all", () => {
+slowTest("most changes of one field are violations, but not all", () => {
   const verdicts = Array.from({ length: 300 }, (_, seed) => isLegal(FAMILIES.mutations(seed).history));
   const accepted = verdicts.filter(Boolean).length;
   equal(accepted > 0 && accepted < 60, true, `${accepted} of 300 are legal`);

@@ -11,6 +11,7 @@ import { writeDashboard } from "../../../../src/harness/report/dashboard/write.t
 import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import { historyEvidence } from "../../../../src/harness/suite/against-history.ts";
 import { decideSuiteRun } from "../../../../src/harness/suite/outcome.ts";
+import { nightlyTest } from "../../../support/nightly.ts";
 import { HOSTILE } from "../example.ts";
 import { plotsOf, textOf } from "../pages.ts";
 import { onlyOwnScripts } from "../scripts-of-page.ts";
@@ -38,7 +39,7 @@ function indexOf(suiteRuns: readonly SuiteRun[]): string {
 const MONTH = generatedHistory({ length: 60, plans: 7, metrics: 12, seed: 7, failures: 0.01 });
 const MONTH_PAGE = indexOf(MONTH);
 
-test("a year of 30 runs per day with 30 metrics each is shown in full, in under 2 MB", () => {
+nightlyTest("a year of 30 runs per day with 30 metrics each is shown in full, in under 2 MB", () => {
   const year = generatedHistory({ length: 365, plans: 10, metrics: 30, seed: 7, failures: 0.01 });
   const page = indexOf(year);
   assert.ok(page.length < 2_000_000, `${page.length} bytes`);

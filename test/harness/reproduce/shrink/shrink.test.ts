@@ -184,7 +184,7 @@ test("a plan that never fails gives null, and one that fails only when its fault
   assert.deepEqual([shrunk.before, shrunk.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
 });
 
-test("the limits on runs and on time leave room to confirm the best plan so far", async () => {
+slowTest("the limits on runs and on time leave room to confirm the best plan so far", async () => {
   const byRuns = await shrunkOn(isHurt, { runsMax: 20 });
   assert.deepEqual([byRuns.runs, byRuns.stoppedBy], [20, "the limit of 20 runs was reached"]);
   const byTime = await shrunkOn(isHurt, { budgetMs: 9 * 60_000 });

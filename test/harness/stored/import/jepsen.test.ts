@@ -6,6 +6,7 @@ import { gzipSync } from "node:zlib";
 import { checkImported } from "../../../../src/harness/checks/imported/check.ts";
 import { importFile } from "../../../../src/harness/stored/import/formats.ts";
 import { check, PlanError } from "../../../../src/index.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { checkContent, edn, exitCodeOf, folder, jsonObjects, log, refusal, relative, write } from "./files.ts";
 
 const done = (f: string, value: string, type = "ok"): string[] => [
@@ -95,7 +96,7 @@ test("Porcupine's histories are checked key by key, with unknown outcomes", asyn
   assert.match(await refusal(checkContent(edn(...GOOD), "porcupine")), /^h:1: unsupported operation :write/);
 });
 
-test("unmodelled workloads and malformed histories are refused with their line and cause", async () => {
+slowTest("unmodelled workloads and malformed histories are refused with their line and cause", async () => {
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
     [edn(...GOOD, "0 invoke add 1"), /^h:7: unsupported operation :add: the register model has :read, :write, :cas; /],
     [edn("0 invoke txn [[:append 1 2]]"), /^h:1: unsupported operation :txn/],
@@ -196,7 +197,7 @@ test("a history without a successful operation does not pass", async () => {
     assert.equal(await exitCodeOf(content, "jepsen"), 3);
 });
 
-test("a legal history that is cut at any character of its last line neither passes nor fails", async () => {
+slowTest("a legal history that is cut at any character of its last line neither passes nor fails", async () => {
   const events = ["9 invoke write 12", "0 invoke read nil", "0 ok read 12", "0 invoke read nil", "9 ok write 12"];
   for (const notation of [edn, log]) {
     const text = notation(...events, "0 ok read 12");

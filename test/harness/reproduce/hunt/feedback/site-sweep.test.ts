@@ -27,6 +27,7 @@ import { activityOf } from "../../../../../src/harness/reproduce/hunt/generate/d
 import { goalOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
 import { directedPlan } from "../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import type { SearchSpace } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
+import { slowTest } from "../../../../support/effort.ts";
 import { buildOf } from "../../../cluster/programs.ts";
 import { temporaryDirectory } from "../../../cluster/support.ts";
 import { searchSpaceFor } from "../generate/search-spaces.ts";
@@ -114,7 +115,7 @@ function sweepOn(space: SearchSpace) {
 const untriedFiles = ({ fileSweeps }: HuntFeedback, kind: string): readonly string[] | undefined =>
   fileSweeps.find((progress) => progress.kind === kind)?.untried;
 
-test("the sweep learns each activity's file sites, kills and cuts the power at each, and then ends", (t) => {
+slowTest("the sweep learns each activity's file sites, kills and cuts the power at each, and then ends", (t) => {
   const { feedback, seeds, crashes } = sweepOn(SPACE);
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock with power loss"), [ELUSIVE]);
@@ -145,7 +146,7 @@ test("the sweep learns each activity's file sites, kills and cuts the power at e
   );
 });
 
-test("a host without power loss gets only kills, and a build without sites no sweep", () => {
+slowTest("a host without power loss gets only kills, and a build without sites no sweep", () => {
   const builds = { initial: buildOf(TARGET), others: new Map(), whyNoDiskFault: () => "not root" };
   const { feedback, crashes } = sweepOn(searchSpaceFor(TARGET, { builds }));
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
