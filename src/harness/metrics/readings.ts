@@ -5,7 +5,7 @@ import { plural } from "../model/format.ts";
 import { riseShare } from "../model/growth.ts";
 import { type Metric, WHOLE_RUN } from "../model/metric.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
-import { saturationsOf, usedAllCores, wasSaturated } from "./limits.ts";
+import { saturationsOf, usedAllCores } from "./limits.ts";
 import { latenciesOf } from "./percentiles.ts";
 import type { Scope } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
@@ -24,12 +24,14 @@ export function readThroughput({ population, run, where, interval }: Scope): Rea
   if (population === undefined) return undefined;
   const { stretches = [], healthy, environment } = run;
   const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
-  const phases = (where === WHOLE_RUN ? saturationsOf(environment) : own).map(({ phase }) => phase);
-  const isSaturated = wasSaturated(phases, environment);
+  const saturations = saturationsOf(environment).filter(
+    ({ phase }) => where === WHOLE_RUN || own.some((one) => one.phase === phase),
+  );
+  const kind = saturations.every(({ lackedCpu }) => lackedCpu) ? "generator-lacked-cpu" : "generator-saturated";
   return {
     value: population.perSecond,
     samples: population.ok,
-    ...(isSaturated && { qualifier: { kind: "generator-saturated" } }),
+    ...(saturations.length > 0 && { qualifier: { kind } }),
   };
 }
 

@@ -13,6 +13,7 @@ interface Legacy {
 export const PLAIN_QUALIFIERS = [
   "generator-late",
   "generator-saturated",
+  "generator-lacked-cpu",
   "all-cores",
   "warming-up",
   "lower-bound",

@@ -49,6 +49,7 @@ export function qualifierText(qualifier: ValueQualifier): string {
     case "generator-late":
       return "the load generator's scheduling delay may be 10 % or more of it";
     case "generator-saturated":
+    case "generator-lacked-cpu":
       return "a lower bound, because the load generator was saturated";
     case "all-cores":
       return "the run used all cores, so requests waited for one";

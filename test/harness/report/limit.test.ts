@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { withSaturationCauses } from "../../../src/harness/metrics/limits.ts";
+import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
+import { caveatLine, valueCaveats } from "../../../src/harness/report/text/caveats.ts";
 import { environmentRemarks } from "../../../src/harness/report/text/environment.ts";
 import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
@@ -50,6 +52,13 @@ slowTest("a generator that was busy waiting for a core is not blamed for the hos
   const { warnings, notes } = environmentRemarks(using(0.15, stolen(60_000)).environment);
   assert.doesNotMatch([...warnings, ...notes].join(), /bottleneck/);
   assert.match(environmentRemarks(using(0.6, stolen(60_000)).environment).notes.join(), /bottleneck/);
+
+  const throughput = (samples) =>
+    metricsOf(samples, { staleness: [] }).find(({ name }) => name === "put.steady.throughput");
+  const [waiting, busy] = [0.15, 0.6].map((used) => throughput(using(used, cores(60))));
+  assert.match(caveatLine(valueCaveats([waiting])), /because the load generator waited for a core\.$/);
+  assert.match(caveatLine(valueCaveats([busy])), /because the load generator was saturated\.$/);
+  assert.equal(waiting.caveat, busy.caveat);
 });
 
 slowTest("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {

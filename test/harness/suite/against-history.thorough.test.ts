@@ -71,7 +71,8 @@ test("a fivefold regression fails once it is confirmed, names its size and build
     confirmed.headline,
   );
   assert.ok(confirmed.headline.includes(sentence));
-  assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(sentence));
+  const shown = sentence.replace("5.00 times (5.00 ms to 25.0 ms)", "5.00 ms to 25.0 ms (5.00 times)");
+  assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(shown));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),
     /1 open regression<.*>put\.steady\.p99<.* steady on ts.*5\.00 times/s,
@@ -342,7 +343,7 @@ test("the throughput of a phase in slices keeps its series, because its values h
   const figures = names.map((name) => ({ name, value: 1, unit: "per-second", better: "higher", samples: 1 }) as const);
   const revisions = trackedValues({ ...entry, metrics: names }, { figures, samples }).map(({ revision }) => revision);
   assert.deepEqual(revisions, [2, undefined, undefined]);
-  const doubted = figures.map((figure) => ({ ...figure, caveat: "a lower bound" }));
+  const doubted = figures.map((figure) => ({ ...figure, qualifiers: [{ kind: "lower-bound" }] }));
   assert.equal(trackedValues({ ...entry, metrics: names }, { figures: doubted, samples })[0]?.caveat, "a lower bound");
 });
 

@@ -1,5 +1,6 @@
 /** The dashboard's list of all suite runs. */
 import { headlineOf } from "../../model/outcome.ts";
+import { qualifiedText } from "../../model/released.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
@@ -32,7 +33,11 @@ ${older.length === 0 ? null : html`<details><summary>${older.length} earlier sui
 
 /** The optional end tag is left out, because a page has hundreds of items. */
 function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden: number, links: ReportLinks): Html {
-  const headline = suiteRun.outcome === undefined ? suiteRun.headline : headlineOf(suiteRun.outcome, "", "shown");
+  const { outcome } = suiteRun;
+  const headline =
+    outcome === undefined
+      ? suiteRun.headline
+      : qualifiedText(headlineOf(outcome, "", "shown"), outcome.reasons[0]?.qualifiers);
   const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; ${noise}`}</span>
 ${suiteRun.exitCode === 0 ? null : html`<p>${headline}</p>`}${failed.map(

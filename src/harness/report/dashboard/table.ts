@@ -2,6 +2,7 @@
 import { Successions } from "../../metrics/trends/successions.ts";
 import { isSameSource } from "../../model/build.ts";
 import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { shownSummary } from "../text/caveats.ts";
 import { dayOf } from "./text.ts";
 
 /** A suite's runs as columns, newest first, with a row for each plan and target. */
@@ -66,7 +67,7 @@ export function failureAgainstHistory(run: SuiteEntry, { outcome }: SuiteRun): s
       (kind === "regression" && subject.endsWith(` of ${runSubject(run)}`)) ||
       (kind === "threshold" && subject.startsWith(`${runSubject(run)}: `)),
   );
-  return reason?.summary ?? null;
+  return reason === undefined ? null : shownSummary(reason);
 }
 
 /**

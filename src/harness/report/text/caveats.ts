@@ -34,9 +34,9 @@ interface QualifiedValue {
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
   return [...groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
-    const [first] = alike;
-    const names = [...new Set(alike.map(({ name }) => name))];
-    return first === undefined ? [] : caveatOf(caveatNameOf(first.qualifier), `${names.join(", ")}: ${text}.`);
+    const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
+    const causes = new Set(alike.map(({ qualifier }) => caveatNameOf(qualifier)));
+    return [...causes].map((cause) => caveatOf(cause, detail));
   });
 }
 

@@ -10,7 +10,8 @@ import type { Environment, Samples } from "../../model/samples.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
 
 const WITHOUT_NUMBERS: readonly ValueQualifier[] = [
-  ...PLAIN_QUALIFIERS.map((kind) => ({ kind })),
+  // Those releases had one sentence for a saturated generator, whatever the cause.
+  ...PLAIN_QUALIFIERS.filter((kind) => kind !== "generator-lacked-cpu").map((kind) => ({ kind })),
   { kind: "host-stall", isMostOfInterval: false },
   { kind: "host-stall", isMostOfInterval: true },
 ];

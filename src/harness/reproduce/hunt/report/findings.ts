@@ -15,6 +15,7 @@ import type { Block, ResultSection } from "../../../report/document/result.ts";
 import { dataTable, folded } from "../../../report/document/table.ts";
 import { counterexampleFigure } from "../../../report/run/incidents/counterexample.ts";
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
+import { shownSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
@@ -150,9 +151,10 @@ function shrunkNotes({ after, stoppedBy }: ShrunkPlan): string {
 }
 
 function waiverTable(outcome: Outcome): Block {
-  const rows = evidenceOf(redact(outcome)).flatMap(({ waived, summary, coverage }) => {
+  const rows = evidenceOf(redact(outcome)).flatMap((evidence) => {
+    const { waived, coverage } = evidence;
     if (waived === undefined) return [];
-    const text = coverage === undefined ? summary : shownCoverage(coverage);
+    const text = coverage === undefined ? shownSummary(evidence) : shownCoverage(coverage);
     return [[WAIVERS[waived.by].shown, clip(text, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]];
   });
   return { columns: [{ title: "waived", kind: "text" }, { title: "evidence", kind: "text" }, "count"], rows };
