@@ -9,7 +9,7 @@ import type { Samples } from "../../../src/harness/model/samples.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
 import { openRunHistory } from "../../../src/harness/stored/open-run.ts";
 import { readEvents } from "../../../src/harness/stored/run-files.ts";
-import { Faultline, Workspace } from "../../support/faultline.ts";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { faultlineInProcess } from "../../support/in-process.ts";
 
 const PLUGIN = fileURLToPath(new URL("relist-plugin.js", import.meta.url));
