@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
+import { ROWS } from "../../src/harness/conformance/catalogue.ts";
 import type { ConformanceResult, TargetConformance } from "../../src/harness/conformance/conformance.ts";
 import { cellText } from "../../src/harness/conformance/matrix.ts";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
@@ -30,14 +31,25 @@ function verdictsOf({ target, description, verdicts, rows }: TargetConformance):
 /** The number of supported rows, by group and store. */
 function groupTable(stores: readonly TargetConformance[]): string {
   const groupOf = ({ id }: { readonly id: string }): string => id.slice(0, id.indexOf("."));
-  const all = stores[0]?.rows ?? [];
-  const lines = [...new Set(all.map(groupOf))].map((group) => [
+  const countOf = (rows: TargetConformance["rows"], group: string): string => {
+    if (rows.length === 0) return "n/a";
+    const { length } = rows.filter(({ status }) => status === "supported");
+    return rows.length === ROWS.filter((row) => groupOf(row) === group).length
+      ? `${length}`
+      : `${length} of ${rows.length}`;
+  };
+  const lines = [...new Set(ROWS.map(groupOf))].map((group) => [
     group,
-    all.filter((row) => groupOf(row) === group).length,
-    ...stores.map(({ rows }) => rows.filter((row) => groupOf(row) === group && row.status === "supported").length),
+    ROWS.filter((row) => groupOf(row) === group).length,
+    ...stores.map(({ rows }) =>
+      countOf(
+        rows.filter((row) => groupOf(row) === group),
+        group,
+      ),
+    ),
   ]);
   const head = ["group", "rows", ...stores.map(({ target }) => target)];
-  return `The number of supported rows:\n\n${markdownTable(head, lines)}`;
+  return `The number of supported rows, of those that apply to the store:\n\n${markdownTable(head, lines)}`;
 }
 
 const files = process.argv.slice(2);

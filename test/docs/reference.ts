@@ -11,7 +11,7 @@ import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
 import { samplesNeeded } from "../../src/harness/metrics/percentiles.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
-import { ETCD_DEVIATIONS } from "../../src/harness/policy/known-issues.ts";
+import { ETCD_DEVIATIONS } from "../../src/harness/policy/etcd-deviations.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { LISTS, suiteJsonSchema } from "../../src/harness/suite/schema.ts";

@@ -11,7 +11,7 @@ import type { LeaseRecord } from "../model/history.ts";
 import { type Implementation, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding } from "../model/verdict.ts";
 import { lacksWorkload } from "../plan/checks.ts";
-import type { EtcdDeviation } from "../policy/known-issues.ts";
+import type { EtcdDeviation } from "../policy/etcd-deviations.ts";
 import { type Epoch, WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";

@@ -4,7 +4,7 @@ import { groupBy } from "../../base/group-by.ts";
 import { plural } from "../model/format.ts";
 import type { Implementation } from "../model/store-traits.ts";
 import type { CheckResult } from "../model/verdict.ts";
-import { ETCD_DEVIATIONS, type EtcdDeviation } from "../policy/known-issues.ts";
+import { ETCD_DEVIATIONS, type EtcdDeviation } from "../policy/etcd-deviations.ts";
 
 /** Whether Go etcd's deviations apply. They do to an unidentified store, since a FAIL needs proof. */
 export function mayBeGoEtcd(implementation: Implementation | undefined): boolean {

@@ -227,6 +227,8 @@ export interface LaunchedCluster extends Cluster {
   readonly spares: readonly SpareMember[];
   /** @internal Absent unless the plan has `clientTls` or JSON Web Tokens. */
   readonly keys?: ClusterKeys | undefined;
+  /** @internal The URLs of the members' listeners for HTTP alone, if they have such. */
+  readonly httpEndpoints?: readonly string[];
   /** @internal Absent if the members are fixed. */
   readonly reconfiguration?: Reconfiguration;
   /** @internal Absent unless faultline has launched the members. */

@@ -1,7 +1,7 @@
 /** The certificates and the token key of one launched cluster. They are made for it, and end with it. */
 import { generateKeyPairSync } from "node:crypto";
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { type Issued, issue } from "../../env/node/pki.ts";
+import { type Issued, issue, revocationList } from "../../env/node/pki.ts";
 import type { TlsSecrets } from "../../env/node/streams-tls.ts";
 import { type KeyFiles, KeyFolder } from "../host/key-folder.ts";
 import { EnvironmentError } from "../model/exit.ts";
@@ -14,11 +14,15 @@ export const KEY_FILES = {
   serverKey: "server-key.pem",
   clientCert: "client.pem",
   clientKey: "client-key.pem",
+  revocationList: "revoked.crl",
   jwtKey: "jwt-key.pem",
   jwtPublicKey: "jwt-public.pem",
 } as const;
 
 const LOOPBACK_HOSTS: readonly string[] = ["127.0.0.1", "::1", "localhost"];
+
+/** The only serial number on a cluster's revocation list. */
+export const REVOKED_SERIAL: Uint8Array = Buffer.from("revoked");
 
 /** The files that a client needs, under the names of etcdctl's and curl's flags. Only mutual TLS has all three. */
 interface ClientFiles {
@@ -56,6 +60,8 @@ export class ClusterKeys {
       this.tls = { ca: by.cert, cert, key };
       files.set(KEY_FILES.clientCert, cert).set(KEY_FILES.clientKey, key);
     }
+    if (features.includes("revocationList"))
+      files.set(KEY_FILES.revocationList, revocationList(by, { serial: REVOKED_SERIAL }));
     if (features.includes("jwt")) {
       this.jwt = generateKeyPairSync("rsa", {
         modulusLength: 2048,

@@ -1,6 +1,7 @@
 /** The processes of one role as a cluster of their own, so that every fault works on every role unchanged. */
 
 import { assert } from "../../base/assert.ts";
+import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import type { HttpEndpoint } from "../host/member-http.ts";
 import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
@@ -57,6 +58,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly logins: Logins | undefined;
   readonly tls: LaunchedCluster["tls"];
   readonly keys: ClusterOptions["clusterKeys"];
+  readonly httpEndpoints: readonly string[];
   readonly disks: H["disks"];
   readonly failpoints: LaunchedCluster["failpoints"];
   readonly instruments: LaunchedCluster["instruments"];
@@ -90,6 +92,9 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.logins = options.logins;
     this.tls = clientTlsOf(options);
     this.keys = options.clusterKeys;
+    this.httpEndpoints = all.flatMap(({ instance }) =>
+      instance.httpPort === undefined ? [] : `https://${authority(instance.host, instance.httpPort)}`,
+    );
     this.disks = host.disks;
     this.failpoints = host.failpoints;
     this.instruments = host.instruments;

@@ -12,6 +12,8 @@ import { LEASE_ROWS } from "./rows/lease.ts";
 import { MAINTENANCE_ROWS, MEMBER_ROWS } from "./rows/maintenance.ts";
 import { QUORUM_ROWS } from "./rows/quorum.ts";
 import { RANGE_ROWS } from "./rows/range.ts";
+import { TLS_ROWS } from "./rows/tls.ts";
+import { TOKEN_ROWS } from "./rows/token.ts";
 import { TXN_ROWS } from "./rows/txn.ts";
 import { WATCH_ROWS } from "./rows/watch.ts";
 import { DELETE_ROWS, KEY_ROWS, PUT_ROWS } from "./rows/write.ts";
@@ -35,6 +37,8 @@ export const ROWS: readonly Row[] = [
   ...AUTH_ROWS,
   ...QUORUM_ROWS,
   ...DURABILITY_ROWS,
+  ...TLS_ROWS,
+  ...TOKEN_ROWS,
 ];
 
 interface Selection {

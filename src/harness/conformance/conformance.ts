@@ -1,6 +1,7 @@
 /** Tests each target's conformance with etcd, one target after the other, and decides the outcome. */
 
 import { join } from "node:path";
+import { assert } from "../../base/assert.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { evidenceOfLogs } from "../checks/logs.ts";
 import type { ApiRow } from "../model/api-rows.ts";
@@ -13,10 +14,20 @@ import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/ser
 import { RUN_FILES } from "../stored/run-files.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
 import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
+import type { RowObservation } from "./result.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
+import { type InapplicableRow, runSecuredRows, whyInapplicable, whySecuresLess } from "./secured.ts";
 import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
-import { byHarm, evidenceOfRow, type ProfileVerdict, type RowResult, resultOf, verdictOf } from "./verdict.ts";
+import {
+  byHarm,
+  evidenceOfRow,
+  type ProfileVerdict,
+  type RowResult,
+  resultOf,
+  unexplainedExits,
+  verdictOf,
+} from "./verdict.ts";
 
 interface ConformanceOptions extends SubjectOptions {
   readonly targets: readonly BenchTarget[];
@@ -31,6 +42,13 @@ interface ConformanceOptions extends SubjectOptions {
   readonly loadMs: number;
   /** Returns the report's folder, which the first call creates. */
   readonly reportFolder: () => string;
+}
+
+/** The previous build is tested without these additions. */
+interface TargetOptions extends ConformanceOptions {
+  readonly onEvidence?: (evidence: readonly Evidence[]) => void;
+  /** Returns where to keep the logs of a cluster on which a row is not supported. */
+  readonly logsFolder?: () => string;
 }
 
 export interface TargetConformance {
@@ -51,6 +69,8 @@ export interface TargetConformance {
   readonly crashed: readonly string[];
   readonly verdicts: readonly ProfileVerdict[];
   readonly rows: readonly RowResult[];
+  /** The selected rows that are not among `rows`. Absent if there are none. */
+  readonly inapplicable?: readonly InapplicableRow[];
 }
 
 export interface ConformanceResult {
@@ -67,15 +87,13 @@ export async function testConformance(options: ConformanceOptions, context: Seri
   for (const index of series.steps(options.targets.length)) {
     const target = options.targets[index] as BenchTarget;
     const logEvents: RunEvent[] = [];
-    const watched = { ...options, onLogEvent: (event: RunEvent) => logEvents.push(event) };
-    const { result, error } = await series.run(null, () =>
-      withSubject(target, watched, context, async (subject) => {
-        const tested = await testSubject(subject, target, options, context);
-        evidence.push(...evidenceOfQuota(target.name, subject));
-        if (tested.rows.some(({ status }) => status !== "supported")) subject.keepLogsIn?.(logsFolder(options, index));
-        return tested;
-      }),
-    );
+    const watched: TargetOptions = {
+      ...options,
+      onLogEvent: (event) => logEvents.push(event),
+      onEvidence: (found) => evidence.push(...found),
+      logsFolder: () => logsFolder(options, index),
+    };
+    const { result, error } = await series.run(null, () => testTarget(target, watched, context));
     evidence.push(...evidenceOfLogs(target.name, logEvents));
     if (error !== null) {
       evidence.push(evidenceOfFailure(target.name, error));
@@ -110,14 +128,15 @@ async function withPreviousBuild(
   const open = new Set(result.rows.filter(needsPreviousBuild).map(({ id }) => id));
   if (against === undefined || open.size === 0) return result;
   const again = { ...options, rows: options.rows.filter(({ id }) => open.has(id)) };
-  const previous = await withSubject(against, again, context, (subject) =>
-    testSubject(subject, against, again, context),
-  );
+  const previous = await testTarget(against, again, context);
   return { ...result, rows: exemptUnchanged(result.rows, previous.rows, against.name) };
 }
 
-function evidenceOfConcessions({ name, plan }: BenchTarget, against: BenchTarget | undefined): readonly Evidence[] {
-  const summary = against && whyPromisesLess(against.plan.target, plan.target, [against.name, name]);
+function evidenceOfConcessions(target: BenchTarget, against: BenchTarget | undefined): readonly Evidence[] {
+  if (against === undefined) return [];
+  const { name, plan } = target;
+  const summary =
+    whyPromisesLess(against.plan.target, plan.target, [against.name, name]) ?? whySecuresLess(against, target);
   return summary ? [{ subject: `promise of ${name}`, kind: "threshold", summary }] : [];
 }
 
@@ -138,36 +157,82 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
     { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },
   ];
   if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
+  if (rows.length === 0) return own("inconclusive", "no selected row applies to it");
   const relevant = rows.filter(({ profiles }) => profiles.includes(profile));
   if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
   if (relevant.every(({ exemption }) => exemption?.kind === "lack" || exemption?.kind === "previous-build"))
     return own("inconclusive", "it lacks or fails every selected row, so nothing was shown to work");
-  return own("pass", "no member was seen to crash");
+  const hasKnownCrash = rows.some(({ exited }) => exited !== undefined);
+  return own("pass", `no member was seen to crash${hasKnownCrash ? ", except through a known bug" : ""}`);
 }
 
-async function testSubject(
+/** What the rows that share a target's first cluster have shown. */
+interface SharedRun {
+  /** The cluster has stopped, so only its facts are of use. */
+  readonly subject: Subject;
+  readonly observations: ReadonlyMap<Row, RowObservation>;
+  /** The row during which each member crashed. */
+  readonly crashedIn: ReadonlyMap<string, Row | undefined>;
+}
+
+async function runSharedRows(
   subject: Subject,
-  { name, plan }: BenchTarget,
-  { rows: selected, complete, loadMs, profile = traitsOf(plan.target).profile }: ConformanceOptions,
-  { progress, interruption }: SeriesContext,
-): Promise<TargetConformance> {
-  const { store, outage, withoutQuorum, description, version, deviations } = subject;
+  { rows, loadMs, logsFolder }: TargetOptions,
+  { interruption }: SeriesContext,
+  onRow: (row: Row) => void,
+): Promise<SharedRun> {
+  const { store, outage, withoutQuorum } = subject;
   const signal = AbortSignal.any([interruption.signal, ...(subject.nearQuota ? [subject.nearQuota] : [])]);
   const crashedIn = new Map<string, Row | undefined>();
   let current: Row | undefined;
   const noteCrashes = (): void => {
     for (const member of subject.crashed()) if (!crashedIn.has(member)) crashedIn.set(member, current);
   };
-  const observations = await runRows(selected, { store, outage, withoutQuorum, loadMs, signal }, (row) => {
+  const shared = rows.filter(({ security }) => security === undefined);
+  const observations = await runRows(shared, { store, outage, withoutQuorum, loadMs, signal }, (row) => {
     noteCrashes();
     current = row;
-    progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);
+    onRow(row);
   });
   noteCrashes();
-  const rows = [...observations].map(([row, observation]) => resultOf(row, observation, subject));
-  const crashed = [...crashedIn.keys()];
+  const hasFailed = [...observations.values()].some(({ status }) => status !== "supported");
+  if (hasFailed && logsFolder !== undefined) subject.keepLogsIn?.(logsFolder());
+  return { subject, observations, crashedIn };
+}
+
+async function testTarget(
+  target: BenchTarget,
+  options: TargetOptions,
+  context: SeriesContext,
+): Promise<TargetConformance> {
+  const { name, plan } = target;
+  const { rows: selected, logsFolder, profile = traitsOf(plan.target).profile } = options;
+  const onRow = (row: Row): void =>
+    context.progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);
+  const { subject, observations, crashedIn } = await withSubject(target, options, context, (launched) =>
+    runSharedRows(launched, options, context, onRow),
+  );
+  options.onEvidence?.(evidenceOfQuota(name, subject));
+  const { store, description, version, deviations } = subject;
+
+  const applies = (row: Row): boolean => whyInapplicable(row, plan, subject.security) === null;
+  const inapplicable = selected.flatMap((row) => {
+    const reason = whyInapplicable(row, plan, subject.security);
+    return reason === null ? [] : { id: row.id, reason };
+  });
+  const remaining = selected.filter((row) => !observations.has(row) && applies(row));
+  const logsFolderOf = logsFolder && (({ id }: Row): string => join(logsFolder(), id));
+  const secured = await runSecuredRows(remaining, target, { ...options, onRow, logsFolderOf }, context);
+  const rows = selected.filter(applies).map((row) => {
+    const observation = observations.get(row) ?? secured.get(row);
+    assert(observation !== undefined, "every row that applies has an observation", { id: row.id });
+    return resultOf(row, observation, subject);
+  });
+
+  const crashed = [...new Set([...crashedIn.keys(), ...unexplainedExits(rows)])];
   // A crash says nothing about Kubernetes if a request that it never sends provoked it.
   const underKubernetes = crashed.filter((member) => crashedIn.get(member)?.kubernetes !== undefined);
+  const complete = options.complete.filter(applies);
   const verdicts = [
     verdictOf("etcd", rows, complete, crashed),
     verdictOf("kubernetes", rows, complete, underKubernetes),
@@ -190,5 +255,6 @@ async function testSubject(
     crashed,
     verdicts,
     rows,
+    ...(inapplicable.length > 0 && { inapplicable }),
   };
 }

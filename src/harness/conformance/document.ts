@@ -11,7 +11,16 @@ import { saveResult } from "../run/series/save-result.ts";
 import { redact } from "../secrets/known.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { conformanceHead, failedRows } from "./head.ts";
-import { cellText, countsText, declarationSection, isForKubernetes, linesOf, matrixSections } from "./matrix.ts";
+import {
+  cellText,
+  countsText,
+  declarationSection,
+  inapplicableLines,
+  isForKubernetes,
+  linesOf,
+  matrixSections,
+  NOT_APPLICABLE,
+} from "./matrix.ts";
 import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
 import { noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
@@ -97,20 +106,22 @@ function card(one: TargetConformance): Html {
       profile === one.profile ? html` <span class="tag">its selected rows decide the outcome</span>` : null
     }</p>`;
   return html`<div class="tile store"><b>${one.target}</b><span>${one.description}: ${countsText(one)}</span>
-${one.verdicts.map(verdict)}</div>`;
+${one.verdicts.map(verdict)}${inapplicableLines(one).map((text) => html`<p class="soft">${text}</p>`)}</div>`;
 }
 
-function tagOf(line: readonly RowResult[]): Html | null {
+function tagOf(line: readonly (RowResult | undefined)[]): Html | null {
   return isForKubernetes(line) ? html` <span class="tag">Kubernetes</span>` : null;
 }
 
 function matrix(targets: readonly TargetConformance[]): Html {
-  const rows = [...groupBy(linesOf(targets), ([first]) => groupOf(first))].flatMap(([heading, lines]) => [
+  const rows = [...groupBy(linesOf(targets), ({ row }) => groupOf(row))].flatMap(([heading, lines]) => [
     { heading },
-    ...lines.map((line) => [
-      html`<code>${line[0].id}</code>${tagOf(line)}<br><span class="soft">${line[0].title}</span>`,
-      ...line.map(
-        (result, i) => html`<a class="is-${result.status}" href="#${i}-${result.id}">${cellText(result)}</a>`,
+    ...lines.map(({ row, results }) => [
+      html`<code>${row.id}</code>${tagOf(results)}<br><span class="soft">${row.title}</span>`,
+      ...results.map((result, i) =>
+        result === undefined
+          ? html`<span class="soft">${NOT_APPLICABLE}</span>`
+          : html`<a class="is-${result.status}" href="#${i}-${result.id}">${cellText(result)}</a>`,
       ),
     ]),
   ]);

@@ -1,7 +1,10 @@
 /** The table with a line for each row and a column for each target, which every output shares. */
 
+import { groupBy } from "../../base/group-by.ts";
+import { namesOfRows, rowsNamed } from "../model/api-rows.ts";
 import { formatCount } from "../model/format.ts";
 import type { ResultSection, Text } from "../report/document/result.ts";
+import { ROWS } from "./catalogue.ts";
 import type { TargetConformance } from "./conformance.ts";
 import { declarationLines } from "./declarations.ts";
 import { ROW_STATUSES, statusText } from "./result.ts";
@@ -21,13 +24,30 @@ const ANSWER_STYLES = { yes: "good", no: "bad", unknown: "warning" } as const;
 /** The wrong rows whose exchange Markdown shows too. A pull request comment should be short. */
 const MARKDOWN_ROWS_MAX = 3;
 
-/** One row's results, in the order of the targets. Never empty. */
-type Line = readonly [RowResult, ...RowResult[]];
+export const NOT_APPLICABLE = "not applicable";
 
-/** Every target has the same rows in the same order. */
+interface Line {
+  /** The first of `results` that is present. */
+  readonly row: RowResult;
+  /** In the order of the targets. Undefined where the row does not apply. */
+  readonly results: readonly (RowResult | undefined)[];
+}
+
+/** A line for each row that applies to some target. */
 export function linesOf(targets: readonly TargetConformance[]): readonly Line[] {
-  const [first, ...others] = targets;
-  return (first?.rows ?? []).map((row, i) => [row, ...others.map(({ rows }) => rows[i] as RowResult)]);
+  return ROWS.flatMap(({ id }) => {
+    const results = targets.map(({ rows }) => rows.find((row) => row.id === id));
+    const row = results.find((result) => result !== undefined);
+    return row === undefined ? [] : { row, results };
+  });
+}
+
+/** A line for each reason for which rows were left out. */
+export function inapplicableLines({ inapplicable = [] }: TargetConformance): readonly string[] {
+  return [...groupBy(inapplicable, ({ reason }) => reason)].map(([reason, rows]) => {
+    const names = namesOfRows(rowsNamed(rows.map(({ id }) => id)));
+    return `${NOT_APPLICABLE}, because ${reason}: ${names.join(", ")}`;
+  });
 }
 
 /** "supported", or "wrong (known bug)". */
@@ -35,12 +55,13 @@ export function cellText({ status, exemption }: RowResult): string {
   return exemption === undefined ? statusText(status) : `${statusText(status)} (${EXEMPTION_TEXTS[exemption.kind]})`;
 }
 
-export function isForKubernetes(line: readonly RowResult[]): boolean {
-  return line.some(({ profiles }) => profiles.includes("kubernetes"));
+export function isForKubernetes(results: Line["results"]): boolean {
+  return results.some((result) => result?.profiles.includes("kubernetes"));
 }
 
 /** "120 supported, 2 wrong". */
 export function countsText({ rows }: TargetConformance): string {
+  if (rows.length === 0) return "no rows";
   return ROW_STATUSES.flatMap((status) => {
     const { length } = rows.filter((row) => row.status === status);
     return length === 0 ? [] : `${formatCount(length)} ${statusText(status)}`;
@@ -54,18 +75,18 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
     style: STYLES[result.status],
   });
   // With one target, there is room to say why a row is as it is.
-  const notes = ([row]: Line): readonly string[] =>
+  const notes = ({ row }: Line): readonly string[] =>
     targets.length > 1 ? [] : [row.status === "supported" ? row.title : noteOf(row)];
   const titles = ["row", "Kubernetes", ...targets.map(({ target }) => target), ...(targets.length > 1 ? [] : [""])];
   const columns = titles.map((title) => ({ title, kind: "name" }) as const);
   const cellsOf = (line: Line): readonly Text[] => [
-    line[0].id,
-    isForKubernetes(line) ? "yes" : "",
-    ...line.map(cell),
+    line.row.id,
+    isForKubernetes(line.results) ? "yes" : "",
+    ...line.results.map((result): Text => (result ? cell(result) : { text: NOT_APPLICABLE, style: "soft" })),
     ...notes(line),
   ];
   const lines = linesOf(targets);
-  const unusual = lines.filter((line) => line.some(({ status }) => status !== "supported"));
+  const unusual = lines.filter(({ results }) => results.some((result) => result && result.status !== "supported"));
   const only = ["terminal", "markdown"] as const;
   return [
     { only, verbose: true, blocks: [{ columns, rows: lines.map(cellsOf) }] },
@@ -77,7 +98,10 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
     ...targets.map((one) => ({
       only,
       title: `${one.target} (${one.description}): ${countsText(one)}`,
-      blocks: one.verdicts.map(({ answer, summary }) => ({ text: summary, style: ANSWER_STYLES[answer] })),
+      blocks: [
+        ...inapplicableLines(one).map((text) => ({ text, style: "soft" as const })),
+        ...one.verdicts.map(({ answer, summary }) => ({ text: summary, style: ANSWER_STYLES[answer] })),
+      ],
     })),
   ];
 }

@@ -1,8 +1,10 @@
 /** What a row works with: its own keys, requests with expectations, and the record of its exchanges. */
 import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "../../base/assert.ts";
 import type { Method } from "../../base/codec.ts";
 import type { Input } from "../../client/request.ts";
 import { GrpcError } from "../../grpc/status.ts";
+import type { ClusterKeys } from "../cluster/keys.ts";
 import { classifyError } from "../model/etcd-errors.ts";
 import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
 import type { Pattern } from "./pattern.ts";
@@ -17,8 +19,17 @@ export type OutageKind = "kill" | "power-loss";
 /** The outage of all members but the first. */
 export const NO_QUORUM = "no-quorum";
 
+/** A cluster that was launched with certificates or a token key. */
+export interface SecuredCluster {
+  readonly keys: ClusterKeys;
+  readonly endpoints: readonly string[];
+  /** Empty unless HTTP has listeners of its own. */
+  readonly httpEndpoints: readonly string[];
+}
+
 export interface ProbeContext {
   readonly store: Store;
+  readonly secured?: SecuredCluster | undefined;
   /** How long each guarantee is tested under load. */
   readonly loadMs: number;
   /**
@@ -61,6 +72,17 @@ export class Probe {
 
   key(name: string): string {
     return this.prefix + name;
+  }
+
+  get secured(): SecuredCluster {
+    const { secured } = this.context;
+    assert(secured !== undefined, "a row that uses the cluster's keys names its security features");
+    return secured;
+  }
+
+  /** Records an exchange that went as expected. */
+  record(render: () => Exchange): void {
+    if (this.#exchanges.push(render) > EXCHANGES_MAX) this.#exchanges.shift();
   }
 
   /** The last exchanges that went as expected. */
@@ -125,7 +147,7 @@ export class Probe {
     const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
     const ending = endingOf(expectation, actual);
     if (ending === null) {
-      if (this.#exchanges.push(() => exchangeOf(expectation, actual)) > EXCHANGES_MAX) this.#exchanges.shift();
+      this.record(() => exchangeOf(expectation, actual));
       return;
     }
     if (!this.store.isDisposable && isCompacted(actual))

@@ -4,7 +4,7 @@ export type Json = string | number | boolean | null | readonly Json[] | { readon
 
 /** One request with etcd's response and the store's. Fields have their .proto names, and bytes are shown as text. */
 export interface Exchange {
-  /** The gRPC method, such as "KV.Range". */
+  /** The gRPC method, such as "KV.Range", or an HTTP request. */
   readonly method: string;
   readonly request: Json;
   /** The fields that were compared. Null if any successful response would do. */
@@ -30,9 +30,17 @@ export type FieldDifference =
   | { readonly kind: "value" | "condition"; readonly path: string; readonly actual: Json }
   | { readonly kind: "length"; readonly path: string; readonly actual: number };
 
-/** How the result of a call differs from etcd's. `success` and `other-error` came in place of `expectedError`. */
+/**
+ * How the result of a call differs from etcd's. `success` and `other-error` came in place of `expectedError`,
+ * `admitted` in place of a refused connection, and `exit` ended a process.
+ */
 export type Difference = Pick<Exchange, "method"> &
-  (FieldDifference | { readonly kind: "success" | "other-error"; readonly expectedError: string });
+  (
+    | FieldDifference
+    | { readonly kind: "success" | "other-error"; readonly expectedError: string }
+    | { readonly kind: "admitted" }
+    | { readonly kind: "exit"; readonly reason: string }
+  );
 
 export interface RowObservation {
   readonly status: RowStatus;
@@ -42,6 +50,8 @@ export interface RowObservation {
   readonly unread?: true;
   /** Present if the row is wrong because of one response. No bug or deviation excuses a row without it. */
   readonly difference?: Difference;
+  /** The process that exited during the row, if the row has a cluster of its own. */
+  readonly exited?: string;
   /** One line: the first difference, the error, or the amount of load that a guarantee held under. May be empty. */
   readonly detail: string;
   /** The row's last exchanges. Unless the row is supported, the final one shows why not. */

@@ -1,5 +1,6 @@
 /** The definition of a conformance row: one call, request shape or guarantee. */
 
+import type { SecurityFeature } from "../model/security.ts";
 import type { Deviation } from "../model/store-traits.ts";
 import type { NO_QUORUM, OutageKind, Probe } from "./probe.ts";
 import type { Symptom } from "./symptoms.ts";
@@ -16,9 +17,13 @@ export interface RowTraits {
   readonly slow?: true;
   /** The fault that the row injects, which the cluster must be launched for. */
   readonly outage?: OutageKind | typeof NO_QUORUM;
+  /** The row runs on a cluster of its own, which is launched with these features. */
+  readonly security?: readonly SecurityFeature[];
+  /** Such a row also needs users. */
+  readonly logsIn?: true;
   /** The minor release of etcd 3 that added the call. A store that reports an older version may lack it. */
   readonly since?: number;
-  /** The id in `BUGS` of the bug that fails the row. It excuses a target that declares the bug's trigger. */
+  /** The id in `BUGS` of the bug that fails the row. It excuses a build that is known to have the bug. */
   readonly bug?: string;
   /** kube-apiserver knows the releases with that bug, and does not send them the request. */
   readonly kubernetesAvoidsBug?: true;

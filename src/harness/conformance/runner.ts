@@ -41,7 +41,7 @@ export async function runRows(
   return observations;
 }
 
-function notTested(cause: NotTestedCause, detail: string): RowObservation {
+export function notTested(cause: NotTestedCause, detail: string): RowObservation {
   return { status: "not-tested", cause, detail, exchanges: [], durationMs: 0 };
 }
 

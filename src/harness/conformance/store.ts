@@ -29,6 +29,8 @@ export interface SendOptions {
   readonly via?: number;
   /** An auth token to send instead of the store's own. */
   readonly token?: string;
+  /** A channel to use instead of the endpoint's, such as one with another certificate. */
+  readonly channel?: Channel;
 }
 
 export interface OpenStream<Request> {
@@ -99,12 +101,12 @@ export class Store {
   async unary<Request, Response>(
     method: Method<Request, Response>,
     input: Input<Request>,
-    { via = 0, token = this.#token }: SendOptions = {},
+    { via = 0, token = this.#token, channel = this.#channel(via) }: SendOptions = {},
   ): Promise<Response> {
     const request = this.#admitted(method, requestOf(method, input));
     const options = { timeoutMs: this.timeoutMs, metadata: metadataOf(token) };
     const endWrites = this.writeBudget?.sendRequest(method.path, request);
-    const response = await this.#channel(via).callUnary(method, request, options);
+    const response = await channel.callUnary(method, request, options);
     endWrites?.();
     if (method.path === Lease.LeaseGrant.path) this.scope.leases.add((response as LeaseGrantResponse).id);
     return response;
@@ -114,11 +116,11 @@ export class Store {
   stream<Request, Response>(
     method: Method<Request, Response>,
     handler: ClientStreamHandler<Response>,
-    { via = 0, token = this.#token }: SendOptions = {},
+    { via = 0, token = this.#token, channel = this.#channel(via) }: SendOptions = {},
   ): OpenStream<Request> {
     // kube-apiserver sends this metadata with its watches, and with no other call.
     const metadata = new Map([...metadataOf(token), ...(method.path === Watch.Watch.path ? REQUIRE_LEADER : [])]);
-    const stream = this.#channel(via).stream(method, { metadata }, handler);
+    const stream = channel.stream(method, { metadata }, handler);
     const send = (request: Request): void => {
       stream.send(this.#admitted(method, request));
       if (!method.requestStream) stream.end();

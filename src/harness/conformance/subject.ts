@@ -5,11 +5,15 @@ import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
+import type { LaunchedCluster, MemberExit } from "../cluster/cluster.ts";
+import { exitText } from "../cluster/ready.ts";
+import { readLogEnd } from "../host/managed-process.ts";
 import { isDenied } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, isFileTarget, memberNames, type Plan, type PlannedFault } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
+import type { SecurityFeature } from "../model/security.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { RunError } from "../run/error.ts";
 import { guardQuota } from "../run/external/quota-guard.ts";
@@ -17,6 +21,8 @@ import { unlessForced } from "../run/hooks.ts";
 import { clusterPlanText, type ManagedCluster, withManagedCluster } from "../run/managed-cluster.ts";
 import type { InjectedFault } from "../run/observe/on-demand.ts";
 import type { SeriesContext } from "../run/series/series.ts";
+import { GO_ETCD_FORMAT } from "../targets/go-etcd.ts";
+import { offeredSecurity } from "../targets/security.ts";
 import { errorText } from "./exchange.ts";
 import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";
 import type { Row } from "./row.ts";
@@ -38,14 +44,26 @@ export interface SubjectOptions {
   readonly reportsDir: string;
   /** Gets what is found in the logs of a launched cluster. */
   readonly onLogEvent?: (event: RunEvent) => void;
+  /** The features to launch the cluster with. Default: those of its plan. */
+  readonly security?: readonly SecurityFeature[] | undefined;
+}
+
+export interface UnplannedExit {
+  readonly member: string;
+  /** The crash signature, or else the exit code or signal. */
+  readonly reason: string;
 }
 
 /** A store that is ready for rows. */
-export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "outage" | "withoutQuorum"> {
+export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "secured" | "outage" | "withoutQuorum"> {
   /** Describes the store for the report. */
   readonly description: string;
   /** Aborts before the rows fill an external cluster's quota. Its reason is a sentence for the user. */
   readonly nearQuota?: AbortSignal;
+  /** The features that a further cluster of this target can be launched with. */
+  readonly security: readonly SecurityFeature[];
+  /** Null until a process exits on its own, even with the code 0. */
+  firstExit(): UnplannedExit | null;
   /** The members that have crashed so far. */
   crashed(): readonly string[];
   /** Keeps the members' logs in this new folder. Absent for a cluster that was not launched. */
@@ -90,7 +108,7 @@ export async function withSubject<Result>(
   body: (subject: Subject) => Promise<Result>,
 ): Promise<Result> {
   const { plan, registry, access } = target;
-  const { reportsDir, timeoutMs, onLogEvent } = options;
+  const { reportsDir, timeoutMs, onLogEvent, security } = options;
   const log = (text: string): void => progress.log(text);
   const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
   const storeAt = (endpoints: readonly string[], tls: TlsOptions, isDisposable: boolean): Store =>
@@ -126,18 +144,22 @@ export async function withSubject<Result>(
       deviations,
       lacks,
       outage: null,
+      security: [],
+      firstExit: () => null,
       crashed: () => [],
     };
     const kill = (): void => warn("there was no time to remove them");
     return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
   }
   const launch = { plan, registry, reportsDir, keep: false, environment, log, interruption, sparesLinks: true };
-  return await withManagedCluster({ ...launch, onLogEvent }, async (managed) => {
+  return await withManagedCluster({ ...launch, onLogEvent, security }, async (managed) => {
     const endpoints = managed.cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
     const store = storeAt(endpoints, managed.cluster.tls ?? {}, true);
     const kills = faultsOf(plan, NO_QUORUM);
     try {
       return await body({
+        ...securityFactsOf(managed.cluster, target),
+        firstExit: watchExits(managed.cluster),
         store,
         description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
         version: await greet(store, endpoints, target),
@@ -155,6 +177,31 @@ export async function withSubject<Result>(
       store.close();
     }
   });
+}
+
+function securityFactsOf(
+  { keys, members, httpEndpoints = [], builds: { initial } }: LaunchedCluster,
+  { plan: { target }, registry }: BenchTarget,
+): Pick<Subject, "secured" | "security" | "goEtcdVersion"> {
+  assert(!isExternal(target), "the cluster was launched");
+  const endpoints = members.map(({ directClientEndpoint }) => directClientEndpoint);
+  return {
+    secured: keys && { keys, endpoints, httpEndpoints },
+    security: offeredSecurity(target, registry.targets, initial),
+    goEtcdVersion: initial.dataFormat === GO_ETCD_FORMAT ? initial.version : undefined,
+  };
+}
+
+function watchExits(cluster: LaunchedCluster): Subject["firstExit"] {
+  let first: MemberExit | undefined;
+  cluster.onExit((exit) => {
+    if (!exit.planned) first ??= exit;
+  });
+  return () => {
+    if (first === undefined) return null;
+    const signature = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(first.member)));
+    return { member: first.member, reason: signature ?? `it ${exitText(first)}` };
+  };
 }
 
 /** Rejects with `RunError` if the user may only read, for which the rows would blame the store. */

@@ -1,8 +1,9 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
+import { assert } from "../../base/assert.ts";
 import { plural } from "../model/format.ts";
 import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
-import { findBug, type KnownIssue } from "../policy/known-issues.ts";
+import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
 import { type RowObservation, statusText } from "./result.ts";
 import { groupOf, type Row } from "./row.ts";
@@ -13,6 +14,8 @@ export interface StoreFacts {
   /** The version that Status reports. Null if it reports none. */
   readonly version: string | null;
   readonly knownIssues: readonly KnownIssue[];
+  /** The version of a build of Go etcd that faultline has launched. Another store may report the same one. */
+  readonly goEtcdVersion?: string | undefined;
   readonly deviations: readonly Deviation[];
   /** Default: none. */
   readonly lacks?: readonly string[] | undefined;
@@ -70,10 +73,25 @@ function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): 
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status === "unsupported" && facts.lacks?.includes(row.id)) return { kind: "lack", text: "declared in `lacks`" };
   if (!hasSymptom(observation, symptom)) return null;
-  if (bug !== undefined && facts.knownIssues.some((issue) => issue === findBug(bug)?.trigger))
-    return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
+  if (bug !== undefined && hasBug(facts, bug)) return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
   return isDeclared ? { kind: "deviation", text: `declared deviation ${deviation}` } : null;
+}
+
+/** A bug that no plan can provoke has no trigger, so only the version tells. */
+function hasBug({ knownIssues, goEtcdVersion }: StoreFacts, id: string): boolean {
+  const bug = findBug(id);
+  assert(bug !== undefined, "a row's bug is in the catalogue", { id });
+  if (bug.trigger !== undefined) return knownIssues.includes(bug.trigger);
+  return goEtcdVersion !== undefined && affects(bug, goEtcdVersion);
+}
+
+/** The processes that exited during a row on a cluster of its own, unless that exit is the row's known bug. */
+export function unexplainedExits(results: readonly RowResult[]): readonly string[] {
+  return results.flatMap(({ exited, exemption, difference }) => {
+    const isKnown = exemption?.kind === "known-bug" && difference?.kind === "exit";
+    return exited === undefined || isKnown ? [] : exited;
+  });
 }
 
 /** Whether the row's result bears on the verdict for `profile`. */

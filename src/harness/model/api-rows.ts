@@ -103,6 +103,18 @@ const ROWS_BY_GROUP = {
   auth: ["status", "roles", "users", "login", "permissions"],
   quorum: ["require-leader"],
   durability: ["kill", "power-loss", "rewritten-key"],
+  tls: [
+    "no-certificate",
+    "foreign",
+    "expired",
+    "revoked",
+    "split-no-certificate",
+    "split-foreign",
+    "split-expired",
+    "split-revoked",
+    "common-name",
+  ],
+  token: ["forged", "expired", "no-user", "no-revision"],
 } as const;
 
 type Group = keyof typeof ROWS_BY_GROUP;

@@ -37,7 +37,8 @@ export function matchText({ bug, isAffected, fixedIn }: BugMatch): string {
   return `matches etcd ${bug}, ${fixedIn === null ? "not fixed in any release" : `fixed in ${fixedIn}`}`;
 }
 
-/** The address of a bug's issue or pull request; null for an unreported bug, whose id is a name. */
+/** The address of a bug's issue, pull request or advisory; null for an unreported bug, whose id is a name. */
 export function issueUrl(bug: string): string | null {
+  if (/^GHSA(-\w{4}){3}$/.test(bug)) return `https://github.com/etcd-io/etcd/security/advisories/${bug}`;
   return /^\d+$/.test(bug) ? `https://github.com/etcd-io/etcd/issues/${bug}` : null;
 }

@@ -1,9 +1,21 @@
 /** How a launched cluster secures its clients' connections and logins. */
 import type { Plan } from "./plan.ts";
 
-/** Each feature gives the members further arguments. `mutualTls` comes only together with `tls`. */
-export const SECURITY_FEATURES = ["tls", "mutualTls", "jwt"] as const;
+/**
+ * Each feature gives the members further arguments. `mutualTls` comes only together with `tls`. No plan can ask for the
+ * last two, which are for conformance rows: Go etcd reads its revocation list at each handshake, which would distort a
+ * benchmark.
+ */
+export const SECURITY_FEATURES = ["tls", "mutualTls", "jwt", "revocationList", "httpListener"] as const;
 export type SecurityFeature = (typeof SECURITY_FEATURES)[number];
+
+export const FEATURE_NAMES: Readonly<Record<SecurityFeature, string>> = {
+  tls: "client TLS",
+  mutualTls: "mutual TLS",
+  jwt: "JSON Web Tokens",
+  revocationList: "a revocation list",
+  httpListener: "a separate HTTP listener",
+};
 
 /** The arguments that turn on each feature that a server has, with placeholders for the keys' files. */
 export type SecurityArguments = Readonly<Partial<Record<SecurityFeature, readonly string[] | undefined>>>;

@@ -1,7 +1,6 @@
 /**
- * The catalogue of Go etcd's defects. A bug fails a run like any other violation: the catalogue only lets hunts,
- * conformance rows and a suite's `known` list name it. A deviation is a defect that the checks count and tolerate in
- * Go etcd, and in no other store.
+ * The catalogue of Go etcd's bugs. A bug fails a run like any other violation: the catalogue only lets hunts,
+ * conformance rows and a suite's `known` list name it.
  */
 
 import { HEALTH_ENDPOINT, LEASE_EXPIRY, LOCK_HANDOVER, PROGRESS_REQUESTS, unavailable } from "../model/failure.ts";
@@ -47,6 +46,7 @@ interface Bug {
    * it from their first prerelease.
    */
   readonly fixedIn: readonly string[];
+  /** Empty, like `plans`, if only a conformance row can provoke the bug. */
   readonly symptoms: readonly ListedSymptom[];
   /** What can follow from one of `symptoms` in the same run, but is no sign of the bug on its own. */
   readonly consequences?: readonly ListedSymptom[];
@@ -78,6 +78,9 @@ const AFTER_MISAPPLIED_ENTRIES: readonly ListedSymptom[] = [
   ...AFTER_WRONG_STATE,
   ...classesOf("converged", ...METADATA_CLASSES),
 ];
+
+/** The releases that added `--listen-client-http-urls`. */
+export const HTTP_LISTENER_SINCE: readonly string[] = ["3.4.25", "3.5.8", "3.6.0-rc.0"];
 
 export const BUGS: readonly Bug[] = [
   {
@@ -449,6 +452,21 @@ export const BUGS: readonly Bug[] = [
     trigger: "permission-holes",
   },
   {
+    id: "15676",
+    summary: "A member panics on a signed JSON Web Token that has no user name or no revision.",
+    fixedIn: ["3.4.25", "3.5.8", "3.6.0-rc.0"],
+    symptoms: [],
+    plans: [],
+  },
+  {
+    id: "GHSA-3wh4-j44w-pg92",
+    summary: "If HTTP has a listener of its own, the gRPC listener admits revoked certificates.",
+    since: HTTP_LISTENER_SINCE,
+    fixedIn: ["3.5.32", "3.6.13", "3.7.0"],
+    symptoms: [],
+    plans: [],
+  },
+  {
     id: "auth-snapshot",
     summary: "A member that applies a snapshot panics on an authenticated request.",
     fixedIn: [],
@@ -504,51 +522,6 @@ export const BUGS: readonly Bug[] = [
   },
 ];
 
-export type EtcdDeviation =
-  | "stale-lease-view"
-  | "keepalive-after-end"
-  | "endless-ttl"
-  | "leader-without-lease"
-  | "prev-kv-after-cancel";
-
-interface DeviationEntry {
-  readonly summary: string;
-  /** What one occurrence is, for counting. */
-  readonly unit: string;
-  /** What still fails Go etcd. */
-  readonly limit: string;
-}
-
-/** No release has been shown to be free of any of these, so each applies to all. */
-export const ETCD_DEVIATIONS: Readonly<Record<EtcdDeviation, DeviationEntry>> = {
-  "stale-lease-view": {
-    summary: "A leader answers lease requests from its memory, even if it is deposed or has entries left to apply.",
-    unit: "lease",
-    limit:
-      "A lost or revived lease on a member that has responded in the newest term, and a list of keys that is older than every member's state.",
-  },
-  "keepalive-after-end": {
-    summary: "The leader renews a lease before it has applied a revocation that another member has acknowledged.",
-    unit: "lease",
-    limit: "A keepalive through the member that reported the end, and a time-to-live request through any member.",
-  },
-  "endless-ttl": {
-    summary: "During a leader change, a lease has 9,223,372,036 s (292 years) left.",
-    unit: "lease",
-    limit: "Any other excessive TTL, and this one if the leader has not changed since the grant.",
-  },
-  "leader-without-lease": {
-    summary: "Campaign succeeds for a candidate whose lease expired while it waited.",
-    unit: "campaign",
-    limit: "A successful Proclaim of that candidate, and a Lock that is granted in the same way.",
-  },
-  "prev-kv-after-cancel": {
-    summary: "Events that are still queued when their watch is cancelled lose their prev_kv.",
-    unit: "event",
-    limit: "A wrong prev_kv, and one that is missing before the client sent the cancellation.",
-  },
-};
-
 export function findBug(id: string): Bug | undefined {
   return BUGS.find((bug) => bug.id === id);
 }
@@ -578,7 +551,7 @@ export function watchRulesOf(id: string): readonly string[] | undefined {
 }
 
 /** Whether `version` has a change that first appeared in these releases, one for each minor version. */
-function hasChange(version: string, firstReleases: readonly string[]): boolean {
+export function hasChange(version: string, firstReleases: readonly string[]): boolean {
   const minorOf = (release: string): string | undefined => release.split(".")[1];
   const first = firstReleases.find((release) => minorOf(release) === minorOf(version)) ?? firstReleases.at(-1);
   return first !== undefined && compareVersions(version, first) >= 0;

@@ -60,6 +60,8 @@ const ANY_PACKAGE = {
     "health",
     "client-tls",
     "jwt",
+    "revocation-list",
+    "http-listener",
   ],
   peerDialing: "routes",
   // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.

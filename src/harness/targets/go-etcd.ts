@@ -10,7 +10,7 @@ import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
-import { knownIssuesOf } from "../policy/known-issues.ts";
+import { HTTP_LISTENER_SINCE, hasChange, knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
 import { architectureOptIn, raceBuildFlags } from "./command-line.ts";
@@ -118,11 +118,13 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       "peer-tls",
       "client-tls",
       "jwt",
+      "revocation-list",
       "force-new-cluster",
       "health",
     ];
     // An unknown version is asked about again once the binary has been found.
     if (version === undefined || canBumpRevision(minor, patch)) capabilities.push("revision-bump");
+    if (hasChange(version ?? "", HTTP_LISTENER_SINCE)) capabilities.push("http-listener");
     if (minor >= 6) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
     if (instrumented) capabilities.push("clock", "lock-sites", "wal-segments");

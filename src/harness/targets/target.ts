@@ -110,6 +110,10 @@ export type ServerCapability =
   | "client-tls"
   /** The server accepts `--auth-token=jwt,...` with RS256. */
   | "jwt"
+  /** The server accepts `--client-crl-file`. */
+  | "revocation-list"
+  /** The server accepts `--listen-client-http-urls`. */
+  | "http-listener"
   /** With `--enable-pprof`, the server serves CPU profiles on its client port, for `--profile`. */
   | "cpu-profiles";
 

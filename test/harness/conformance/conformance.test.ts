@@ -44,8 +44,8 @@ function failing(error: GrpcError, isDisposable = true) {
   return { sent, context: { store, loadMs: 0, outage: async () => {}, signal: new AbortController().signal } };
 }
 
-/** The rows of the group "member" reserve a port, which the unit tier forbids. */
-const WITHOUT_SOCKETS = selectRows({ skip: ["member"], powerLoss: true });
+/** The rows of the group "member" reserve a port, which the unit tier forbids, and those of "tls" dial one. */
+const WITHOUT_SOCKETS = selectRows({ skip: ["member", "tls"], powerLoss: true });
 
 test("a timeout or a lost connection leaves every row not tested, even one that expects an error", async () => {
   for (const error of [

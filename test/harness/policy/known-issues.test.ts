@@ -35,11 +35,12 @@ test("a prerelease has only the fixes that were made before it", () => {
   assert.deepEqual(affected("18667"), versions.slice(0, 4));
 });
 
-test("symptoms name existing checks and rules, and conformance rows name bugs that a target can declare", () => {
+test("symptoms name existing checks and rules, and every bug has a plan or a conformance row", () => {
   for (const symptom of BUGS.flatMap(({ symptoms }) => symptoms)) {
     if (symptom.crash !== undefined || symptom.kind === "liveness") continue;
     const { rules = [] } = CHECK_KINDS.find(({ name }) => name === symptom.check) ?? assert.fail(symptom.check);
     assert.ok(symptom.rule === undefined || rules.includes(symptom.rule), symptom.rule);
   }
-  for (const id of ROWS.flatMap(({ bug }) => bug ?? [])) assert.ok(findBug(id)?.trigger, id);
+  for (const id of ROWS.flatMap(({ bug }) => bug ?? [])) assert.ok(findBug(id), id);
+  for (const { id, plans } of BUGS) assert.ok(plans.length > 0 || ROWS.some(({ bug }) => bug === id), id);
 });

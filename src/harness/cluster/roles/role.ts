@@ -75,6 +75,8 @@ export interface Instance {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly metricsPort: number;
+  /** Present only with the security feature `httpListener`. */
+  readonly httpPort?: number;
   /** The proxy's port for the process's clients, or `clientPort` in a cluster without proxies. */
   readonly proxiedClientPort: number;
   /** The port of the process's own SOCKS5 server, if it needs one. */

@@ -7,11 +7,10 @@ import type { Probe } from "../probe.ts";
 import { create, updateTxn } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, type Row, row } from "../row.ts";
-import { etcdError } from "./errors.ts";
+import { DENIED, etcdError, NO_USER } from "./errors.ts";
 
 const ROOT = "root";
 const PASSWORD = "conformance";
-const DENIED = etcdError("permission denied");
 const BAD_PASSWORD = etcdError("authentication failed, invalid user ID or password");
 
 function including(name: string): Matcher {
@@ -42,7 +41,9 @@ async function logIn(t: Probe, name: string, password = PASSWORD): Promise<{ rea
 }
 
 /** Enables authentication for the rest of the row, with a user who may read the row's keys. */
-async function enable(t: Probe): Promise<{ readonly reader: string; readonly root: { readonly token: string } }> {
+export async function enableAuth(
+  t: Probe,
+): Promise<{ readonly reader: string; readonly root: { readonly token: string } }> {
   if (t.store.isLoggedIn) throw new RowEnded("prerequisite", "authentication is already enabled");
   const reader = newName();
   for (const name of [ROOT, reader]) await addUser(t, name);
@@ -81,8 +82,8 @@ export const AUTH_ROWS: readonly Row[] = [
     await t.rejects(Auth.UserGet, { name }, etcdError("user name not found"));
   }),
   row("auth.login", "While authentication is enabled, a request needs a valid login", CLUSTER_WIDE, async (t) => {
-    const { reader: name, root } = await enable(t);
-    await t.rejects(KV.Range, t.all, etcdError("user name is empty"));
+    const { reader: name, root } = await enableAuth(t);
+    await t.rejects(KV.Range, t.all, NO_USER);
     await t.call(Auth.UserChangePassword, { name, password: "changed" }, null, root);
     await t.rejects(Auth.Authenticate, { name, password: PASSWORD }, BAD_PASSWORD);
     await t.call(KV.Range, t.all, { kvs: [] }, await logIn(t, name, "changed"));
@@ -91,7 +92,7 @@ export const AUTH_ROWS: readonly Row[] = [
   }),
   row("auth.permissions", "A user can do only what its roles permit", CLUSTER_WIDE, async (t) => {
     const a = await create(t, "a");
-    const { reader: name, root } = await enable(t);
+    const { reader: name, root } = await enableAuth(t);
     const reader = await logIn(t, name);
     await t.call(KV.Range, { key: a.key }, { kvs: [a] }, reader);
     await t.rejects(KV.Txn, updateTxn(a.key, a.modRevision, "2"), DENIED, reader);

@@ -7,6 +7,8 @@ export function etcdError(text: string): EtcdError {
 
 export const COMPACTED: EtcdError = etcdError("mvcc: required revision has been compacted");
 export const FUTURE_REVISION: EtcdError = etcdError("mvcc: required revision is a future revision");
+export const DENIED: EtcdError = etcdError("permission denied");
+export const NO_USER: EtcdError = etcdError("user name is empty");
 export const NO_KEY: EtcdError = etcdError("key is not provided");
 export const KEY_NOT_FOUND: EtcdError = etcdError("key not found");
 export const LEASE_NOT_FOUND: EtcdError = etcdError("requested lease not found");

@@ -4,7 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import { makeLogins } from "../../cluster/credentials.ts";
 import { isExternal, isFileTarget } from "../../model/plan.ts";
 import { hasProxies } from "../../model/proxies.ts";
-import { securityOf } from "../../model/security.ts";
+import { type SecurityFeature, securityOf } from "../../model/security.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import { TargetError } from "../../targets/target.ts";
 import type { LoadedPlan } from "../plan-file.ts";
@@ -34,6 +34,8 @@ export interface PlanRuntimeOptions
   readonly profile?: boolean | undefined;
   /** Supplies the runtime where the members' places exist already, as in a run's pods. */
   readonly findRuntime?: typeof findRuntime | undefined;
+  /** Default: the features that the plan asks for. */
+  readonly security?: readonly SecurityFeature[] | undefined;
   /** No fault will touch a link, so a target that needs a private network for its proxies gets none. Default: false. */
   readonly sparesLinks?: boolean;
 }
@@ -96,7 +98,7 @@ export function runtimeOptionsOf(options: PlanRuntimeOptions): RuntimeOptions {
     restoresBackup: restoresBackup(plan, registry),
     spares: spareCount(plan, registry),
     logins: users > 0 ? makeLogins(users) : undefined,
-    security: securityOf(plan),
+    security: options.security ?? securityOf(plan),
     port: options.port,
     keep,
     measuresSyncs: options.measuresSyncs,

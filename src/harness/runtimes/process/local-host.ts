@@ -47,7 +47,9 @@ export async function withLocalNetwork<H>(
   const ports = new Ports();
   try {
     const all = roles === undefined ? [serverRole(options, target.peerDialing)] : fileRoles(roles, members);
-    const reserved = await reserveInstances(all, ports, options.port);
+    let reserved = await reserveInstances(all, ports, options.port);
+    if (options.security?.includes("httpListener"))
+      reserved = await Promise.all(reserved.map(async (each) => ({ ...each, httpPort: await ports.reserve() })));
     const instances = options.proxy === null ? withoutProxies(reserved) : reserved;
     const hasFailpoints = options.failpoints === true && roles === undefined;
     const failpoints = hasFailpoints ? await MemberFailpoints.reserve(instances, ports) : undefined;
@@ -136,8 +138,9 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   }
 
   /** Frees an instance's ports, and gives its data directory to its role's user. */
-  async handOver({ name, role: { user }, clientPort, peerPort, metricsPort }: Instance): Promise<void> {
-    for (const port of [clientPort, peerPort, metricsPort]) await this.#network.ports.release(port);
+  async handOver({ name, role: { user }, clientPort, peerPort, metricsPort, httpPort }: Instance): Promise<void> {
+    for (const port of [clientPort, peerPort, metricsPort, httpPort])
+      if (port !== undefined) await this.#network.ports.release(port);
     if (user !== undefined) await this.disks.use(name, (folder) => chown(folder, user.uid, user.gid));
   }
 

@@ -215,6 +215,8 @@ function securityErrors(
       return [{ path, message: "belongs in the last role, which serves the clients" }];
     if (feature === "mutualTls" && argumentsFor.tls === undefined)
       return [{ path, message: "adds to the arguments for `tls`, which are missing" }];
+    if ((feature === "revocationList" || feature === "httpListener") && argumentsFor.mutualTls === undefined)
+      return [{ path, message: "adds to the arguments for `mutualTls`, which are missing" }];
     return line.flatMap((argument, i) => unknownIn(argument, known, [...path, i]));
   });
 }

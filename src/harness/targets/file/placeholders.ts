@@ -2,13 +2,15 @@
 
 const PLACEHOLDER = /\{(\{[A-Za-z][\w.-]*\})\}|\{([A-Za-z][\w.-]*)\}/g;
 
-/** The placeholders that follow a plan's `clientTls` and `clients.tokens`. */
+/** The placeholders that follow a cluster's security features. */
 export const SECURITY_PLACEHOLDERS = [
   "scheme",
   "tls.cert",
   "tls.key",
   "tls.ca",
   "tls.clientCa",
+  "tls.crl",
+  "http",
   "jwt.key",
   "jwt.publicKey",
 ] as const;

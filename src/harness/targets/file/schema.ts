@@ -93,6 +93,8 @@ const argumentsFor = z
     tls: furtherArguments.describe("For a plan with `clientTls`. Only in the last role."),
     mutualTls: furtherArguments.describe("For `clientTls: mutual`, after those of `tls`. Only in the last role."),
     jwt: furtherArguments.describe("For `clients.tokens: jwt`."),
+    revocationList: furtherArguments.describe("For `conformance`: refuse the certificates that `{tls.crl}` revokes."),
+    httpListener: furtherArguments.describe("For `conformance`: serve HTTP with TLS at `{http}`, apart from gRPC."),
   } satisfies Record<SecurityFeature, z.ZodType>)
   .partial();
 

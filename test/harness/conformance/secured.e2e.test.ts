@@ -1,0 +1,102 @@
+/** Tests the rows for certificates and tokens through `faultline conformance`, on sound and on lax stores. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { after, test } from "node:test";
+import type { ConformanceResult } from "../../../src/harness/conformance/conformance.ts";
+import { ETCD_ARGUMENTS } from "../../../src/harness/targets/security.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
+
+const place = new Workspace();
+after(() => place.remove());
+
+/** Makes etcd-ts accept any signature and expiry, take a nameless token for root's, and exit without a revision. */
+const LAX_TOKENS = `
+crypto.subtle.verify = async () => true;
+const { parse } = JSON;
+JSON.parse = (...args) => {
+  const claims = parse(...args);
+  if (claims?.exp === undefined) return claims;
+  if (claims.revision === undefined) process.exit(3);
+  return { username: "root", ...claims, exp: undefined };
+};`;
+
+/** Writes a target file for one member of etcd-ts, which first runs `preload`. */
+function targetFile(name: string, argumentsFor: object, preload = ""): string {
+  const path = join(place.folder, `${name}.yaml`);
+  writeFileSync(`${path}.cjs`, preload);
+  const command = [
+    ...[process.execPath, `--require=${path}.cjs`, resolve("dist/src/etcd/main.js")],
+    ...["--data-dir={data}", "--bcrypt-cost=4", "--listen-peer-urls=http://{peer}"],
+    ...["--listen-client-urls={scheme}://{client}", "--advertise-client-urls={scheme}://{client}"],
+  ];
+  writeFileSync(path, JSON.stringify({ name, roles: [{ name: "store", command, argumentsFor }] }));
+  return path;
+}
+
+async function conformance(target: string, only: string, ...args: readonly string[]) {
+  const common = ["--members", "1", "--out", place.reports, "--json"];
+  const { code, stdout, stderr } = await faultline(
+    "conformance",
+    "--target",
+    target,
+    "--only",
+    only,
+    ...common,
+    ...args,
+  );
+  const { targets, outcome, report } = JSON.parse(stdout) as ConformanceResult & { readonly report: string };
+  const first = targets?.[0] ?? assert.fail(stdout + stderr);
+  const lines = first.rows.map(({ id, status, detail }) => `${id} ${status}: ${detail}`);
+  return { ...first, code, outcome, lines, outputs: stdout + readFileSync(report, "utf8") };
+}
+
+test("etcd-ts supports every row, and no output has a private key", async () => {
+  const { code, lines, outputs } = await conformance("ts", "tls,token");
+  assert.equal(lines.filter((line) => line.includes(" supported:")).length, 13, lines.join("\n"));
+  assert.equal(code, 0);
+  assert.doesNotMatch(outputs, /PRIVATE KEY/);
+});
+
+test("a store that checks neither certificates nor tokens fails each kind of row", async () => {
+  const file = targetFile("lax", { ...ETCD_ARGUMENTS, mutualTls: [], revocationList: [] }, LAX_TOKENS);
+  const only = "tls.no-certificate,tls.foreign,tls.expired,tls.split-revoked,tls.common-name,token";
+  const { code, lines, crashed } = await conformance(file, only);
+  const accepted = "KV.Range: succeeded, expected 'etcdserver: invalid auth token'";
+  assert.deepEqual(lines, [
+    "tls.no-certificate wrong: GET /version: the client listener admitted a caller with no certificate over TLSv1.3",
+    "tls.foreign wrong: GET /version: the client listener admitted a caller with a self-signed certificate over TLSv1.3",
+    "tls.expired wrong: GET /version: the client listener admitted a caller with an expired certificate over TLSv1.3",
+    "tls.split-revoked wrong: GET /version: the HTTP listener admitted a caller with a revoked certificate over TLSv1.3",
+    "tls.common-name unsupported: KV.Range: INVALID_ARGUMENT 'etcdserver: user name is empty'",
+    `token.forged wrong: with a token that another key has signed, ${accepted}`,
+    `token.expired wrong: with an expired token, ${accepted}`,
+    `token.no-user wrong: with a token that has no username, ${accepted}`,
+    "token.no-revision wrong: n1 crashed: it exited with code 3",
+  ]);
+  assert.deepEqual([code, crashed], [2, ["n1"]]);
+});
+
+test("a file without the arguments keeps its verdict, unless the previous build's file had them", async () => {
+  const plain = targetFile("plain", {});
+  const { code, inapplicable, verdicts } = await conformance(plain, "range.key,token.forged");
+  assert.equal(code, 0);
+  assert.deepEqual(inapplicable, [{ id: "token.forged", reason: "the target file has no argumentsFor.jwt" }]);
+  assert.doesNotMatch(verdicts.flatMap(({ untested }) => untested).join(), /tls|token/);
+
+  const gated = await conformance(plain, "token", "--against", targetFile("last", { jwt: ETCD_ARGUMENTS.jwt }));
+  assert.equal(gated.code, 1);
+  assert.match(
+    JSON.stringify(gated.outcome.reasons),
+    /gives up the arguments for JSON Web Tokens.*no selected row applies/,
+  );
+});
+
+test("a store that does not start with its arguments is inconclusive, and keeps its other rows", async () => {
+  const { code, lines } = await conformance(targetFile("typo", { jwt: ["--no-such-flag"] }), "range.key,token.forged");
+  assert.match(
+    lines.join("\n"),
+    /^range.key supported.*\ntoken.forged not-tested: its cluster did not start.*no-such-flag/,
+  );
+  assert.equal(code, 3);
+});

@@ -1,0 +1,32 @@
+/** Tests which releases of Go etcd are excused for a row on certificates or tokens, and for what. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
+import type { Difference } from "../../../src/harness/conformance/result.ts";
+import { resultOf, unexplainedExits } from "../../../src/harness/conformance/verdict.ts";
+
+const PANIC: Difference = { kind: "exit", method: "KV.Range", reason: "interface conversion: interface {} is nil" };
+const ADMITTED: Difference = { kind: "admitted", method: "KV.Range" };
+
+function wrong(id: string, difference: Difference, goEtcdVersion: string | undefined) {
+  const row = ROWS.find((one) => one.id === id) ?? assert.fail(id);
+  const observation = { status: "wrong", difference, exited: "n1", detail: "", exchanges: [], durationMs: 0 } as const;
+  return resultOf(row, observation, { version: "3.4.23", goEtcdVersion, knownIssues: [], deviations: [] });
+}
+
+test("only the affected releases of Go etcd are excused, whatever version another store reports", () => {
+  const versions = [undefined, "3.4.24", "3.4.45", "3.5.7", "3.5.31", "3.5.32", "3.6.12", "3.6.13", "3.7.0"];
+  const excused = (id: string, difference: Difference) =>
+    versions.filter((one) => wrong(id, difference, one).exemption);
+  assert.deepEqual(excused("token.no-user", PANIC), ["3.4.24", "3.5.7"]);
+  assert.deepEqual(excused("tls.split-revoked", ADMITTED), ["3.4.45", "3.5.31", "3.6.12"]);
+  assert.deepEqual(excused("tls.revoked", ADMITTED), []);
+  assert.deepEqual(excused("tls.split-revoked", { ...ADMITTED, method: "GET /version" }), []);
+  assert.deepEqual(excused("token.no-user", { kind: "success", method: "KV.Range", expectedError: "" }), []);
+});
+
+test("an exit is a crash unless it is the known bug itself", () => {
+  assert.deepEqual(unexplainedExits([wrong("token.no-user", PANIC, "3.4.23")]), []);
+  assert.deepEqual(unexplainedExits([wrong("token.no-user", { ...PANIC, reason: "out of memory" }, "3.4.23")]), ["n1"]);
+  assert.deepEqual(unexplainedExits([wrong("tls.split-revoked", ADMITTED, "3.6.12")]), ["n1"]);
+});
