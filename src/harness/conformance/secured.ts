@@ -8,7 +8,7 @@ import { nodeClock } from "../../env/node/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import { isExternal, isFileTarget, type Plan } from "../model/plan.ts";
-import { FEATURE_NAMES } from "../model/security.ts";
+import { FEATURE_NAMES, type SecurityFeature } from "../model/security.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import { exitCodeOfError } from "../run/error.ts";
 import type { SeriesContext } from "../run/series/series.ts";
@@ -42,7 +42,10 @@ export function whyInapplicable(row: Row, { target, runtime }: Plan, offered: Su
   if (missing !== undefined) return `this build has no flag for ${FEATURE_NAMES[missing]}`;
   if (security.includes("httpListener") && runtime === "docker" && !isFileTarget(target))
     return "a member's container publishes only one port";
-  if (logsIn && traitsOf(target).lacks?.includes("auth.login")) return "the store lacks auth.login";
+  const { profile, lacks } = traitsOf(target);
+  // A store that offers tokens has users, whatever its profile.
+  if (logsIn && profile === "kubernetes" && !offered.includes("jwt")) return "the profile kubernetes has no users";
+  if (logsIn && lacks?.includes("auth.login")) return "the store lacks auth.login";
   return null;
 }
 
@@ -52,8 +55,12 @@ export function whySecuresLess(old: BenchTarget, changed: BenchTarget): string |
   const kept = offeredSecurity(changed.plan.target, changed.registry.targets);
   const lost = offeredSecurity(old.plan.target, old.registry.targets).filter((feature) => !kept.includes(feature));
   if (lost.length === 0) return null;
-  const names = new Intl.ListFormat("en-GB").format(lost.map((feature) => FEATURE_NAMES[feature]));
-  return `${changed.name} promises less than ${old.name}: it gives up the arguments for ${names}`;
+  return `${changed.name} promises less than ${old.name}: it gives up the arguments for ${featuresText(lost)}`;
+}
+
+function featuresText(features: readonly SecurityFeature[]): string {
+  const named = features.filter((feature) => feature !== "tls" || !features.includes("mutualTls"));
+  return new Intl.ListFormat("en-GB").format(named.map((feature) => FEATURE_NAMES[feature]));
 }
 
 /** Observes each row. Rejects only for a bug in faultline. */
@@ -70,7 +77,8 @@ export async function runSecuredRows(
   const observations = new Map<Row, RowObservation>();
   for (const group of groupBy(rows, ({ security }) => security?.join()).values()) {
     const pending = (): readonly Row[] => group.filter((row) => !observations.has(row));
-    const launch = { ...options, security: group[0]?.security };
+    const launch = { ...options, security: group[0]?.security ?? [] };
+    if (!signal.aborted) context.progress.log(`the next rows need a cluster with ${featuresText(launch.security)}`);
     try {
       while (pending().length > 0 && !signal.aborted)
         await withSubject(small, launch, context, async (subject) => {

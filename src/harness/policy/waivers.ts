@@ -364,7 +364,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs:
       "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that the target file lists in `lacks` or that only a later release has.",
     limit:
-      "A wrong response must have the symptom of that bug or deviation, and a row in `lacks` must be refused. With `--against`, the previous build must not pass the row.",
+      "A wrong response or a crash must have the symptom of that bug or deviation, and a row in `lacks` must be refused. With `--against`, the previous build must not pass the row.",
   },
   "unchanged-row": {
     shown: "a row that the previous build does not pass either",
