@@ -454,7 +454,8 @@ export const BUGS: readonly Bug[] = [
   {
     id: "15676",
     summary: "A member panics on a signed JSON Web Token that has no user name or no revision.",
-    fixedIn: ["3.4.25", "3.5.8", "3.6.0-rc.0"],
+    // The fix in 3.4.25 panics too: it warns through a zap logger, which 3.4 does not have by default.
+    fixedIn: ["3.5.8", "3.6.0-rc.0"],
     symptoms: [],
     plans: [],
   },

@@ -18,7 +18,7 @@ test("only the affected releases of Go etcd are excused, whatever version anothe
   const versions = [undefined, "3.4.24", "3.4.45", "3.5.7", "3.5.31", "3.5.32", "3.6.12", "3.6.13", "3.7.0"];
   const excused = (id: string, difference: Difference) =>
     versions.filter((one) => wrong(id, difference, one).exemption);
-  assert.deepEqual(excused("token.no-user", PANIC), ["3.4.24", "3.5.7"]);
+  assert.deepEqual(excused("token.no-user", PANIC), ["3.4.24", "3.4.45", "3.5.7"]);
   assert.deepEqual(excused("tls.split-revoked", ADMITTED), ["3.4.45", "3.5.31", "3.6.12"]);
   assert.deepEqual(excused("tls.revoked", ADMITTED), []);
   assert.deepEqual(excused("tls.split-revoked", { ...ADMITTED, method: "GET /version" }), []);

@@ -24,11 +24,14 @@ const REFUSALS: readonly EtcdError[] = [INVALID, NO_USER, DENIED, etcdError("rev
 const HOUR_SECONDS = 3600;
 const SHORT_LIFE_SECONDS = 2;
 
+/** Go etcd panics as it reads a missing claim, or from 3.4.25 on as it logs that. */
+const CLAIM_PANICS: readonly string[] = ["interface conversion", "nil pointer dereference in zap.(*Logger)"];
+
 const JWT: RowTraits = { security: ["jwt"], logsIn: true };
 const MISSING_CLAIM: RowTraits = {
   ...JWT,
   bug: "15676",
-  symptom: (one) => one.kind === "exit" && one.reason.includes("interface conversion"),
+  symptom: (one) => one.kind === "exit" && CLAIM_PANICS.some((text) => one.reason.includes(text)),
 };
 
 /** Encodes a token (RFC 7519). A library would refuse to make some of these. */
