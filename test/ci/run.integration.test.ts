@@ -137,6 +137,23 @@ test("nightly cases run with --nightly, which selects only their files, and if n
   assert.deepEqual(passed("test"), ["9,more", "wide", "passes"]);
 });
 
+test("a fourth file starts beside three that leave the cores idle", () => {
+  const twoIdleCores = `import os from "node:os";
+    import { syncBuiltinESMExports } from "node:module";
+    os.availableParallelism = () => 2;
+    os.cpus = () => Array(2).fill({ times: { idle: performance.now() } });
+    syncBuiltinESMExports();`;
+  const meetsTheOthers = `import fs from "node:fs";
+    import { setTimeout } from "node:timers/promises";
+    test("meets", { timeout: 120_000 }, async ({ signal }) => {
+      fs.appendFileSync("started", "x");
+      while (fs.statSync("started").size < 4) await setTimeout(20, null, { signal });
+    });`;
+  const files = Object.fromEntries(["a", "b", "c", "d"].map((name) => [`${name}.e2e`, meetsTheOthers]));
+  const env = { NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(twoIdleCores)}` };
+  assert.equal(run(files, ["e2e"], env).totals, "4 passed, 0 failed, 0 skipped");
+});
+
 test("a unit test may run ps only where there is no /proc, and no other program even there", {
   skip: process.platform !== "linux" && "needs Linux",
 }, () => {
