@@ -84,7 +84,7 @@ ${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
   const sides = scope.loop === "open" && samples.overview?.sides !== undefined ? ` ${SIDES_LEGEND}.` : "";
-  return html`${figures}<p class="soft after">${scopeText(scope)}${sides}${dash}${mark}${doubt}</p>`;
+  return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${sides}${dash}${mark}${doubt}</p>`;
 }
 
 /** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
@@ -115,6 +115,14 @@ function scopeText({ loop, pooled, isMerged }: Scope): string {
   const names =
     phases.length > 3 ? `${phases.length} phases` : `phase${phases.length > 1 ? "s" : ""} ${phases.join(", ")}`;
   return `Measured over ${names} (${loop} loop, ${formatDuration(durationNs)}). Latencies are of successful requests.${merged}`;
+}
+
+/** Explains the rows that are not single requests. */
+function timingText({ overview }: Samples): string {
+  if (overview?.loop !== "open") return "";
+  const list = " A list takes the sum of its pages' latencies.";
+  const handover = " A handover lasts from a lock's release until a waiting client has it.";
+  return `${overview.lists === undefined ? "" : list}${overview.handovers === undefined ? "" : handover}`;
 }
 
 function tile(label: string, value: string, note: string): Html {
