@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { instanceNames } from "../harness/apps/model/app.ts";
+import type { LaunchedCluster } from "../harness/cluster/cluster.ts";
 import { COMPACT } from "../harness/faults/kinds/compact.ts";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import { loggedText } from "../harness/model/exit-texts.ts";
@@ -45,6 +46,8 @@ export type FaultRequest = Readonly<Record<string, unknown>>;
 export interface LaunchOptions extends ClusterSettings, OutputOptions, PluginOptions {
   /** More flags for every member, without their dashes: `{ "snapshot-count": 100 }`. */
   readonly flags?: PlanFlags | undefined;
+  /** Serves the clients over TLS, and with "mutual" requires their certificate. Default: false. */
+  readonly clientTls?: boolean | "mutual" | undefined;
   /** Sites and their round-trip times, as a plan writes them: `{ sites: ["east", "west"], rtt: "40ms" }`. */
   readonly topology?: Readonly<Record<string, unknown>> | undefined;
   /**
@@ -89,6 +92,10 @@ export interface TestCluster extends AsyncDisposable {
   readonly members: readonly TestMember[];
   /** The client URLs of all current members. */
   readonly endpoints: readonly string[];
+  /** With `clientTls`: the PEM texts to connect with, as `new Etcd({ endpoints, tls })` takes them. */
+  readonly tls?: { readonly ca: string; readonly cert?: string; readonly key?: string };
+  /** The same as paths, for other programs. `stop` removes the files. */
+  readonly tlsFiles?: { readonly cacert: string; readonly cert?: string; readonly key?: string };
   readonly clients: readonly TestClient[];
   /** The Toxiproxy API, for toxics of your own. */
   readonly proxyUrl: string;
@@ -119,6 +126,7 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
   ...OUTPUT_FIELDS,
   ...PLUGIN_FIELDS,
   flags: z.record(z.string(), z.unknown()),
+  clientTls: z.literal([false, true, "mutual"]),
   topology: z.record(z.string(), z.unknown()),
   clients: z.int().min(1).max(MEMBERS_MAX),
   report: z.boolean(),
@@ -131,7 +139,17 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
  */
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);
-  const { target, members, runtime, seed, flags, topology, prepareFor = [], log = () => undefined } = options;
+  const {
+    target,
+    members,
+    runtime,
+    seed,
+    flags,
+    clientTls,
+    topology,
+    prepareFor = [],
+    log = () => undefined,
+  } = options;
   // A plan that names its proxy has one even without faults, and the caller injects those later.
   const proxy = (options.proxy ?? "auto") === "auto" ? "embedded" : options.proxy;
   const { clients = options.report === true ? 1 : 0 } = options;
@@ -139,7 +157,7 @@ export async function launchCluster(options: LaunchOptions = {}): Promise<TestCl
   const registry = await registryOf(options);
   const planWith = (caller: string, faults: readonly FaultRequest[]): Promise<LoadedPlan> =>
     loadPlanText(
-      clusterPlanText({ target, members, runtime, proxy, seed, flags, topology, ...apps }, faults),
+      clusterPlanText({ target, members, runtime, proxy, seed, flags, clientTls, topology, ...apps }, faults),
       caller,
       ".",
       {
@@ -182,6 +200,11 @@ function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
   );
 }
 
+function tlsOf({ keys }: LaunchedCluster): Pick<TestCluster, "tls" | "tlsFiles"> {
+  const tlsFiles = keys?.clientFiles();
+  return keys?.tls === undefined || tlsFiles === undefined ? {} : { tls: { ...keys.tls }, tlsFiles };
+}
+
 function testCluster(
   { session, stop: stopCluster }: HeldCluster,
   plan: (fault: FaultRequest) => Promise<PlannedFault>,
@@ -211,6 +234,7 @@ function testCluster(
       endpoints: apps?.endpointsOf(name) ?? [],
       partition: () => self.inject({ partition: { app: CLIENT, isolate: `n${i + 1}` } }),
     })),
+    ...tlsOf(cluster),
     proxyUrl: cluster.proxyUrl,
     folder,
     async leader() {

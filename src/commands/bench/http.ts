@@ -26,7 +26,7 @@ import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { withSeriesContext } from "../shared/series-context.ts";
-import { targetsOf, targetsOption } from "./options.ts";
+import { CLIENT_TLS, targetsOf, targetsOption } from "./options.ts";
 
 const CONNECTIONS_MAX = 1000;
 const COLUMNS = ["target", "read mode", "reads/s", "p50", "p99", "max", "errors", "CPU/read"];
@@ -35,6 +35,7 @@ const OPTIONS = {
   targets: targetsOption("ts"),
   members: membersOption("cluster size (default: 3)"),
   runtime: RUNTIME,
+  clientTls: CLIENT_TLS,
   connections: option("<n>", "connections in total", countUpTo(CONNECTIONS_MAX, "connections"))
     .default("50")
     .with({ isPinned: true }),

@@ -6,13 +6,20 @@ import { formatTarget } from "../../harness/plan/target.ts";
 import { type AccessOptions, accessOf, targetOf } from "../../harness/run/launch/access.ts";
 import type { LoadedPlan, PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
-import { type Option, option, repeatable } from "../shared/option.ts";
+import { choice, type Option, option, repeatable } from "../shared/option.ts";
 import { timeBetween } from "../shared/options.ts";
 import { type PluginOptions, pluginsOf } from "../shared/plugin-options.ts";
 
 export function budgetOption(help: string): Option<number | undefined> {
   return option("<time>", help, timeBetween(0, 24 * 3_600_000, "must be at most 24h"));
 }
+
+/** A plan's `clientTls`, for the commands that take no plan. */
+export const CLIENT_TLS: Option<"false" | "true" | "mutual" | undefined> = choice(
+  "<mode>",
+  "launch the members with TLS for their clients",
+  ["false", "true", "mutual"],
+);
 
 /** `--target`, which may be repeated or list several targets. Declare it as `targets`. */
 export function targetsOption(ifAbsent: string): Option<readonly string[] | undefined> {
@@ -28,6 +35,7 @@ export function targetsOption(ifAbsent: string): Option<readonly string[] | unde
 interface TargetOptions extends AccessOptions, PluginOptions {
   readonly targets?: readonly string[];
   readonly set?: readonly string[];
+  readonly clientTls?: string;
   readonly runtime?: Runtime;
   readonly proxy?: ProxyChoice;
   readonly seed?: number;
@@ -43,7 +51,8 @@ export async function targetsOf(
   options: TargetOptions,
   load: (overrides: PlanFileOptions) => Promise<LoadedPlan>,
 ): Promise<readonly BenchTarget[]> {
-  const { runtime, proxy, seed, members, workers, set } = options;
+  const { runtime, proxy, seed, members, workers, clientTls } = options;
+  const set = clientTls === undefined ? options.set : [...(options.set ?? []), `clientTls=${clientTls}`];
   const overrides = { ...(await pluginsOf(options)), runtime, proxy, seed, set, scale: { members, workers } };
   const targets = [];
   for (const name of options.targets ?? [null]) {

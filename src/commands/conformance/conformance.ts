@@ -13,7 +13,7 @@ import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
 import { whyTargetMissing } from "../../harness/targets/missing.ts";
-import { targetsOf, targetsOption } from "../bench/options.ts";
+import { CLIENT_TLS, targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { OPEN } from "../shared/open-page.ts";
@@ -37,6 +37,7 @@ const OPTIONS = {
   list: toggle("list the selected rows with their tags, and run nothing"),
   members: membersOption("cluster size (default: 3, or the target's)"),
   runtime: RUNTIME,
+  clientTls: CLIENT_TLS,
   prefix: option("<key>", "the prefix of the run's keys", parsePrefix).default("/faultline/"),
   duration: option(
     "<time>",

@@ -2,6 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../base/shell-word.ts";
 import type { ClusterMember } from "../../harness/cluster/cluster.ts";
+import type { ClientFiles } from "../../harness/cluster/keys.ts";
 import { peerProxy } from "../../harness/cluster/proxies.ts";
 
 /** A description with the shell commands to run, in order. */
@@ -17,6 +18,8 @@ interface HintOptions {
   /** Whether the members connect to each other. Default: true. */
   readonly hasPeers?: boolean | undefined;
   readonly proxyUrl: string;
+  /** Absent if the members have no TLS. */
+  readonly tls?: ClientFiles | undefined;
   /** Whether Go's etcdctl is on the PATH. */
   readonly etcdctl: boolean;
 }
@@ -24,8 +27,15 @@ interface HintOptions {
 const ETCDCTL_TS: string = fileURLToPath(new URL("../../etcdctl/main.js", import.meta.url));
 
 /** Returns commands that work when pasted into a shell on this machine, from any directory. */
-export function hints({ members, subject, proxyUrl, etcdctl, hasPeers = true }: HintOptions): readonly Hint[] {
-  const endpoints = members.map(({ clientEndpoint }) => new URL(clientEndpoint).host).join(",");
+export function hints({ members, subject, proxyUrl, tls, etcdctl, hasPeers = true }: HintOptions): readonly Hint[] {
+  const endpoints = members.map(({ clientEndpoint }) => clientEndpoint.replace("http://", "")).join(",");
+  const variables = Object.entries(tls ?? {}).map(([flag, path]) => ({
+    flag,
+    path,
+    name: `ETCDCTL_${flag.toUpperCase()}`,
+  }));
+  const exports = variables.map(({ name, path }) => `export ${name}=${shellWord(path)}`);
+  const curl = ["curl", ...variables.map(({ flag, name }) => `--${flag} "$${name}"`)].join(" ");
   const url = members.find(({ name }) => name === subject)?.clientEndpoint;
   const others = members.map(({ name }) => name).filter((name) => name !== subject);
   const client = (program: string, key: string): Hint["commands"] => [
@@ -33,11 +43,14 @@ export function hints({ members, subject, proxyUrl, etcdctl, hasPeers = true }: 
     `${program} --endpoints ${endpoints} get ${key}`,
   ];
   return [
+    ...(tls === undefined
+      ? []
+      : [{ about: "name the TLS files, which exist until the cluster stops", commands: exports }]),
     { about: "write and read", commands: client(`node ${shellWord(ETCDCTL_TS)}`, "greeting") },
     ...(etcdctl ? [{ about: "the same with Go's etcdctl", commands: client("etcdctl", "greeting-from-go") }] : []),
     {
       about: `check ${subject}'s health with a linearizable and a serializable read`,
-      commands: [`curl '${url}/health'`, `curl '${url}/health?serializable=true'`],
+      commands: [`${curl} '${url}/health'`, `${curl} '${url}/health?serializable=true'`],
     },
     ...(others.length === 0 || !hasPeers ? [] : partition(subject, others, proxyUrl)),
   ];

@@ -19,6 +19,7 @@ export function overview(cluster: LaunchedCluster, folder: string, leader: strin
     subject,
     hasPeers: cluster.builds.initial.role?.hasPeers,
     proxyUrl,
+    tls: cluster.keys?.clientFiles(),
     etcdctl,
   }).flatMap(({ about, commands }) => [`  # ${about}`, ...commands.map((command) => `  ${command}`)]);
   return [
@@ -41,5 +42,6 @@ export function overviewJson(cluster: LaunchedCluster, folder: string, leader: s
     pid,
   }));
   const endpoints = members.map(({ endpoint }) => endpoint);
-  return JSON.stringify({ endpoints, members, leader, proxyUrl: cluster.proxyUrl, folder, pid: process.pid });
+  const tls = cluster.keys?.clientFiles();
+  return JSON.stringify({ endpoints, tls, members, leader, proxyUrl: cluster.proxyUrl, folder, pid: process.pid });
 }

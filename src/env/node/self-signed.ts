@@ -1,7 +1,4 @@
-/**
- * Generates the key and self-signed certificate for --auto-tls and --peer-auto-tls, and for
- * the endpoints of a plan's applications.
- */
+/** Generates the key and self-signed certificate for --auto-tls and --peer-auto-tls. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { nodeClock } from "./clock.ts";

@@ -19,13 +19,13 @@ export const KEY_FILES = {
   jwtPublicKey: "jwt-public.pem",
 } as const;
 
-const LOOPBACK_HOSTS: readonly string[] = ["127.0.0.1", "::1", "localhost"];
+export const LOOPBACK_HOSTS: readonly string[] = ["127.0.0.1", "::1", "localhost"];
 
 /** The only serial number on a cluster's revocation list. */
 export const REVOKED_SERIAL: Uint8Array = Buffer.from("revoked");
 
 /** The files that a client needs, under the names of etcdctl's and curl's flags. Only mutual TLS has all three. */
-interface ClientFiles {
+export interface ClientFiles {
   readonly cacert: string;
   readonly cert?: string;
   readonly key?: string;

@@ -37,4 +37,4 @@ export function peerProxy(from: string, to: string): string {
   return `peer-${from}-${to}`;
 }
 
-export const localUrl = (port: number): string => `http://127.0.0.1:${port}`;
+export const localUrl = (port: number, scheme: "http" | "https" = "http"): string => `${scheme}://127.0.0.1:${port}`;

@@ -39,3 +39,9 @@ export function settingOf(feature: SecurityFeature): string {
 export function clientSchemeOf(features: readonly SecurityFeature[] = []): "http" | "https" {
   return features.includes("tls") ? "https" : "http";
 }
+
+/** What a report says of a cluster that was launched with the plan's features. */
+export function securityLabels({ clientTls = false, clients }: Pick<Plan, "clientTls" | "clients">): string[] {
+  const labels = clientTls === false ? [] : [clientTls === "mutual" ? "mutual TLS" : "TLS"];
+  return clients.tokens === "jwt" ? [...labels, "JWT"] : labels;
+}

@@ -44,7 +44,10 @@ const appFields = z.strictObject({
     .default("always")
     .describe("Whether an instance that exits without a fault is started again, after one second."),
   stopSignal,
-  tls: z.boolean().default(false).describe("Serves the instances' endpoints over TLS, with the CA bundle `{cacert}`."),
+  tls: z
+    .boolean()
+    .default(false)
+    .describe("Serves the instances' endpoints over TLS, with the CA bundle `{cacert}`. `clientTls` implies it."),
   files: z
     .array(argument.min(1).refine((path) => !isAbsolute(path), "must be relative to `dir`"))
     .max(FILES_MAX)

@@ -1,6 +1,7 @@
 /** Adds a plan's applications to its runtime. They run on this host, whatever runs the members. */
 import { EMBEDDED_TOXIPROXY } from "../../faults/network/proxy-program.ts";
 import { memberNames, type Plan } from "../../model/plan.ts";
+import { clientSchemeOf } from "../../model/security.ts";
 import type { Runtime, RuntimeOptions } from "../../run/launch/model.ts";
 import { ProcessHost } from "../../runtimes/process/launch.ts";
 import type { CreateHost } from "../runtimes/app-cluster.ts";
@@ -16,9 +17,9 @@ export async function withApps(runtime: Runtime, plan: Plan, options: RuntimeOpt
     if (image === undefined) found.push([app, (launch, network) => new ProcessHost(launch, network)]);
     else found.push([app, await (await import("../../run/launch/containers.ts")).findAppContainers(image, options)]);
   }
-  const { members, spares = 0, logins, signal, keep: keepData } = options;
+  const { members, spares = 0, logins, security, signal, keep: keepData } = options;
   const { label, identity, builds } = runtime;
-  const shared = { members, logins, signal, keepData, proxy: EMBEDDED_TOXIPROXY };
+  const shared = { members, logins, security, signal, keepData, proxy: EMBEDDED_TOXIPROXY };
   const target = { ...builds.initial, label, identity, command: [] };
   return {
     ...runtime,
@@ -27,9 +28,10 @@ export async function withApps(runtime: Runtime, plan: Plan, options: RuntimeOpt
       let launched: Awaited<ReturnType<Runtime["launch"]>> | undefined;
       try {
         launched = await runtime.launch(runDir, seed, {
-          advertised: await apps.advertise(memberNames(members + spares)),
+          advertised: await apps.advertise(memberNames(members + spares), clientSchemeOf(security)),
         });
-        await apps.open(launched.cluster, found, { ...shared, target, runDir, seed }, onBroken);
+        const clusterKeys = launched.cluster.keys;
+        await apps.open(launched.cluster, found, { ...shared, clusterKeys, target, runDir, seed }, onBroken);
         return { ...launched, apps };
       } catch (error) {
         await apps.close().finally(() => launched?.cluster.stop());

@@ -1,10 +1,11 @@
 /** One application: a role on a host of its own on 127.0.0.1, whose links lead to the members' client proxies. */
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createSecureContext, type SecureContext } from "node:tls";
-import { makeSelfSigned } from "../../../env/node/self-signed.ts";
+import { issue } from "../../../env/node/pki.ts";
+import type { TlsSecrets } from "../../../env/node/streams-tls.ts";
 import { allMemberNames, initialMemberNames, type LaunchedCluster } from "../../cluster/cluster.ts";
 import type { Host } from "../../cluster/host.ts";
+import { LOOPBACK_HOSTS } from "../../cluster/keys.ts";
 import { RoleCluster } from "../../cluster/launched-cluster.ts";
 import { memberDataDir, memberLogFile } from "../../cluster/paths.ts";
 import { localUrl } from "../../cluster/proxies.ts";
@@ -13,11 +14,13 @@ import type { LaunchRole } from "../../cluster/roles/role.ts";
 import { type ProcessExit, readLogEnd } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
 import { remotePortsOf } from "../../host/sockets.ts";
+import { clientSchemeOf } from "../../model/security.ts";
 import type { LaunchOptions, LocalNetwork } from "../../runtimes/process/local-host.ts";
 import type { AppCluster, AppEvent, CommandOptions, GatewayPorts } from "../cluster/applications.ts";
 import { instanceNames } from "../model/app.ts";
 import { Gateway, type Listeners } from "./gateway.ts";
 import { appRole, CA_FILE, commandOf, type FoundApp, type InstanceValues, STORE } from "./role.ts";
+import { PLAIN, reencrypting, type Transport, terminating } from "./transport.ts";
 
 const LOG_MAX_BYTES = 64 * 2 ** 20;
 
@@ -61,11 +64,11 @@ export async function createAppCluster(app: FoundApp, site: AppSite, createHost:
       const { host, port } = clientAddressOf(store, each.name);
       return { ...each, host, clientPort: port };
     });
-    const tls = app.tls ? certify(app, options.runDir) : null;
+    const transport = transportOf(app, options);
     for (const { name, linkPorts } of instances.filter((each) => each.role === role)) {
-      const gateway = new Gateway(tls);
+      const gateway = new Gateway(transport);
       const endpoints = await openEndpoints(app, site, gateway, linkPorts);
-      const commandEndpoints = await openEndpoints(app, site, new Gateway(tls), linkPorts);
+      const commandEndpoints = await openEndpoints(app, site, new Gateway(transport), linkPorts);
       const own = new Map<string, number>();
       for (const key of new Set(app.placeholders)) if (key.startsWith("port.")) own.set(key, await ports.reserve());
       for (const port of own.values()) await ports.release(port);
@@ -89,22 +92,25 @@ async function openEndpoints(
   const endpoints: string[] = [];
   for (const { name } of store.members) {
     const port = await listeners.add((socket) => gateway.serve(socket, name, linkPorts.get(name) as number));
-    endpoints.push(`${tls ? "https" : "http"}://127.0.0.1:${port}`);
+    endpoints.push(localUrl(port, tls || store.tls !== undefined ? "https" : "http"));
   }
   return endpoints;
 }
 
+function transportOf(app: FoundApp, { clusterKeys, runDir }: LaunchOptions): Transport {
+  if (clusterKeys?.tls === undefined) return app.tls ? terminating(certify(app, runDir)) : PLAIN;
+  const { cert, key } = clusterKeys.server;
+  return reencrypting({ cert, key }, clusterKeys.tls);
+}
+
 /** Makes the endpoints' certificate. Each instance gets it in its data directory, which its user and image can read. */
-function certify(app: FoundApp, runDir: string): SecureContext {
-  const folder = memberDataDir(runDir, `${app.name}.tls`);
-  const [certFile, keyFile] = [join(folder, "cert.pem"), join(folder, "key.pem")];
-  makeSelfSigned(certFile, keyFile, { hosts: ["127.0.0.1", "localhost"], years: 1 });
-  const cert = readFileSync(certFile);
+function certify(app: FoundApp, runDir: string): TlsSecrets {
+  const { cert, key } = issue("", { hosts: LOOPBACK_HOSTS });
   for (const dataDir of instanceNames(app).map((name) => memberDataDir(runDir, name))) {
     mkdirSync(dataDir, { recursive: true });
     writeFileSync(join(dataDir, CA_FILE), cert);
   }
-  return createSecureContext({ cert, key: readFileSync(keyFile) });
+  return { cert, key };
 }
 
 /** Adds what reports the instances' starts and output, and decides on their restarts. */
@@ -174,7 +180,8 @@ export class RunningApp extends RoleCluster<Host> implements AppCluster {
 
   linkUrlsOf(instance: string): ReadonlyMap<string, string> {
     const { linkPorts } = this.member(instance).instance;
-    return new Map(this.#site.store.members.map(({ name }) => [name, localUrl(linkPorts.get(name) as number)]));
+    const scheme = clientSchemeOf(this.#site.options.security);
+    return new Map(this.#site.store.members.map(({ name }) => [name, localUrl(linkPorts.get(name) as number, scheme)]));
   }
 
   gatewayOf(instance: string, member: string): GatewayPorts {

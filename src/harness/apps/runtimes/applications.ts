@@ -15,6 +15,7 @@ import { instanceNames } from "../model/app.ts";
 import { type CreateHost, clientAddressOf, createAppCluster, type RunningApp } from "./app-cluster.ts";
 import { Listeners, relay } from "./gateway.ts";
 import type { FoundApp } from "./role.ts";
+import { dial } from "./transport.ts";
 
 export class AppDeployment implements Applications {
   holderOf: (app: string) => string | null = () => null;
@@ -30,10 +31,10 @@ export class AppDeployment implements Applications {
   readonly #strays = { opened: 0, closed: 0 };
 
   /** Call before the members start. Resolves with the client URL that each is to advertise. */
-  async advertise(members: readonly string[]): Promise<ReadonlyMap<string, string>> {
+  async advertise(members: readonly string[], scheme: "http" | "https"): Promise<ReadonlyMap<string, string>> {
     const urls = new Map<string, string>();
     for (const name of members)
-      urls.set(name, localUrl(await this.#listeners.add((socket) => void this.#route(socket, name))));
+      urls.set(name, localUrl(await this.#listeners.add((socket) => void this.#route(socket, name)), scheme));
     return urls;
   }
 
@@ -146,7 +147,7 @@ export class AppDeployment implements Applications {
     this.#strays.opened++;
     socket.once("close", () => this.#strays.closed++);
     if (this.#store === null) socket.destroy();
-    else relay(socket, socket, clientAddressOf(this.#store, member));
+    else relay(socket, socket, dial(clientAddressOf(this.#store, member)));
   }
 
   /** The instance that has this file open. Finding its daemons takes a search of all processes, so that comes last. */

@@ -3,17 +3,15 @@
  * and writes whatever its transport. Behind it are the link's proxy, the member's client proxy, and the member.
  */
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
-import { type SecureContext, TLSSocket } from "node:tls";
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { GatewayPorts, InstanceTraffic } from "../cluster/applications.ts";
 import type { TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
 import { Tap } from "./tap/tap.ts";
+import type { Transport } from "./transport.ts";
 
 const HOST = "127.0.0.1";
 const CONNECTIONS_MAX = 4096;
 const LEASES_MAX = 1000;
-/** The first byte of a TLS connection. */
-const TLS_HANDSHAKE = 0x16;
 
 /** Owns listeners on 127.0.0.1, and the connections that they accept. */
 export class Listeners {
@@ -39,9 +37,8 @@ export class Listeners {
   }
 }
 
-/** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and a new connection to `target`. */
-export function relay(raw: Socket, client: Socket, target: { host: string; port: number }, tap?: Tap): void {
-  const server = connect({ ...target, allowHalfOpen: true, noDelay: true });
+/** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and `server`. */
+export function relay(raw: Socket, client: Socket, server: Socket, tap?: Tap): void {
   client.on("data", (bytes: Buffer) => tap?.read("request", bytes)).pipe(server);
   server.on("data", (bytes: Buffer) => {
     // The tap's listener may reset the connection, to keep this response from the client.
@@ -66,14 +63,14 @@ export class Gateway implements InstanceTraffic {
   watches = 0;
   listener: TrafficListener = () => undefined;
   readonly leases: Set<bigint> = new Set();
-  readonly #tls: SecureContext | null;
+  readonly #transport: Transport;
   /** The open connections, each with the member that it leads to. */
   readonly #sockets = new Map<Socket, string>();
   /** The faults that wait for a response to lose. */
   readonly #waiting = new Set<(isLost: boolean) => void>();
 
-  constructor(tls: SecureContext | null) {
-    this.#tls = tls;
+  constructor(transport: Transport) {
+    this.#transport = transport;
   }
 
   get open(): number {
@@ -97,19 +94,7 @@ export class Gateway implements InstanceTraffic {
       this.#sockets.delete(raw);
       tap.close();
     });
-    const secureContext = this.#tls;
-    if (secureContext === null) {
-      relay(raw, raw, { host: HOST, port }, tap);
-      return;
-    }
-    // The advertised URLs are http, and a client that has discovered them may or may not keep to TLS.
-    raw.once("readable", () => {
-      const first = raw.read() as Buffer | null;
-      if (first === null) return void raw.destroy();
-      raw.unshift(first);
-      const options = { isServer: true, secureContext, ALPNProtocols: ["h2", "http/1.1"] };
-      relay(raw, first[0] === TLS_HANDSHAKE ? new TLSSocket(raw, options) : raw, { host: HOST, port }, tap);
-    });
+    this.#transport(raw, { host: HOST, port }, (client, server) => relay(raw, client, server, tap));
   }
 
   reset(): void {

@@ -15,7 +15,7 @@ import { type ResolveContext, TargetError } from "../../targets/target.ts";
 import { type App, commandsOf } from "../model/app.ts";
 
 const PREPARE_TIMEOUT_MS = 120_000;
-const PLACEHOLDERS = "endpoints endpoint hosts name index data dir user password cacert".split(" ");
+const PLACEHOLDERS = "endpoints endpoint hosts name index data dir user password cacert tls.cert tls.key".split(" ");
 /** The name of `{cacert}` in the data directory. */
 export const CA_FILE = "faultline-ca.pem";
 /** The name of the role that stands for the members. No application can have it. */
@@ -102,8 +102,14 @@ function sparingVariables(text: string): string {
 }
 
 /** Braces are common in scripts, so only what looks like a misspelt placeholder is refused. */
-function whyNoValue(placeholder: string, { tls }: App, { clients: { users = 0 } }: Plan): string | null {
-  if (placeholder === "cacert" && !tls) return "has no value: set `tls: true`";
+function whyNoValue(
+  placeholder: string,
+  { tls }: App,
+  { clientTls = false, clients: { users = 0 } }: Plan,
+): string | null {
+  if (placeholder === "cacert" && !tls && clientTls === false) return "has no value: set `tls: true`";
+  if (["tls.cert", "tls.key"].includes(placeholder) && clientTls !== "mutual")
+    return "has no value: set `clientTls: mutual`";
   if (["user", "password"].includes(placeholder) && users === 0) return "has no value: set `clients.users`";
   if (PLACEHOLDERS.includes(placeholder)) return null;
   const meant =
@@ -151,11 +157,12 @@ export function appRole(app: FoundApp, valuesOf: (instance: string) => InstanceV
 export function commandOf(
   app: FoundApp,
   template: readonly string[],
-  { instance, dataDir, options }: RoleMember,
+  { instance, dataDir, keyFolder, options }: RoleMember,
   { endpoints, ports }: InstanceValues,
 ): Command {
   const login = options.logins && { user: clientUser(0), password: PASSWORD };
-  const cacert = app.tls ? `${dataDir}/${CA_FILE}` : undefined;
+  const ownCa = app.tls ? `${dataDir}/${CA_FILE}` : undefined;
+  const { cacert = ownCa, cert, key } = options.clusterKeys?.clientFiles(keyFolder) ?? {};
   const all = {
     endpoints: endpoints.join(","),
     endpoint: endpoints[(instance.index - 1) % endpoints.length],
@@ -165,14 +172,16 @@ export function commandOf(
     data: dataDir,
     dir: app.dir,
     ...(cacert !== undefined && { cacert }),
+    // Scripts often have the text {key}, so these two have longer names.
+    ...(cert !== undefined && { "tls.cert": cert, "tls.key": key }),
     ...login,
   };
-  const values = new Map([...Object.entries(all), ...ports].map(([key, value]) => [key, String(value)]));
+  const values = new Map([...Object.entries(all), ...ports].map(([name, value]) => [name, String(value)]));
   const [program = "", ...args] = template.map((each) => expand(sparingVariables(each), values));
-  const flags = { endpoints: all.endpoints, cacert, user: login && `${login.user}:${login.password}` };
+  const flags = { endpoints: all.endpoints, cacert, cert, key, user: login && `${login.user}:${login.password}` };
   // etcdctl refuses a flag that is also set in the environment.
   const forEtcdctl = Object.entries(flags).flatMap(([flag, value]) =>
-    value === undefined || args.some((each) => each.includes(`--${flag}`))
+    value === undefined || args.some((each) => new RegExp(`--${flag}(?![a-z-])`).test(each))
       ? []
       : [[`ETCDCTL_${flag.toUpperCase()}`, value]],
   );
@@ -184,7 +193,7 @@ export function commandOf(
     ...Object.fromEntries([
       ...forEtcdctl,
       ...app.passed,
-      ...Object.entries(app.env).map(([key, value]) => [key, expand(sparingVariables(value), values)]),
+      ...Object.entries(app.env).map(([name, value]) => [name, expand(sparingVariables(value), values)]),
     ]),
   };
   return { argv: [app.programOf(program), ...args], environment, image: app.image };

@@ -51,7 +51,7 @@ const CLUSTER_KEYS = ["runtime", "proxy", "resources", "flags", "env", "peerTls"
 /** The plan's cluster, keys and connections, with the rate and the writes of its longest measured open-loop phase. */
 export function workloadOf(plan: Plan, registry: Registry): Workload {
   const written = readPlanText(planText(plan, registry), plan.name).value as WrittenPlan;
-  const { connectionsPerMember, deadlineMs, users, workers } = plan.clients;
+  const { connectionsPerMember, deadlineMs, users, tokens, workers } = plan.clients;
   const [load] = plan.phases.toSorted((a, b) => b.durationMs - a.durationMs).flatMap(loadOf);
   const keys = resolvedKeys({ ...plan.keys, preload: plan.keys.preload ?? "auto" }, plan);
   return {
@@ -60,7 +60,7 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
     settings: {
       ...Object.fromEntries(CLUSTER_KEYS.map((key) => [key, written[key]])),
       keys,
-      clients: { connectionsPerMember, deadline: `${deadlineMs}ms`, users, workers },
+      clients: { connectionsPerMember, deadline: `${deadlineMs}ms`, users, tokens, workers },
     },
     topology: plan.topology,
     deadlineMs,

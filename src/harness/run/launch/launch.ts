@@ -16,6 +16,7 @@ import { logTail } from "../../host/managed-process.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
+import { securityLabels } from "../../model/security.ts";
 import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
 import type { Journal } from "../journal.ts";
@@ -86,7 +87,7 @@ export async function launchMembers(
   const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
-  const description = `${runtime.label}, ${cluster.members.length} members, ${runsAs}`;
+  const description = [runtime.label, `${cluster.members.length} members`, runsAs, ...securityLabels(plan)].join(", ");
   return {
     cluster,
     apps,
