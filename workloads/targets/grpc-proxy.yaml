@@ -17,14 +17,14 @@ roles:
       - --listen-peer-urls=http://{peer}
       - --initial-advertise-peer-urls={peerUrl}
       - --initial-cluster={peers}
+    argumentsFor:
+      jwt: ["--auth-token=jwt,sign-method=RS256,priv-key={jwt.key},pub-key={jwt.publicKey},ttl=8760h"]
     peerDialing: socks5
     ready: leader
   - name: proxy
     command:
-      - etcd@{version}
-      - grpc-proxy
-      - start
-      - --endpoints={link.etcd}
-      - --listen-addr={client}
-      - --advertise-client-url={client}
-      - --data-dir={data}
+      ["etcd@{version}", grpc-proxy, start, "--endpoints={link.etcd}", "--listen-addr={client}",
+       "--advertise-client-url={client}", "--data-dir={data}"]
+    argumentsFor:
+      tls: ["--cert-file={tls.cert}", "--key-file={tls.key}"]
+      mutualTls: ["--trusted-ca-file={tls.clientCa}"]

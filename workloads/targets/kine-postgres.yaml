@@ -23,3 +23,6 @@ roles:
       - --listen-address={client}
       - --metrics-bind-address={metrics}
       - --endpoint=postgres://kine@{link.database}/kine?sslmode=disable
+    argumentsFor:
+      tls: ["--server-cert-file={tls.cert}", "--server-key-file={tls.key}", --metrics-ignore-tls-config]
+      mutualTls: ["--trusted-ca-file={tls.clientCa}"]

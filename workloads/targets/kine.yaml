@@ -14,3 +14,6 @@ roles:
       - --metrics-bind-address={metrics}
       # The parameters are kine's defaults, which it drops when it is given a path.
       - --endpoint=sqlite://{data}/state.db?_journal_mode=WAL&_busy_timeout=30000&_synchronous=NORMAL&_txlock=immediate&_stmt_cache_size=20&cache=shared
+    argumentsFor:
+      tls: ["--server-cert-file={tls.cert}", "--server-key-file={tls.key}", --metrics-ignore-tls-config]
+      mutualTls: ["--trusted-ca-file={tls.clientCa}"]

@@ -4,7 +4,9 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { caveatOf } from "../../harness/model/caveats.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf, isOfLogs } from "../../harness/model/outcome.ts";
+import type { Plan } from "../../harness/model/plan.ts";
 import { hasProxies } from "../../harness/model/proxies.ts";
+import { tlsLabel } from "../../harness/model/security.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument } from "../../harness/report/document/result.ts";
@@ -75,7 +77,8 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
     const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
     const hasPeerProxies = targets.some(({ plan }) => hasProxies(plan));
-    return httpResult(result, { command, connections, valueBytes, hasPeerProxies });
+    const clientTls = targets[0]?.plan.clientTls;
+    return httpResult(result, { command, connections, valueBytes, hasPeerProxies, clientTls });
   });
 }
 
@@ -98,12 +101,14 @@ export function httpResult(
     readonly connections: number;
     readonly valueBytes: number;
     readonly hasPeerProxies: boolean;
+    readonly clientTls?: Plan["clientTls"];
   },
 ): ResultDocument {
   const { command } = request;
   const { outcome, measurements } = result;
   const rates = outcome.notes.map(({ summary }) => summary).join("; ");
-  const headline = headlineOf(outcome, `Reads through the JSON gateway of ${rates}`, "shown");
+  const over = request.clientTls ? ` over ${tlsLabel(request.clientTls)}` : "";
+  const headline = headlineOf(outcome, `Reads${over} through the JSON gateway of ${rates}`, "shown");
   const legend = measurements.some(({ generatorWasLimit }) => generatorWasLimit)
     ? "≥: limited by the load generator"
     : null;

@@ -42,6 +42,10 @@ export function clientSchemeOf(features: readonly SecurityFeature[] = []): "http
 
 /** What a report says of a cluster that was launched with the plan's features. */
 export function securityLabels({ clientTls = false, clients }: Pick<Plan, "clientTls" | "clients">): string[] {
-  const labels = clientTls === false ? [] : [clientTls === "mutual" ? "mutual TLS" : "TLS"];
+  const labels = clientTls === false ? [] : [tlsLabel(clientTls)];
   return clients.tokens === "jwt" ? [...labels, "JWT"] : labels;
+}
+
+export function tlsLabel(clientTls: true | "mutual"): string {
+  return clientTls === "mutual" ? "mutual TLS" : "TLS";
 }

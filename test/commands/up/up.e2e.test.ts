@@ -1,9 +1,9 @@
 /** Tests `faultline up`: its example commands, member restarts, signals and cleanup. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import { shellWord } from "../../../src/base/shell-word.ts";
@@ -363,4 +363,17 @@ test("the partition example covers both directions to every peer, and the health
   const proxies = "http://127.0.0.1:20000/proxies/{peer-n2-n1,peer-n1-n2,peer-n2-n3,peer-n3-n2}";
   assert.deepEqual(cut?.commands, [`curl '${proxies}' -d '{"enabled":false}'`]);
   assert.deepEqual(heal?.commands, [`curl '${proxies}' -d '{"enabled":true}'`]);
+});
+
+test("with mutual TLS, the examples connect, and the keys are removed even after kill -9", async (t) => {
+  if (!isInstalled("curl")) return t.skip(NO_CURL);
+  const up = new Up(["--members", "1", "--set", "clientTls=mutual"]);
+  const examples = [...parseExamples(await up.overview()).values()];
+  const { code, stdout } = await paste([...examples.flat(), "echo", 'echo "$ETCDCTL_KEY"'].join(" && "));
+  assert.equal(code, 0, stdout);
+  assert.match(stdout, /^OK\ngreeting\nhello\n.*"health":"true"/s);
+  const keys = dirname(stdout.trimEnd().split("\n").at(-1) as string);
+  assert.equal(statSync(keys).mode & 0o777, 0o700);
+  await up.signal("SIGKILL");
+  await eventually(() => !existsSync(keys), "the watchdog removes the keys");
 });

@@ -46,12 +46,13 @@ faults:
 phases:
   - { name: steady, open: { arrivals: poisson, ratePerSecond: 100 }, duration: 10s, via: any,
       mix: { get-linearizable: 75, put: 25, range: 0 } }
-clients: { watchAgainEvery: 1000ms, workers: 1, deadline: 2s }
+clients: { watchAgainEvery: 1000ms, workers: 1, tokens: simple, deadline: 2s }
 name: renamed
 description: Now with a description.
 target: etcd
 members: 3
 peerTls: false
+clientTls: false
 env: {}
 keys: { count: 64 }
 seed: 7
@@ -72,6 +73,8 @@ test("every edit of the load, the cluster or the faults counts, and its key is n
     ["keys", `${PLAN}keys: { valueBytes: 4096 }`],
     ["flags", `${PLAN}flags: { snapshot-count: 100 }`],
     ["peerTls", `${PLAN}peerTls: true`],
+    ["clientTls", `${PLAN}clientTls: mutual`],
+    ["clients", PLAN.replace("rewatchEvery: 1s", "rewatchEvery: 1s, tokens: jwt")],
     ["locks", `${PLAN}locks: { clients: 2 }`],
   ] as const) {
     assert.deepEqual(changedKeys(of(PLAN), of(edited)), [key]);

@@ -2,18 +2,20 @@
  * An application for tests, which prints what happens to its lease, its watch and its writes. With the argument
  * `discover` it uses the members' advertised URLs. Creating the file `{data}/write` makes it send one put.
  */
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { EtcdClient } from "../../../../src/client/node.ts";
+import { readClientFiles } from "../../../../src/env/node/pem.ts";
 
 const { ETCD_ENDPOINTS = "", ETCDCTL_CACERT, ETCDCTL_USER, FAULTLINE_INSTANCE = "", DATA } = process.env;
 const [username = "", password = ""] = ETCDCTL_USER?.split(":") ?? [];
 const user = ETCDCTL_USER === undefined ? {} : { user: { username, password } };
-const tls = ETCDCTL_CACERT === undefined ? {} : { tls: { ca: readFileSync(ETCDCTL_CACERT, "utf8") } };
+const { ETCDCTL_CERT = "", ETCDCTL_KEY = "" } = process.env;
+const tls = ETCDCTL_CACERT === undefined ? {} : { tls: readClientFiles(ETCDCTL_CACERT, ETCDCTL_CERT, ETCDCTL_KEY) };
 let client = new EtcdClient({ endpoints: ETCD_ENDPOINTS.split(","), ...user, ...tls });
 if (process.argv.includes("discover")) {
   const { members } = await client.cluster.memberList();
   client.close();
-  client = new EtcdClient({ endpoints: members.flatMap(({ clientUrls }) => clientUrls), ...user });
+  client = new EtcdClient({ endpoints: members.flatMap(({ clientUrls }) => clientUrls), ...user, ...tls });
 }
 
 const { id } = await client.lease.grant({ ttl: 600 });

@@ -6,47 +6,53 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Prng } from "../../../../src/base/prng.ts";
 import { clientOf } from "../../../../src/harness/cluster/client.ts";
+import { nightlyCases } from "../../../support/nightly.ts";
 import { eventually } from "../../cluster/support.ts";
 import { withApps } from "./support.ts";
 
 const APP = [process.execPath, fileURLToPath(new URL("./app.js", import.meta.url))];
 const env = { DATA: "{data}" };
 
-test("application faults hit only their instance, through TLS and authentication", async (t) => {
-  const apps = [{ name: "a", count: 2, command: APP, env, tls: true }];
-  await withApps(t, { apps, clients: { users: 1 } }, async ({ cluster, events, output, printed, write, fault }) => {
-    const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
-    const store = clientOf(endpoints, { prng: new Prng(1), user: cluster.logins?.operator });
-    t.after(() => store.close());
-    await Promise.all([printed("a-n1", "watching"), printed("a-n2", "watching")]);
-    const first = { app: "a", member: "n1" };
+for (const clientTls of [false, ...nightlyCases("mutual")])
+  test(`application faults hit only their instance, through TLS and authentication (clientTls: ${clientTls})`, async (t) => {
+    const apps = [{ name: "a", count: 2, command: APP, env, tls: true }];
+    await withApps(
+      t,
+      { apps, clientTls, clients: { users: 1 } },
+      async ({ cluster, events, output, printed, write, fault }) => {
+        const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
+        const store = clientOf(endpoints, { prng: new Prng(1), user: cluster.logins?.operator, tls: cluster.tls });
+        t.after(() => store.close());
+        await Promise.all([printed("a-n1", "watching"), printed("a-n2", "watching")]);
+        const first = { app: "a", member: "n1" };
 
-    assert.equal(await fault({ "lose-response": first }), "a-n1 made no write that changed the store");
-    const loseOne = async (): Promise<void> => {
-      write("a-n2");
-      await printed("a-n2", "wrote");
-      write("a-n1");
-      await printed("a-n1", "write failed");
-    };
-    assert.equal(await fault({ "lose-response": first }, loseOne), null);
-    assert.equal((await store.kv.range({ key: "a-n1" })).kvs[0]?.version, 1);
-    await printed("a-n1", "watching", 2);
+        assert.equal(await fault({ "lose-response": first }), "a-n1 made no write that changed the store");
+        const loseOne = async (): Promise<void> => {
+          write("a-n2");
+          await printed("a-n2", "wrote");
+          write("a-n1");
+          await printed("a-n1", "write failed");
+        };
+        assert.equal(await fault({ "lose-response": first }, loseOne), null);
+        assert.equal((await store.kv.range({ key: "a-n1" })).kvs[0]?.version, 1);
+        await printed("a-n1", "watching", 2);
 
-    assert.equal(await fault({ "reset-connections": first }), null);
-    await printed("a-n1", "watching", 3);
+        assert.equal(await fault({ "reset-connections": first }), null);
+        await printed("a-n1", "watching", 3);
 
-    assert.equal(await fault({ "revoke-lease": first }), null);
-    const left = (await store.lease.list()).leases.map(({ id }) => `lease ${id}`);
-    assert.deepEqual(left, [output("a-n2").split("\n")[0]]);
-    const revoked = events.filter(({ kind }) => kind === "lease-revoked");
-    const id = BigInt(/^lease (\d+)/.exec(output("a-n1"))?.[1] ?? "").toString(16);
-    assert.deepEqual(revoked, [{ app: "a", instance: "a-n1", kind: "lease-revoked", lease: id, ttlMs: 600_000 }]);
+        assert.equal(await fault({ "revoke-lease": first }), null);
+        const left = (await store.lease.list()).leases.map(({ id }) => `lease ${id}`);
+        assert.deepEqual(left, [output("a-n2").split("\n")[0]]);
+        const revoked = events.filter(({ kind }) => kind === "lease-revoked");
+        const id = BigInt(/^lease (\d+)/.exec(output("a-n1"))?.[1] ?? "").toString(16);
+        assert.deepEqual(revoked, [{ app: "a", instance: "a-n1", kind: "lease-revoked", lease: id, ttlMs: 600_000 }]);
 
-    assert.equal(await fault({ "compact-watch": first }), null);
-    await printed("a-n1", "compacted");
-    assert.match(output("a-n2"), /^lease \d+\nwatching\nwrote\n$/);
+        assert.equal(await fault({ "compact-watch": first }), null);
+        await printed("a-n1", "compacted");
+        assert.match(output("a-n2"), /^lease \d+\nwatching\nwrote\n$/);
+      },
+    );
   });
-});
 
 test("a client that discovers the members is still cut off, and a caller of unknown origin is noticed", async (t) => {
   const child = { name: "child", command: ["sh", "-c", '"$@"; exit', "sh", ...APP, "discover"], env };
@@ -114,5 +120,13 @@ test("instances are restarted as the plan says, and their events are in order", 
       { instance: "held-n1", purpose: "verify" },
     );
     assert.deepEqual(verified, { code: 4, signal: null, output: "held-n1 own\n" });
+  });
+});
+
+test("an application that discovers members with mutual TLS is still observed", async (t) => {
+  const apps = [{ name: "a", command: [...APP, "discover"], env }];
+  await withApps(t, { apps, clientTls: "mutual" }, async ({ printed, fault }) => {
+    await printed("a-n1", "watching");
+    assert.equal(await fault({ "revoke-lease": { app: "a", member: "n1" } }), null);
   });
 });

@@ -34,6 +34,13 @@ const UNSUPPORTED: readonly Refused[] = [
   [/Docker volumes cannot lose power/, DOCKER, POWER_LOSS],
   [/a pod's volume cannot lose power/, PODS, POWER_LOSS],
   [/peerTls: run this plan with --runtime process/, DOCKER, "peerTls: true"],
+  [/`clientTls` is not available in pods/, PODS, "clientTls: true"],
+  [
+    /`clientTls` cannot be combined with flags.client-cert-auth/,
+    "clientTls: true",
+    "flags: { client-cert-auth: true }",
+  ],
+  [/kine does not support `clients.tokens: jwt`: .* no `argumentsFor.jwt`/, "target: kine", "clients: { tokens: jwt }"],
   [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("packet-loss: { between: members, percent: 2 }")],
   [/Shopify's Toxiproxy cannot/, SHOPIFY, fault("nemesis: { kinds: { kill: 0, packet-loss: 1 } }")],
   [/Shopify's image cannot/, DOCKER, SHOPIFY, fault("disk: { member: n1, is: full }")],
@@ -71,6 +78,16 @@ for (const [kind, reason, ...lines] of IMPOSSIBLE)
 
     for (const index of lines.keys()) assert.equal(whyImpossible(await load(...lines.toSpliced(index, 1))), null);
   });
+
+test("client TLS is refused on plain endpoints, and so is a jump of the clocks that check its certificates", async () => {
+  const on = async (url: string) => whyImpossible(await load(`target: endpoints=${url}`, "clientTls: mutual"));
+  assert.match(`${await on("http://127.0.0.1:1")}`, /`clientTls` cannot change a cluster that is already running/);
+  assert.equal(await on("https://127.0.0.1:1"), null);
+  const jump = fault("clock: { member: n1, jump: 1h }");
+  await assert.rejects(load(jump, "clientTls: true"), /jump: would invalidate the certificates of `clientTls`/);
+  await assert.rejects(load(jump, "clients: { tokens: jwt }"), /jump: would invalidate the tokens/);
+  assert.equal(whyImpossible(await load(fault("clock: { member: n1, rate: 2 }"), "clientTls: true")), null);
+});
 
 test("applications in pods and limits on processes keep a plan from loading", async () => {
   await assert.rejects(load(PODS, "apps: [{ name: a }]"), /^PlanError: p: apps need a cluster/);

@@ -46,6 +46,9 @@ test("each error is one line with its place and its cause", () => {
     [['name: a, command: ["{data}/a", "{client}"]'], "may use {dir} and {version}, but not {data}"],
     [["name: a, command: [a]"], "must tell the program where to listen"],
     [['name: a, command: [a, "{client}", "{peers}"]'], "must listen for them on {peer}"],
+    [[`${db}, argumentsFor: { tls: ["{tls.crt}"] }`], "unknown placeholder {tls.crt}; did you mean tls.cert?"],
+    [[`${db}, argumentsFor: { mutualTls: [] }`], "adds to the arguments for `tls`, which are missing"],
+    [[`${db}, argumentsFor: { tls: [] }`, 'name: a, command: [a, "{client}"]'], "tls: belongs in the last role"],
     [[`${db}, peerDialing: socks5`], "roles.0.peerDialing: requires {peers}"],
     [
       [`${db}, ready: tcp, health: /health`, 'name: a, command: [a, "{client}"]'],

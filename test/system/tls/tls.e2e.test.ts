@@ -1,0 +1,98 @@
+/** `clientTls` and `clients.tokens` through the commands and the library. */
+import assert from "node:assert/strict";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { EtcdClient } from "../../../src/client/node.ts";
+import { issue } from "../../../src/env/node/pki.ts";
+import { MemberHttp } from "../../../src/harness/host/member-http.ts";
+import { clusterPlanText } from "../../../src/harness/run/managed-cluster.ts";
+import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import { launchCluster } from "../../../src/index.ts";
+import { holdCluster } from "../../../src/library/hold.ts";
+import { ETCD_TS } from "../../harness/cluster/programs.ts";
+import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { isInstalled } from "../../support/etcd-server.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
+import { assertSecureRun, SECURE_PLAN, secureRole } from "./plan.ts";
+
+const WITH_GO_ETCD = { skip: !isInstalled("etcd") && "etcd is not on the PATH" };
+
+function workspace(t: TestContext): Workspace {
+  const place = new Workspace(SECURE_PLAN);
+  t.after(() => place.remove());
+  return place;
+}
+
+async function isServed(endpoint: string, tls: object): Promise<boolean> {
+  const http = new MemberHttp(endpoint, tls);
+  const response = await http.get("/version", 10_000).finally(() => http.close());
+  return response?.status === 200;
+}
+
+test("a run on Go etcd passes with mutual TLS and JSON Web Tokens", WITH_GO_ETCD, (t) =>
+  assertSecureRun(workspace(t), "--target", "etcd"),
+);
+
+test("a target file gets the keys through its placeholders", async (t) => {
+  const place = workspace(t);
+  const target = join(place.folder, "store.json");
+  writeFileSync(target, JSON.stringify({ name: "store", roles: [secureRole(ETCD_TS.command)] }));
+  await assertSecureRun(place, "--target", target);
+});
+
+for (const clientTls of ["mutual", ...nightlyCases(true)] as const)
+  test(`with clientTls: ${clientTls}, a client's own endpoints admit whom the members admit`, async (t) => {
+    const out = temporaryDirectory(t, () => cluster.stop());
+    const cluster = await launchCluster({ members: 1, clients: 1, clientTls, out });
+    const { tls, tlsFiles } = cluster;
+    const { cert, key } = issue("", { by: issue("faultline CA") });
+    for (const endpoint of [...cluster.endpoints, ...cluster.clients[0].endpoints]) {
+      assert.equal(await isServed(endpoint, tls), true);
+      assert.equal(await isServed(endpoint, { ca: tls.ca }), clientTls === true);
+      assert.equal(await isServed(endpoint, { ca: tls.ca, cert, key }), clientTls === true);
+      assert.equal(await isServed(endpoint.replace("https:", "http:"), {}), false);
+    }
+    assert.equal(readFileSync(tlsFiles.cacert, "utf8"), tls.ca);
+    await cluster.stop();
+    assert.equal(existsSync(dirname(tlsFiles.cacert)), false);
+  });
+
+test("with `tokens: jwt`, a login gets a JSON Web Token", async (t) => {
+  const out = temporaryDirectory(t, () => stop());
+  const text = clusterPlanText({ members: 1, flags: { "bcrypt-cost": 4 }, clients: { tokens: "jwt" } });
+  const { session, stop } = await holdCluster(await loadPlanText(text, "plan", ".", {}), { out, log: () => undefined });
+  const endpoint = session.cluster.members[0].clientEndpoint;
+  const client = new EtcdClient({ endpoints: [endpoint] });
+  t.after(() => client.close());
+  const root = { name: "root", password: "secret" };
+  await client.auth.addUser(root);
+  await client.auth.grantRole("root", "root");
+  await client.auth.enable();
+  const response = await fetch(`${endpoint}/v3/auth/authenticate`, { method: "POST", body: JSON.stringify(root) });
+  const [header] = (await response.json()).token.split(".");
+  assert.equal(JSON.parse(Buffer.from(header, "base64url").toString()).alg, "RS256");
+});
+
+test("`bench http` reads through Go's gateway with mutual TLS", WITH_GO_ETCD, async (t) => {
+  const settings = ["--target", "etcd", "--members", "1", "--connections", "1", "--duration", "300ms", "--json"];
+  const { stdout } = await faultline(
+    "bench",
+    "http",
+    "--client-tls",
+    "mutual",
+    ...settings,
+    "--out",
+    workspace(t).reports,
+  );
+  const { clientTls, measurements } = JSON.parse(stdout);
+  assert.equal(clientTls, "mutual");
+  assert.deepEqual(
+    measurements.map(({ perSecond, failed }) => [perSecond > 0, failed]),
+    [
+      [true, 0],
+      [true, 0],
+    ],
+  );
+});
