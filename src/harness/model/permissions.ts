@@ -110,6 +110,8 @@ export interface RightsEntry {
 export interface AttemptEntry {
   readonly kind: "attempt";
   readonly caller: Caller;
+  /** The anonymous caller has shown a client certificate, as every client must under mutual TLS. */
+  readonly hasCertificate?: true;
   readonly member: string;
   readonly request: GuardedRequest;
   /** The only key of the lease that the request names. It is attached for as long as the lease exists. */

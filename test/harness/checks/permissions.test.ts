@@ -148,3 +148,18 @@ test("in a history without a final state, a forbidden success is not summarized 
   const history = { operations: [], events: [], custom: [rights(0, GRANTS), attempt(1, put("c"))] };
   assert.equal(AUTH.check(history as never, {} as never).summary, "1 access control violation.");
 });
+
+test("a certificate without a common name may count as a login, but has no rights", () => {
+  const certified = { caller: "anonymous", hasCertificate: true } as const;
+  const classOf = (request: GuardedRequest, fields: Partial<AttemptEntry>): string =>
+    classesOf(rights(0, GRANTS), attempt(10, request, fields));
+  const grant = { kind: "lease-grant", lease: "1" } as const;
+  assert.equal(classOf(grant, { caller: "anonymous" }), "unguarded call");
+  assert.equal(classOf(grant, certified), "");
+  assert.equal(classOf(grant, { ...certified, ...DENIED }), "");
+  assert.equal(classOf({ kind: "health-check" }, { ...certified, ...DENIED }), "wrong denial");
+  assert.equal(classOf(get("a"), certified), "forbidden read");
+  assert.equal(classOf({ kind: "lease-revoke", lease: "1" }, { ...certified, leasedKey: "a" }), "forbidden write");
+  assert.equal(classOf({ kind: "get-own-user" }, certified), "forbidden administration");
+  assert.equal(classOf({ kind: "compact" }, certified), "unguarded call");
+});

@@ -3,7 +3,7 @@ name: tls-links
 members: 4
 clientTls: mutual
 keys: { count: 60 }
-clients: { deadline: 3s, workers: 2 }
+clients: { deadline: 3s }
 leases: { count: 4, ttl: 60s, keepAliveEvery: 1s }
 locks: { clients: 2, ttl: 30s, hold: 400ms }
 campaigns: { clients: 2, ttl: 30s, hold: 400ms }
@@ -14,7 +14,7 @@ checks: [linearizable, converged]
 phases:
   - name: steady
     open: { ratePerSecond: 30 }
-    duration: 100s
+    duration: 2m
     mix: { get-linearizable: 4, put: 4, connect: 1 }
 x-brief: &brief { phase: steady, at: 2s, duration: 3s }
 faults:

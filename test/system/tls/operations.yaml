@@ -8,7 +8,8 @@ checks: [linearizable, converged, auth]
 phases:
   - name: steady
     open: { ratePerSecond: 40 }
-    duration: 150s
+    # The faults take 3 minutes on Go etcd, which needs 7 s for each graceful stop.
+    duration: 4m
     mix: { get-linearizable: 4, put: 8, connect: 1 }
 x-brief: &brief { phase: steady, at: 2s, duration: 3s }
 faults:

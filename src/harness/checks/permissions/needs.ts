@@ -1,6 +1,6 @@
 /** The model of etcd's authorization: what each request needs, and whether a user's permissions cover that. */
 import type { Call, KeyRange } from "../../model/calls.ts";
-import type { AttemptEntry, Caller, ClusterKind, FormerKind, Grant } from "../../model/permissions.ts";
+import type { AttemptEntry, ClusterKind, FormerKind, Grant } from "../../model/permissions.ts";
 import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { inRange, precedes } from "../model/store.ts";
 
@@ -93,13 +93,15 @@ const DENIABLE: readonly AttemptEntry["request"]["kind"][] = [
   "auth-status",
 ];
 
-export function mayBeDenied({ request }: AttemptEntry): boolean {
-  return DENIABLE.includes(request.kind);
+export function mayBeDenied(attempt: AttemptEntry): boolean {
+  // A store may be stricter than etcd about a certificate that names no user.
+  if (attempt.hasCertificate === true && needsOf(attempt).includes(LOGIN)) return true;
+  return DENIABLE.includes(attempt.request.kind);
 }
 
 /** What the attempt needs and its caller lacks, if the restricted user has `grants`. Null if it is permitted. */
 export function unmetNeed(attempt: AttemptEntry, grants: readonly Grant[]): Need | null {
-  const unmet = needsOf(attempt).filter((need) => !isMet(need, attempt.caller, grants));
+  const unmet = needsOf(attempt).filter((need) => !isMet(need, attempt, grants));
   return unmet.sort(byBreach)[0] ?? null;
 }
 
@@ -179,8 +181,9 @@ function onKey(right: "read" | "write", key: string | undefined, breach: Anomaly
   return key === undefined ? [] : [{ right, range: { key }, breach }];
 }
 
-function isMet(need: Need, caller: Caller, grants: readonly Grant[]): boolean {
-  if (caller === "anonymous") return false;
+function isMet(need: Need, { caller, hasCertificate }: AttemptEntry, grants: readonly Grant[]): boolean {
+  // etcd takes any verified certificate for a login (`AuthInfoFromTLS`). Without a common name, it has no rights.
+  if (caller === "anonymous") return need === LOGIN && hasCertificate === true;
   if (!("range" in need)) return need.right === "login";
   const relevant = grants.filter(({ access }) => access === need.right || access === "readwrite");
   return covers(relevant, need.range);

@@ -150,8 +150,10 @@ export class Prober {
   #record(attempt: Attempt, ending: Ending, startNs: number): Response | null {
     const denial = ending.kind === "ok" ? null : ending.reason;
     if (denial !== null && !isDenial(attempt.request.kind, attempt.caller, denial)) return undecided(denial);
-    const entry: AttemptEntry = { kind: "attempt", ...attempt, denial };
-    this.#options.context.record(PERMISSIONS_ENTRY, entry, startNs);
+    const { context } = this.#options;
+    const hasCertificate = attempt.caller === "anonymous" && context.tls?.cert !== undefined;
+    const entry: AttemptEntry = { kind: "attempt", ...attempt, ...(hasCertificate && { hasCertificate }), denial };
+    context.record(PERMISSIONS_ENTRY, entry, startNs);
     return denial === null ? "served" : "denied";
   }
 }
