@@ -81,9 +81,12 @@ export class Login implements SharedLogin {
     return this.#password ?? { token: this.#token as string };
   }
 
-  /** Whether logging in again can fix an error with this message. */
-  isStale(reason: string): boolean {
-    return this.#password !== null && isStaleToken(reason);
+  /** Whether logging in again can fix an error with this message, of a call that was sent with `token`. */
+  isStale(reason: string, token: Token | undefined = this.#token): boolean {
+    // Authentication has been enabled since the login. Under mutual TLS, etcd does not miss the token, but denies the
+    // certificate's user.
+    const isNewlyRequired = token === null && reason.endsWith("permission denied");
+    return this.#password !== null && (isNewlyRequired || isStaleToken(reason));
   }
 
   /** Drops the token `stale`, unless a newer one has replaced it already. */
@@ -166,7 +169,7 @@ export class LoggedInChannel implements Calls {
         const timed = options.timeoutMs === undefined ? options : { ...options, timeoutMs: leftMs };
         call = this.#channel.unary(method, request, withToken(timed, token), (error, response) => {
           call = null;
-          if (error === null || !this.#login.isStale(error.message) || renewalsLeft === 0) {
+          if (error === null || !this.#login.isStale(error.message, token) || renewalsLeft === 0) {
             done(error, response);
             return;
           }
@@ -216,7 +219,7 @@ export class LoggedInChannel implements Calls {
         },
         drained: () => handler.drained?.(),
         closed: (error) => {
-          const isStale = error !== null && this.#login.isStale(error.message);
+          const isStale = error !== null && this.#login.isStale(error.message, token);
           if (isStale) this.#login.forget(token);
           if (isStale && isSilent && !method.requestStream && renewalsLeft > 0) {
             deferred.detach();

@@ -17,7 +17,7 @@ const ALL_KEYS = new Uint8Array(1);
  */
 export async function enableAuth(
   { members, tls, ledger }: Pick<Cluster, "members" | "tls"> & { readonly ledger?: MetadataLedger },
-  { clients }: Logins,
+  { operator, clients }: Logins,
   prng: Prng,
 ): Promise<void> {
   const endpoints = members.map(({ directClientEndpoint }) => directClientEndpoint);
@@ -35,6 +35,8 @@ export async function enableAuth(
     }
     // Enable auth last, so that a lagging member requires a login only after it has applied all users.
     await auth.enable();
+    // The probes of the launch have learned that root needs no token.
+    operator.forget(null);
   } catch (error) {
     throw new LaunchError(`cannot enable authentication: ${(error as Error).message}`);
   } finally {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { Login } from "../../../src/client/login.ts";
 import { EtcdClient } from "../../../src/client/node.ts";
 import { issue } from "../../../src/env/node/pki.ts";
 import { MemberHttp } from "../../../src/harness/host/member-http.ts";
@@ -14,7 +15,7 @@ import { ETCD_TS } from "../../harness/cluster/programs.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
-import { nightlyCases } from "../../support/nightly.ts";
+import { nightlyCases, nightlyTest } from "../../support/nightly.ts";
 import { assertSecureRun, SECURE_PLAN, secureRole } from "./plan.ts";
 
 const WITH_GO_ETCD = { skip: !isInstalled("etcd") && "etcd is not on the PATH" };
@@ -59,23 +60,24 @@ for (const clientTls of ["mutual", ...nightlyCases(true)] as const)
     assert.equal(existsSync(dirname(tlsFiles.cacert)), false);
   });
 
-test("with `tokens: jwt`, a login gets a JSON Web Token", async (t) => {
+test("once authentication is enabled under mutual TLS, a client logs in and gets a JSON Web Token", async (t) => {
   const out = temporaryDirectory(t, () => stop());
-  const text = clusterPlanText({ members: 1, flags: { "bcrypt-cost": 4 }, clients: { tokens: "jwt" } });
-  const { session, stop } = await holdCluster(await loadPlanText(text, "plan", ".", {}), { out, log: () => undefined });
-  const endpoint = session.cluster.members[0].clientEndpoint;
-  const client = new EtcdClient({ endpoints: [endpoint] });
+  const settings = { members: 1, clientTls: "mutual", flags: { "bcrypt-cost": 4 }, clients: { tokens: "jwt" } };
+  const loaded = await loadPlanText(clusterPlanText(settings), "plan", ".", {});
+  const { session, stop } = await holdCluster(loaded, { out, log: () => undefined });
+  const { members, tls } = session.cluster;
+  const user = new Login({ username: "root", password: "secret" });
+  const client = new EtcdClient({ endpoints: [members[0].clientEndpoint], tls, user });
   t.after(() => client.close());
-  const root = { name: "root", password: "secret" };
-  await client.auth.addUser(root);
+  await client.auth.addUser({ name: "root", password: "secret" });
   await client.auth.grantRole("root", "root");
   await client.auth.enable();
-  const response = await fetch(`${endpoint}/v3/auth/authenticate`, { method: "POST", body: JSON.stringify(root) });
-  const [header] = (await response.json()).token.split(".");
+  await Promise.all([client.kv.put({ key: "a" }), client.kv.put({ key: "b" })]);
+  const [header] = user.token.split(".");
   assert.equal(JSON.parse(Buffer.from(header, "base64url").toString()).alg, "RS256");
 });
 
-test("`bench http` reads through Go's gateway with mutual TLS", WITH_GO_ETCD, async (t) => {
+nightlyTest("`bench http` reads through Go's gateway with mutual TLS", WITH_GO_ETCD, async (t) => {
   const settings = ["--target", "etcd", "--members", "1", "--connections", "1", "--duration", "300ms", "--json"];
   const { stdout } = await faultline(
     "bench",
