@@ -79,8 +79,8 @@ export class Member implements RoleMember, SpareMember {
 
   /** Call once, during the launch. Rejects with `LaunchError`, or with the reason of the launch's signal. */
   async prepare(): Promise<void> {
-    const keys = this.options.clusterKeys;
-    if (keys !== undefined)
+    const { clusterKeys: keys, security = [] } = this.options;
+    if (keys !== undefined && security.length > 0)
       this.keyFolder = this.#slot.copyKeys?.(keys.files) ?? keys.folderFor(this.instance.role.user);
     await this.#slot.prepare?.();
     await this.instance.role.prepare?.(this);

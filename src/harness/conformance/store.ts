@@ -44,6 +44,8 @@ interface StoreOptions {
   readonly scope: Scope;
   /** If false, a request outside `scope` is an assertion failure, and is not sent. */
   readonly isDisposable: boolean;
+  /** Whether the channels show a client certificate. Default: false. */
+  readonly hasCertificate?: boolean;
   /** How long to wait for each response. */
   readonly timeoutMs: number;
 }
@@ -69,16 +71,23 @@ export function requestOf<Request>(method: Method<Request, unknown>, input: Inpu
 export class Store {
   readonly scope: Scope;
   readonly isDisposable: boolean;
+  readonly hasCertificate: boolean;
   readonly timeoutMs: number;
   /** Counts the writes, if the store's quota is guarded. */
   writeBudget: WriteBudget | undefined;
   readonly #channels: readonly Channel[];
   #token: string | undefined;
 
-  constructor({ channels, scope, isDisposable, timeoutMs }: StoreOptions) {
+  static at(endpoints: readonly string[], tls: TlsOptions, options: Omit<StoreOptions, "channels">): Store {
+    const channels = endpoints.map((endpoint) => channelTo(endpoint, tls));
+    return new Store({ ...options, channels, hasCertificate: tls.cert !== undefined });
+  }
+
+  constructor({ channels, scope, isDisposable, hasCertificate = false, timeoutMs }: StoreOptions) {
     this.#channels = channels;
     this.scope = scope;
     this.isDisposable = isDisposable;
+    this.hasCertificate = hasCertificate;
     this.timeoutMs = timeoutMs;
   }
 

@@ -28,7 +28,7 @@ import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";
 import type { Row } from "./row.ts";
 import { cleanUp } from "./runner.ts";
 import { Scope } from "./scope.ts";
-import { channelTo, Store } from "./store.ts";
+import { Store } from "./store.ts";
 import type { StoreFacts } from "./verdict.ts";
 
 /** The largest value that a row writes to a cluster that is not disposable. */
@@ -112,7 +112,7 @@ export async function withSubject<Result>(
   const log = (text: string): void => progress.log(text);
   const scope = new Scope(`${options.keyPrefix}conformance-${randomBytes(4).toString("hex")}/`);
   const storeAt = (endpoints: readonly string[], tls: TlsOptions, isDisposable: boolean): Store =>
-    new Store({ channels: endpoints.map((one) => channelTo(one, tls)), scope, isDisposable, timeoutMs });
+    Store.at(endpoints, tls, { scope, isDisposable, timeoutMs });
   const { deviations, lacks } = traitsOf(plan.target);
   if (isExternal(plan.target)) {
     const { endpoints } = plan.target;

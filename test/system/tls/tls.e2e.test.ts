@@ -98,3 +98,9 @@ nightlyTest("`bench http` reads through Go's gateway with mutual TLS", WITH_GO_E
     ],
   );
 });
+
+nightlyTest("Go etcd conforms under mutual TLS, where it denies a caller without a token", WITH_GO_ETCD, async (t) => {
+  const settings = ["--target", "etcd", "--members", "1", "--only", "auth.login", "--out", workspace(t).reports];
+  const { code, stdout, stderr } = await faultline("conformance", "--client-tls", "mutual", ...settings);
+  assert.equal(code, 0, stdout + stderr);
+});

@@ -108,8 +108,6 @@ function whyNoValue(
   { clientTls = false, clients: { users = 0 } }: Plan,
 ): string | null {
   if (placeholder === "cacert" && !tls && clientTls === false) return "has no value: set `tls: true`";
-  if (["tls.cert", "tls.key"].includes(placeholder) && clientTls !== "mutual")
-    return "has no value: set `clientTls: mutual`";
   if (["user", "password"].includes(placeholder) && users === 0) return "has no value: set `clients.users`";
   if (PLACEHOLDERS.includes(placeholder)) return null;
   const meant =

@@ -1,5 +1,6 @@
 /** The rows for the Auth service. Each removes its users and roles, and leaves authentication disabled. */
 import { randomBytes } from "node:crypto";
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { PermissionType } from "../../../proto/gen/authpb.ts";
 import { Auth, KV } from "../../../proto/gen/rpc.ts";
 import { Matcher } from "../pattern.ts";
@@ -83,7 +84,11 @@ export const AUTH_ROWS: readonly Row[] = [
   }),
   row("auth.login", "While authentication is enabled, a request needs a valid login", CLUSTER_WIDE, async (t) => {
     const { reader: name, root } = await enableAuth(t);
-    await t.rejects(KV.Range, t.all, NO_USER);
+    const anonymous = await t.attempt(KV.Range, t.all);
+    // With `--client-cert-auth`, etcd takes the certificate for a user, who has no rights.
+    const isCertifiedUser =
+      t.store.hasCertificate && anonymous instanceof GrpcError && anonymous.code === StatusCode.PERMISSION_DENIED;
+    t.check(KV.Range, t.all, isCertifiedUser ? DENIED : NO_USER, anonymous);
     await t.call(Auth.UserChangePassword, { name, password: "changed" }, null, root);
     await t.rejects(Auth.Authenticate, { name, password: PASSWORD }, BAD_PASSWORD);
     await t.call(KV.Range, t.all, { kvs: [] }, await logIn(t, name, "changed"));
