@@ -286,7 +286,7 @@ const tlsFields = {
     .describe("Members use TLS between each other, with self-signed certificates. Processes only. Default: false.")
     .optional(),
   clientTls: z
-    .union([z.boolean(), z.enum(["mutual"])])
+    .literal([false, true, "mutual"])
     .describe(
       "Members serve their clients over TLS. With `mutual`, they also require a client certificate. faultline makes the certificates. Not on Kubernetes. Default: false.",
     )
