@@ -42,10 +42,13 @@ export async function measureRoundTrips(
   signal: AbortSignal,
 ): Promise<RoundTrips> {
   const trips = [...endpoints].map(async ([name, url]) => {
-    const client = clientOf([url], { prng: prng.fork(), pinned: true, user: probe.user, tls: probe.tls });
+    const { user, tls, timeoutMs } = probe;
+    const client = clientOf([url], { prng: prng.fork(), pinned: true, user, tls, dialTimeoutMs: timeoutMs });
     const close = (): void => client.close();
     signal.addEventListener("abort", close, { once: true });
     try {
+      // A handshake takes round trips and bytes of its own, which must not count as the link's.
+      if (tls !== undefined) await timed(client, { ...probe, bytes: 0 });
       const untilMs = nodeClock.monotonicMs() + SAMPLING_MS;
       const samplesMs = [await timed(client, probe)];
       while (samplesMs.length < SAMPLES && nodeClock.monotonicMs() < untilMs)
