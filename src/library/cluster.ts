@@ -3,7 +3,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { instanceNames } from "../harness/apps/model/app.ts";
-import type { LaunchedCluster } from "../harness/cluster/cluster.ts";
 import { COMPACT } from "../harness/faults/kinds/compact.ts";
 import { waitForLeader } from "../harness/faults/members/leaders.ts";
 import { loggedText } from "../harness/model/exit-texts.ts";
@@ -200,7 +199,7 @@ function launchNeedsOf({ plan, registry }: LoadedPlan): readonly unknown[] {
   );
 }
 
-function tlsOf({ keys }: LaunchedCluster): Pick<TestCluster, "tls" | "tlsFiles"> {
+function tlsOf({ keys }: HeldCluster["session"]["cluster"]): Pick<TestCluster, "tls" | "tlsFiles"> {
   const tlsFiles = keys?.clientFiles();
   return keys?.tls === undefined || tlsFiles === undefined ? {} : { tls: { ...keys.tls }, tlsFiles };
 }

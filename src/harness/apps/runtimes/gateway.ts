@@ -13,6 +13,9 @@ const HOST = "127.0.0.1";
 const CONNECTIONS_MAX = 4096;
 const LEASES_MAX = 1000;
 
+/** For each relayed connection, the socket that writes to it: the same one, or TLS on top of it. */
+const WRITERS = new WeakMap<Socket, Socket>();
+
 /** Owns listeners on 127.0.0.1, and the connections that they accept. */
 export class Listeners {
   readonly #servers: Server[] = [];
@@ -39,6 +42,7 @@ export class Listeners {
 
 /** Passes bytes both ways between `client`, which is `raw` or TLS on top of it, and `server`. */
 export function relay(raw: Socket, client: Socket, server: Socket, tap?: Tap): void {
+  WRITERS.set(raw, client);
   client.on("data", (bytes: Buffer) => tap?.read("request", bytes)).pipe(server);
   server.on("data", (bytes: Buffer) => {
     // The tap's listener may reset the connection, to keep this response from the client.
@@ -53,8 +57,8 @@ export function relay(raw: Socket, client: Socket, server: Socket, tap?: Tap): v
 }
 
 function reset(socket: Socket): void {
-  // A socket that is sending its FIN cannot be reset.
-  if (socket.writableEnded) socket.destroy();
+  // A socket that is sending its FIN cannot be reset. Node would leak its handle, and then never exit.
+  if ((WRITERS.get(socket) ?? socket).writableEnded) socket.destroy();
   else if (!socket.destroyed) socket.resetAndDestroy();
 }
 

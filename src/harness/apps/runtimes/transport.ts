@@ -39,7 +39,7 @@ export function terminating(secrets: TlsSecrets): Transport {
 
 /**
  * For members with TLS, whose certificate is `served`. It dials them with `client`. If that has a certificate, it
- * requires one of the instance too, so that it admits nobody whom the members would refuse.
+ * requires one of the instance too, so that it admits no client that the members would refuse.
  */
 export function reencrypting(served: TlsSecrets, client: TlsSecrets & { readonly ca: string }): Transport {
   const secureContext = createSecureContext(contextOptions(client));
