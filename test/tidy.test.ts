@@ -773,6 +773,24 @@ test("a result's texts are changed in both wordings", () => {
   assert.deepEqual(wrong, []);
 });
 
+const SENTENCE = /\b(?:summary|headline|sentence|description|detail|subject|(?:finding|outage|onset)\.text)/.source;
+const SEARCHES = [
+  // A literal or a constant knows a wording. Looking for one text in another, to avoid saying it twice, does not.
+  `${SENTENCE}\\??\\.(?:includes|startsWith|endsWith|indexOf|split|match|matchAll|search|replace|replaceAll)\\((?:["\`/][^"\`/$]*[a-z]{2}|[A-Z]{2}|\\w+\\()`,
+  `\\.(?:test|exec)\\([\\w.]*${SENTENCE}\\)`,
+].map((source) => new RegExp(source));
+
+// This goes by the names of the fields that hold sentences, so it misses one that was copied to another name.
+test("only the upgrade of stored files searches a result's sentences for words", () => {
+  const isSearch = (line: string): boolean => SEARCHES.some((search) => search.test(line));
+  for (const line of ["summary.includes(textOf(fault))", "run.headline.indexOf(NO_TOOL)", "WRONG.test(row.detail)"])
+    assert.ok(isSearch(line), line);
+  const wrong = files
+    .filter(({ path }) => /^src\/(harness|commands|library)\//.test(path) && !path.includes("/stored/upgrade/"))
+    .flatMap(({ path, text }) => text.split("\n").flatMap((line) => (isSearch(line) ? `${path}: ${line.trim()}` : [])));
+  assert.deepEqual(wrong, [], "give the result a typed field instead");
+});
+
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
     /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;

@@ -9,7 +9,6 @@ import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Plan } from "../../harness/model/plan.ts";
-import { NO_PROXY } from "../../harness/model/proxies.ts";
 import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
@@ -74,7 +73,8 @@ export function exportedOfRun(
 function extentText({ durationNs, total, environment }: Samples, { outcome }: Verdict): string {
   const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
   const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
-  const path = environment.proxy === NO_PROXY ? `, ${PATH_TEXTS.direct}` : "";
+  const isLaunched = environment.buildName !== undefined;
+  const path = isLaunched && environment.path === "direct" ? `, ${PATH_TEXTS.direct}` : "";
   const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
   return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}${path}`;
 }

@@ -11,7 +11,7 @@ import {
   headOf,
 } from "../../harness/report/document/head.ts";
 import { type ResultDocument, sectionsFor, styled, withShortTargets } from "../../harness/report/document/result.ts";
-import { besideStatus } from "../../harness/report/text/status.ts";
+import { holdsCommand, isToPaste } from "../../harness/report/text/pasted.ts";
 import { blockLines, hanging, NAME_WIDTH_MIN } from "./layout.ts";
 import { paint } from "./table.ts";
 
@@ -24,8 +24,6 @@ const COLOURS = {
   KNOWN: "yellow",
   WARNING: "yellow",
 } as const;
-/** A detail that holds a command or an entry for a file, which a line break would spoil. */
-const TO_PASTE = /^(?:repeat|report)\b|\bfaultline [a-z]| --[a-z]|\{/;
 
 interface TerminalOptions {
   /** Adds all evidence, and the sections that are marked `verbose`. */
@@ -106,7 +104,7 @@ function footerLines({ terminal, command }: ResultDocument, { next, report }: He
 }
 
 function detailLines(details: readonly string[], width: number): readonly string[] {
-  return details.flatMap((text) => (TO_PASTE.test(text) ? `    ${text}` : blockLines(`    ${text}`, width)));
+  return details.flatMap((text) => (isToPaste(text) ? `    ${text}` : blockLines(`    ${text}`, width)));
 }
 
 function statusPrefix(status: Head["status"]): string {
@@ -115,7 +113,7 @@ function statusPrefix(status: Head["status"]): string {
 
 /** A result in one line, such as "FAIL  n2 crashed". */
 export function statusLine({ status }: Outcome, headline: string): string {
-  return statusPrefix(status) + besideStatus(status, headline);
+  return statusPrefix(status) + headline;
 }
 
 /** An indented entry for each piece of evidence: its status, subject, summary and details. */
@@ -135,5 +133,5 @@ export function evidenceLines(evidence: readonly Evidence[], width: number = Num
 function ownDetails({ kind, details = [] }: Evidence, next: Evidence | undefined): readonly string[] {
   if (kind === "pass" || kind === "known") return [];
   const following = kind === "warning" && next?.kind === "warning" ? (next.details ?? []) : [];
-  return details.filter((detail) => !(detail.startsWith("repeat: ") && following.includes(detail)));
+  return details.filter((detail) => !(holdsCommand(detail) && following.includes(detail)));
 }

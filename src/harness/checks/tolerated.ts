@@ -3,7 +3,7 @@
 import { groupBy } from "../../base/group-by.ts";
 import { plural } from "../model/format.ts";
 import type { Implementation } from "../model/store-traits.ts";
-import type { CheckResult } from "../model/verdict.ts";
+import type { CheckResult, ToleratedDefect } from "../model/verdict.ts";
 import { ETCD_DEVIATIONS, type EtcdDeviation } from "../policy/etcd-deviations.ts";
 
 /** Whether Go etcd's deviations apply. They do to an unidentified store, since a FAIL needs proof. */
@@ -33,11 +33,10 @@ export class Tolerated {
 
   /** The field of the check's result, which is absent if nothing was tolerated. */
   field(): Pick<CheckResult, "tolerated"> {
-    const store = this.#implementation === undefined ? "Go etcd, which this unidentified store may be" : "Go etcd";
-    const tolerated = Array.from(this.#seen, ([deviation, { count, example }]) => {
-      const summary = `a defect of ${store}, ${seenIn(deviation, count)}: ${example}`;
-      return { deviation, count, summary };
-    });
+    const isStoreIdentified = this.#implementation !== undefined;
+    const tolerated = Array.from(this.#seen, ([deviation, { count, example }]) =>
+      defectOf(deviation, count, example, isStoreIdentified),
+    );
     return tolerated.length === 0 ? {} : { tolerated };
   }
 }
@@ -47,13 +46,21 @@ export function mergeTolerated(all: NonNullable<CheckResult["tolerated"]>): Pick
   const tolerated = [...groupBy(all, ({ deviation }) => deviation as EtcdDeviation)].map(([deviation, own]) =>
     own.reduce((earlier, later) => {
       const count = earlier.count + later.count;
-      const summary = earlier.summary.replace(seenIn(deviation, earlier.count), seenIn(deviation, count));
-      return { deviation, count, summary };
+      const { example, isStoreIdentified = false, summary } = earlier;
+      if (example === undefined) return { deviation, count, summary };
+      return defectOf(deviation, count, example, isStoreIdentified);
     }),
   );
   return tolerated.length === 0 ? {} : { tolerated };
 }
 
-function seenIn(deviation: EtcdDeviation, count: number): string {
-  return `seen in ${plural(count, ETCD_DEVIATIONS[deviation].unit)}`;
+function defectOf(
+  deviation: EtcdDeviation,
+  count: number,
+  example: string,
+  isStoreIdentified: boolean,
+): ToleratedDefect {
+  const store = isStoreIdentified ? "Go etcd" : "Go etcd, which this unidentified store may be";
+  const summary = `a defect of ${store}, seen in ${plural(count, ETCD_DEVIATIONS[deviation].unit)}: ${example}`;
+  return { deviation, count, example, isStoreIdentified, summary };
 }

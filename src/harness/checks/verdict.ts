@@ -13,6 +13,7 @@ import {
   withEvidence,
 } from "../model/outcome.ts";
 import type { CheckName } from "../model/plan.ts";
+import { doubtPrefix } from "../model/released.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { amended, inWording, type Wording, worded } from "../model/wording.ts";
@@ -224,7 +225,8 @@ function verdictEvidence(result: CheckResult): Evidence {
     const failure = subject === undefined ? "Consistency violation" : "The application failed";
     return { ...topic, kind: "violation", ...summaryAfter(`${failure} (${check}): `) };
   }
-  const doubt = { ...topic, ...summaryAfter(`Inconclusive (${check}): `) };
+  const texts = worded((wording) => ({ summary: doubtPrefix(wording, check) + inWording(result, wording).summary }));
+  const doubt = { ...topic, ...texts };
   return cause === "store-failed"
     ? waive("failed-store", { ...doubt, kind: "violation" })
     : { ...doubt, kind: "inconclusive", cause };
@@ -247,7 +249,7 @@ function runEvidence({ crashed, crashReasons: [reason] = [], doubts, interrupted
         ...ABOUT_RUN,
         kind: "inconclusive",
         cause,
-        ...worded((wording) => ({ summary: `Inconclusive: ${inWording(doubt, wording).text}` })),
+        ...worded((wording) => ({ summary: doubtPrefix(wording) + inWording(doubt, wording).text })),
         ...(details && { details }),
         ...(fault !== undefined && { fault }),
       }),

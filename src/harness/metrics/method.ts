@@ -1,8 +1,7 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
 
 import { splitMetricName } from "../model/metric.ts";
-import type { Phase, Plan } from "../model/plan.ts";
-import { IN_CONTAINER, NO_PROXY, pathOf } from "../model/proxies.ts";
+import { isExternal, isFileTarget, type Phase, type Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
@@ -27,10 +26,11 @@ export function methodKey({ revision = 1, path }: Method): string {
 /** The method of one metric of a new run. What has not changed for it stays absent, so that its series continues. */
 export function methodOf(metric: string, run: MeasuredRun): Method {
   const revision = revisionOf(metric, run);
-  const hasOwnPath = dependsOnPath(metric, run.plan) && hasNewPath(run);
+  const { path } = run.samples.environment;
+  const hasOwnPath = path !== undefined && dependsOnPath(metric, run.plan) && hasNewPath(run);
   return {
     ...(revision !== undefined && { revision }),
-    ...(hasOwnPath && { path: pathOf(run.samples.environment.proxy) }),
+    ...(hasOwnPath && { path }),
   };
 }
 
@@ -39,8 +39,7 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
   const first = a.samples.environment;
   const second = b.samples.environment;
   const runs = [a, b];
-  if (pathOf(first.proxy) !== pathOf(second.proxy) && runs.some(({ plan }) => dependsOnPath(metric, plan)))
-    return false;
+  if (first.path !== second.path && runs.some(({ plan }) => dependsOnPath(metric, plan))) return false;
   return first.latencyRevision === second.latencyRevision || !runs.some((run) => isOpenLoopLatency(metric, run));
 }
 
@@ -83,6 +82,8 @@ function dependsOnPath(metric: string, { phases }: Plan): boolean {
  * pulled, and a suite's history does not say whether it could.
  */
 function hasNewPath({ plan, samples: { environment } }: MeasuredRun): boolean {
-  if (environment.proxy === NO_PROXY) return true;
-  return environment.proxy.endsWith(IN_CONTAINER) && plan.proxy === "auto" && plan.faults.length === 0;
+  if (environment.path === "direct") return !isExternal(plan.target);
+  // The proxy of a target file's containers runs on the host.
+  const hasProxyContainer = plan.runtime === "docker" && !isFileTarget(plan.target);
+  return hasProxyContainer && plan.proxy === "auto" && plan.faults.length === 0;
 }

@@ -1,4 +1,5 @@
 /** How much of a run with faults was held to the limit on errors, and so how much its verdict says of availability. */
+import type { Wording } from "./wording.ts";
 
 /** The coverage of several runs is the sum of their counts. */
 export interface AvailabilityCoverage {
@@ -36,9 +37,11 @@ export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): A
 }
 
 /** One sentence. The share is rounded down, so that 100 % means every request. */
-export function coverageText(coverage: AvailabilityCoverage): string {
+export function coverageText(coverage: AvailabilityCoverage, wording: Wording = "stored"): string {
   const { runs, requests, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
-  const share = `Availability was checked on ${Math.floor((100 * checkedRequests) / requests)} % of the requests`;
+  const percent = Math.floor((100 * checkedRequests) / requests);
+  const amount = percent === 0 && wording === "shown" ? "less than 1" : percent;
+  const share = `Availability was checked on ${amount} % of the requests`;
   if (runs > 1)
     return `${share} of ${runs} runs with faults: after a failover in ${runsWithFailover}, and after the last fault in ${runsWithLoadAfterFaults}`;
   if (runsWithFailover > 0)
@@ -51,6 +54,6 @@ export function coverageText(coverage: AvailabilityCoverage): string {
 /** `coverageText` as people are shown it. JSON keeps the released "checked on 0 %". */
 export function shownCoverage(coverage: AvailabilityCoverage): string {
   const { runs, checkedRequests } = coverage;
-  if (checkedRequests > 0) return coverageText(coverage).replace("on 0 %", "on less than 1 %");
+  if (checkedRequests > 0) return coverageText(coverage, "shown");
   return `Availability was not checked${runs > 1 ? ` in ${runs} runs with faults` : ""}`;
 }

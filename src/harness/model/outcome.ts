@@ -109,6 +109,14 @@ export type Evidence = Classification & {
   readonly fault?: string;
   /** For an error of the environment: what the host lacks, if a suite can do without it. */
   readonly missing?: Prerequisite;
+  /** The issues that a known failure is listed with, or the id of the bug of Go etcd that it matches. */
+  readonly issues?: readonly string[];
+  /** For a regression or a missed baseline threshold: the suite's entry whose metric it is. */
+  readonly entry?: { readonly plan: string; readonly target: string };
+  /** For the note that a target continues the series of others: those targets. */
+  readonly replacedTargets?: readonly string[];
+  /** If the summary counts the runs of a series: what people are shown of one such run, without the count. */
+  readonly example?: string;
   /** For a liveness failure during the load: a label of its main symptom, such as "put (api)". Only scripts read it. */
   readonly stuck?: string;
   /** For a liveness failure: the period of its main symptom, on the run's clock. Absent up to 0.3.0. */
@@ -287,7 +295,10 @@ export function mapEvidence(outcome: Outcome, describe: (evidence: Evidence) => 
 
 /** The evidence with `prefix` and a colon before its summary. */
 export function withPrefix(prefix: string, evidence: Evidence): Evidence {
-  return amended(evidence, ({ summary }) => ({ summary: `${prefix}: ${summary}` }));
+  return {
+    ...amended(evidence, ({ summary }) => ({ summary: `${prefix}: ${summary}` })),
+    ...(evidence.example !== undefined && { example: `${prefix}: ${evidence.example}` }),
+  };
 }
 
 /** The evidence with `more` after its own details. */

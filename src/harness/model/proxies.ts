@@ -1,19 +1,8 @@
 /** Decides which runs have proxies. A proxy adds latency and takes CPU, so a run that cannot use one has none. */
 import { isExternal, type Plan } from "./plan.ts";
 
-/** `Environment.proxy` of a launched cluster without proxies. */
-export const NO_PROXY = "none (direct connections)";
-/** Ends `Environment.proxy` if the proxy had a container of its own. */
-export const IN_CONTAINER = ", in a container";
-
 /** What a run's traffic passed through: nothing, the embedded proxy or Shopify's. */
 export type NetworkPath = "direct" | "embedded" | "toxiproxy";
-
-/** Reads `Environment.proxy`, which is all that the runs of earlier releases have stored of their path. */
-export function pathOf(proxy: string): NetworkPath {
-  if (proxy.startsWith("none")) return "direct";
-  return proxy.startsWith("embedded") ? "embedded" : "toxiproxy";
-}
 
 /** The path that a run of the plan takes. */
 export function plannedPath(plan: Plan): NetworkPath {

@@ -32,6 +32,12 @@ export const KILLED = "the run was killed or did not finish";
 
 const SEPARATOR = "; ";
 
+/** Begins the summary of a doubt, or that of one `check`. People see the status beside it, and need no second one. */
+export function doubtPrefix(wording: Wording, check?: string): string {
+  if (wording === "shown") return check === undefined ? "" : `${check}: `;
+  return check === undefined ? "Inconclusive: " : `Inconclusive (${check}): `;
+}
+
 /** A summary around a phrase that 0.5.0 also stored as `rewording`. */
 export function rephrased(
   rewording: Phrase,

@@ -4,6 +4,7 @@ import type { ShapeTotal } from "./account.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
+import type { NetworkPath } from "./proxies.ts";
 import type { EnvironmentQualifier } from "./qualifiers.ts";
 import type { RestoreCost } from "./restore.ts";
 import type { Side } from "./sides.ts";
@@ -386,9 +387,13 @@ export interface Environment extends MachineEnvironment {
   readonly build?: BuildIdentity;
   /** Such as "etcd 3.7.3 (go1.26.8)". Absent for an external cluster, and in runs of earlier versions. */
   readonly buildName?: string;
+  /** What people are shown instead. */
+  readonly shown?: { readonly target?: string };
   /** The user's name for the build, from `--label`. */
   readonly label?: string;
   readonly proxy: string;
+  /** Absent up to 0.5.0, and then added when a run is read. */
+  readonly path?: NetworkPath;
   /** The revision of the definition of open-loop latencies. Absent up to release 0.4.0, which had the first. */
   readonly latencyRevision?: number;
 }

@@ -135,6 +135,8 @@ export interface SuiteEntry {
   readonly changes?: readonly PlanChange[];
   /** Set if the entry was skipped because the target would leave nothing of what it tests. */
   readonly isUnfit?: true;
+  /** The `issues` of the evidence that the headline quotes. */
+  readonly issues?: readonly string[];
   /** Number of runs that this entry covers: repeats of a plan, or runs of a search with the same result. Default: 1. */
   readonly times?: number;
   /** The attempts that were retried because the host stalled, in order. `times` leaves them out. */

@@ -81,9 +81,13 @@ export interface Finding {
 }
 
 /** The occurrences of one named deviation in a run. */
-interface ToleratedDefect {
+export interface ToleratedDefect {
   readonly deviation: string;
   readonly count: number;
+  /** Describes the first occurrence. Absent up to 0.5.0, like the next field. */
+  readonly example?: string;
+  /** Whether the store is known to be Go etcd. */
+  readonly isStoreIdentified?: boolean;
   /** One line that says what the store did. */
   readonly summary: string;
 }

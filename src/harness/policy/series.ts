@@ -1,7 +1,8 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
 import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
-import { type Evidence, failuresIn, statusOf } from "../model/outcome.ts";
+import { type Evidence, failuresIn, statusOf, withPrefix } from "../model/outcome.ts";
+import { asShown } from "../model/wording.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
 /** The waivers that apply to a series. One without any, such as `run --repeat`, needs every run to be conclusive. */
@@ -85,11 +86,7 @@ function mergePair(first: Evidence, later: Evidence): Evidence {
 }
 
 /** Puts before one run's summary how many runs had such a result. The others may concern another fault or member. */
-export function withRunCount(summary: string, count: number, total: number): string {
-  return `In ${count} of ${plural(total, "run")}${count > 1 ? ", for example" : ""}: ${summary}`;
-}
-
-/** Undoes `withRunCount`, for a line that has a count of its own. A suite puts the name of its entry before that. */
-export function withoutRunCount(summary: string): string {
-  return summary.replace(/(?<=^|: )In \d+ of [\d,]+ runs?(?:, for example)?: /, "");
+export function withRunCount(evidence: Evidence, count: number, total: number): Evidence {
+  const counted = `In ${count} of ${plural(total, "run")}${count > 1 ? ", for example" : ""}`;
+  return { ...withPrefix(counted, evidence), example: asShown(evidence).summary };
 }

@@ -40,8 +40,6 @@ import type { Attempt } from "./attempt.ts";
 
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
-/** Finds the predecessor in the note on a continued series. */
-const REPLACED = / continues the series of (.+), which it replaced$/s;
 
 /**
  * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
@@ -100,14 +98,12 @@ export function missedAgainstBaseline(
 
 /** The sentences that say which targets continue the series of others. */
 export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
-  return notes
-    .filter(({ subject, isRemark }) => isRemark && subject.startsWith(SERIES_OF))
-    .map(({ summary }) => summary);
+  return notes.filter(({ replacedTargets }) => replacedTargets !== undefined).map(({ summary }) => summary);
 }
 
 /** The targets that those sentences name as replaced. */
 export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
-  return continuationsIn(notes).flatMap((sentence) => REPLACED.exec(sentence)?.[1] ?? []);
+  return notes.flatMap(({ replacedTargets = [] }) => replacedTargets);
 }
 
 /** One warning for all values that have moved far from their baselines, because a noisy host moves many. */
@@ -140,7 +136,10 @@ function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
       ? `${run.target} continues the series of ${gone}, which it replaced`
       : `${run.target} starts a new series, because it is unclear which target replaced ${gone}; to track several builds, give each a path or branch that stays the same`;
     const warning: Evidence = { subject: `${SERIES_OF} ${run.target}`, kind: "warning", summary };
-    warnings.set(summary, targetChange.isContinued ? { ...warning, isRemark: true } : warning);
+    warnings.set(
+      summary,
+      targetChange.isContinued ? { ...warning, isRemark: true, replacedTargets: targetChange.gone } : warning,
+    );
   }
   return [...warnings.values()];
 }
@@ -198,6 +197,7 @@ function regressionEvidence(
   const evidence: Evidence = {
     subject: seriesSubject(series),
     kind: "regression",
+    entry: { plan: series.plan, target: series.target },
     ...rephrased(
       size,
       (text, wording) =>
@@ -253,8 +253,9 @@ function thresholdEvidence(
       summary: `${subject}: met with ${values}`,
       ...(result.misses > 0 && { details: leftOut }),
     };
-  const details = [acceptanceText({ plan: run.plan, target: run.target, metric }, current), ...leftOut, repeat];
-  return { subject, kind: "threshold", summary: `${subject}: missed with ${values}`, details };
+  const entry = { plan: run.plan, target: run.target };
+  const details = [acceptanceText({ ...entry, metric }, current), ...leftOut, repeat];
+  return { subject, kind: "threshold", entry, summary: `${subject}: missed with ${values}`, details };
 }
 
 /** Warns of metrics without a baseline. A CI job that loses its history would otherwise pass silently forever. */

@@ -181,6 +181,8 @@ function entryOf(
   const known = evidence.filter(({ kind }) => kind === "known");
   const ifPassed = (wording: Wording): string =>
     known.map((one) => inWording(one, wording).summary).join("; ") || inWording(shown, wording).headline;
+  const quoted = outcome.status === "PASS" ? known : outcome.reasons.slice(0, 1);
+  const issues = [...new Set(quoted.flatMap((one) => one.issues ?? []))];
   const passed = known.length > 0 ? "known" : "passed";
   const superseded = job.superseded.filter((attempt) => part !== "search" || attempt.seed === seed);
   const figures = medianMetrics(ended);
@@ -201,6 +203,7 @@ function entryOf(
     exitCode: outcome.status === "PASS" && known.length > 0 ? shown.exitCode : outcome.exitCode,
     ...worded((wording) => ({ headline: headlineOf(outcome, ifPassed(wording), wording) })),
     evidence: [...evidence, ...superseded.flatMap((attempt) => attempt.evidence)],
+    ...(issues.length > 0 && { issues }),
     broken,
     report: reportOf(shown),
     ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),

@@ -198,8 +198,9 @@ function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence 
   if (entries.length === 0) return failure;
   const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
   const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;
+  const linked = issues.length === 0 ? failure : { ...failure, issues: [...(failure.issues ?? []), ...issues] };
   return waive(
     "known-failure",
-    amended(failure, ({ summary }) => ({ summary: `${summary} (${note})` })),
+    amended(linked, ({ summary }) => ({ summary: `${summary} (${note})` })),
   );
 }

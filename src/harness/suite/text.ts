@@ -5,7 +5,6 @@ import { formatDuration } from "../model/format.ts";
 import { headlineOf } from "../model/outcome.ts";
 import { asShown } from "../model/wording.ts";
 import { shownSummary } from "../report/text/caveats.ts";
-import { besideStatus } from "../report/text/status.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { detectedBug } from "./schedule.ts";
@@ -17,7 +16,7 @@ export function attemptText(attempt: Attempt): string {
   // A run does not know the baseline thresholds, so its own headline may report a pass.
   const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
   const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
-  const reason = word === "INCONCLUSIVE" ? besideStatus(word, reasonOf(attempt)) : reasonOf(attempt);
+  const reason = reasonOf(attempt);
   return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reason}${repeat}`;
 }
 

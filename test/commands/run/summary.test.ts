@@ -45,7 +45,7 @@ test("every outcome fits 80 by 30, and the lines that scripts read stay whole", 
   const command = `faultline run steady${" --set members=5".repeat(5)}`;
   for (const verdict of [...Object.values(VERDICTS), many]) {
     const lines = screenOf({ ...runDocument(verdict), command }).split("\n");
-    const headline = asShown(verdict).headline.replace(/^Inconclusive: /, "");
+    const headline = asShown(verdict).headline;
     assert.ok(lines.includes(`VERDICT ${verdict.outcome.status}  ${headline}`));
     assert.deepEqual(lines.slice(-2), ["report   reports/run-1/report.html", `repeat   ${command}`]);
   }

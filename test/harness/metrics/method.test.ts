@@ -3,15 +3,17 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isMeasuredAlike, methodKey, methodOf } from "../../../src/harness/metrics/method.ts";
 import type { Plan } from "../../../src/harness/model/plan.ts";
-import { NO_PROXY, onSamePath, plannedPath } from "../../../src/harness/model/proxies.ts";
+import { onSamePath, plannedPath } from "../../../src/harness/model/proxies.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { withPath } from "../../../src/harness/stored/upgrade/facts.ts";
 
 const STEADY = { name: "steady", open: { ratePerSecond: 100 }, duration: "5s", mix: { put: 1 } };
 const PEAK = { name: "peak", closed: { concurrency: 2 }, duration: "5s", mix: { put: 1 } };
 const FAULTS = { faults: [{ phase: "steady", at: "1s", duration: "1s", pause: { member: "n1" } }] };
 const EXTERNAL = { target: "endpoints=127.0.0.1:1" };
+const NO_PROXY = "none (direct connections)";
 const EMBEDDED = "embedded toxiproxy 2";
 
 function planWith(settings: object = {}): Plan {
@@ -21,7 +23,7 @@ function planWith(settings: object = {}): Plan {
 function runOf(proxy: string, settings: object = {}, latencyRevision = 2) {
   const plan = planWith(settings);
   const stretches = plan.phases.map(({ name }) => ({ name, phase: name }));
-  return { plan, samples: { stretches, environment: { proxy, latencyRevision } } as unknown as Samples };
+  return { plan, samples: { stretches, environment: withPath({ proxy, latencyRevision }) } as unknown as Samples };
 }
 
 test("only processes that nothing can disturb have no proxies", () => {
@@ -57,9 +59,9 @@ test("a metric starts a new series only if the timer or the path can have change
     ["member.run.db-size", runOf(NO_PROXY), "1 direct"],
     ["member.run.db-size", runOf(NO_PROXY, { phases: [STEADY] }), "1"],
     ["request.steady.cpu", runOf("none (external cluster)", EXTERNAL), "1"],
-    ["request.steady.cpu", runOf(container), "1 embedded"],
-    ["request.steady.cpu", runOf(container, FAULTS), "1"],
-    ["request.steady.cpu", runOf(container, { proxy: "embedded" }), "1"],
+    ["request.steady.cpu", runOf(container, { runtime: "docker" }), "1 embedded"],
+    ["request.steady.cpu", runOf(container, { runtime: "docker", ...FAULTS }), "1"],
+    ["request.steady.cpu", runOf(container, { runtime: "docker", proxy: "embedded" }), "1"],
   ] as const)
     assert.equal(methodKey(methodOf(metric, run)), expected, `${metric}, ${run.samples.environment.proxy}`);
 });

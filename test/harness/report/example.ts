@@ -140,6 +140,7 @@ function samples(text: string): Samples {
       faultlineVersion: "0.1.0",
       target: "etcd-ts 3.7.1",
       proxy: "embedded",
+      path: "embedded",
       node: "v20.20.2",
       platform: "linux x64",
       cpu: text,

@@ -7,13 +7,14 @@ import { EXIT } from "../../../src/harness/model/exit.ts";
 import { writePair } from "../../../src/harness/report/pair/write.ts";
 import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { exitCodeOfError } from "../../../src/harness/run/error.ts";
+import { typedEnvironment } from "../../../src/harness/stored/upgrade/qualifiers.ts";
 import { folderOf, pageOf, sectionOf } from "./pages.ts";
 import { partitionedRun } from "./partitioned-run.ts";
 
 const RUN = partitionedRun([]);
 
 test("the report shows the plan's description as text, and one member in the singular", async () => {
-  const environment = { ...RUN.samples.environment, target: "etcd-ts, 1 members, processes" };
+  const environment = typedEnvironment({ ...RUN.samples.environment, target: "etcd-ts, 1 members, processes" });
   const plan = { ...RUN.plan, description: "Reads <b>only</b>." };
   const page = await pageOf({ ...RUN, plan, samples: { ...RUN.samples, environment } });
   assert.match(page, /etcd-ts, 1 member, processes.*Reads &lt;b&gt;only/s);

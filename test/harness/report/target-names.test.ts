@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
-import { besideStatus } from "../../../src/harness/report/text/status.ts";
 import { TargetNames } from "../../../src/harness/report/text/target-names.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
@@ -54,7 +53,7 @@ test("a suite's outputs give each path once besides their commands, and its JSON
   const suite = await suiteOf(
     `{ name: own, budget: 1h, mustFail: null, targets: [${NEW}], against: ${OLD}, plans: [short], compare: [steady] }`,
   );
-  const undecided = { exitCode: 3, headline: `Inconclusive: ${NEW} against ${OLD}` };
+  const undecided = { exitCode: 3, headline: `${NEW} against ${OLD}` };
   const suiteRun = await fake.run(suite, (run) => (run.startsWith("compare") ? undecided : {}));
   const document = suiteRunResult(suiteRun, fake.reports);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
@@ -68,10 +67,4 @@ test("a suite's outputs give each path once besides their commands, and its JSON
     /INCONCLUSIVE {2}compare steady on ts=…\/new: ts=…\/new against ts=…\/old\n/,
   );
   assert.doesNotMatch(JSON.stringify([document.json, document.outcome]), /…/);
-});
-
-test("a summary drops the word Inconclusive only beside that status", () => {
-  assert.equal(besideStatus("INCONCLUSIVE", "Inconclusive: too few pairs"), "too few pairs");
-  assert.equal(besideStatus("INCONCLUSIVE", "api on ts: Inconclusive (watch): no event"), "api on ts: watch: no event");
-  assert.equal(besideStatus("PASS", "Inconclusive: too few pairs"), "Inconclusive: too few pairs");
 });

@@ -42,7 +42,7 @@ test("in JUnit, FAIL is a failure, INCONCLUSIVE an error and a known failure ski
     annotationsOf(outcome).map((line) => line.replace(/ --seed \d+$/, "")),
     [
       "::error title=faultline short on ts::short on ts: gone: </failure> 50%25 | <b>%0A::error::x%0Arepeat: faultline run short --target ts",
-      "::error title=faultline short on etcd::short on etcd: undecided%0Arepeat: faultline run short --target etcd",
+      "::error title=faultline short on etcd::Inconclusive: short on etcd: undecided%0Arepeat: faultline run short --target etcd",
       "::warning title=faultline steady on etcd::steady on etcd: known harm (known)%0Arepeat: faultline run steady --target etcd",
       "::notice title=faultline waivers::Waived: a failure that is listed as known: steady on etcd: known harm (known)",
     ],

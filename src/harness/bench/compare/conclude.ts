@@ -4,7 +4,7 @@ import { evaluateOverRuns } from "../../metrics/thresholds.ts";
 import { plural } from "../../model/format.ts";
 import { type MetricUnit, splitMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import { decideOutcome, type Evidence, headlineOf, type Outcome, statusOf } from "../../model/outcome.ts";
-import { rephrased } from "../../model/released.ts";
+import { doubtPrefix, rephrased } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { amended, type Wording, worded } from "../../model/wording.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
@@ -106,7 +106,8 @@ function changeEvidence(change: LimitResult, [a, b]: ComparisonFindings["names"]
   if (change.decision === "fail")
     return { subject, kind: "regression", ...rephrased(size, (text) => `${regressionText(a, b)}: ${text}`) };
   const needed = change.pairs === 0 ? "" : neededText(change);
-  const texts = rephrased(size, (text) => `Inconclusive: ${text}${needed === "" ? "" : `: ${needed} would decide it`}`);
+  const remedy = needed === "" ? "" : `: ${needed} would decide it`;
+  const texts = rephrased(size, (text, wording) => doubtPrefix(wording) + text + remedy);
   const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-samples", ...texts };
   return change.limit.required ? doubt : waive("ungated-metric", doubt);
 }

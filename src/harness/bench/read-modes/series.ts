@@ -1,9 +1,10 @@
 /** Runs the read-modes benchmark, one cluster after the other, and collects its metrics. */
 
+import { assert } from "../../../base/assert.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
-import { type NetworkPath, pathOf } from "../../model/proxies.ts";
+import type { NetworkPath } from "../../model/proxies.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { type Limit, limitsIn } from "../../report/text/limit.ts";
@@ -124,7 +125,9 @@ export async function measureReadModes(
         partitions: limitsWhere(second ?? result, ({ faults }) => faults.length > 0),
         rates: rateLimits,
       };
-      clusters.push({ ...cluster, ...places, path: pathOf(result.samples.environment.proxy), limits, rates });
+      const { path } = result.samples.environment;
+      assert(path !== undefined, "a new run records its path");
+      clusters.push({ ...cluster, ...places, path, limits, rates });
     } else if (result.verdict.exitCode === EXIT.pass)
       evidence.push({
         subject,

@@ -21,6 +21,8 @@ export type Difference =
   | {
       readonly kind: "field";
       readonly field: string;
+      /** If `field` is one item of a list, such as "key 3": its name without the position. */
+      readonly item?: string;
       readonly got: string;
       readonly expected: string;
       readonly isMalformed: boolean;
@@ -45,7 +47,12 @@ export function shownState(kv: RecordedKeyValue, keysOnly: boolean | undefined):
   return keysOnly ? { ...stateOf(kv), value: UNKNOWN, lease: leaseOf(kv.lease) || null } : stateOf(kv);
 }
 
-export function wrongField(field: string, got: unknown, expected: unknown, isMalformed = true): Difference {
+export function wrongField(
+  field: string,
+  got: unknown,
+  expected: unknown,
+  isMalformed = true,
+): Extract<Difference, { kind: "field" }> {
   return { kind: "field", field, got: String(got), expected: String(expected), isMalformed };
 }
 
@@ -165,7 +172,7 @@ export class ResponseComparison {
       if (other !== undefined && sortField(other, call) === sortField(change, call)) continue;
       const omitted = expected.slice(i, length).find((each) => !distinct.has(each));
       if (omitted !== undefined) return { kind: "state", key: omitted.key, revision, got: null };
-      return wrongField(`key ${i + 1}`, other?.key.name, change.key.name, false);
+      return { ...wrongField(`key ${i + 1}`, other?.key.name, change.key.name, false), item: "key" };
     }
     return null;
   }

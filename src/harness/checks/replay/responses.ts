@@ -109,7 +109,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
     isSingle && (difference.kind === "branch" || !difference.isMalformed)
       ? replay.history.store.key(range.key)
       : undefined;
-  const rule = difference.kind === "branch" ? "Comparison" : `Field ${difference.field.replace(/ \d+$/, "")}`;
+  const rule = difference.kind === "branch" ? "Comparison" : `Field ${difference.item ?? difference.field}`;
   const explain = (): Explanation => {
     const explanation = explainField(difference, key?.lastChange(revision) ?? null, key, call);
     // The log follows the response's branch, which may not be the one that the store took.

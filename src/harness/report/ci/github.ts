@@ -17,7 +17,9 @@ export function annotationsOf(outcome: Outcome): readonly string[] {
   const lines = (level: "error" | "warning", evidence: readonly Evidence[]): readonly string[] =>
     evidence.slice(0, ANNOTATIONS_MAX).map((one) => {
       const { details = [] } = asShown(one);
-      return annotation(level, `faultline ${one.subject}`, [shownSummary(one), ...trimDetails(details)].join("\n"));
+      // An annotation has only a level, which does not tell a doubt from a failure.
+      const summary = (one.kind === "inconclusive" ? "Inconclusive: " : "") + shownSummary(one);
+      return annotation(level, `faultline ${one.subject}`, [summary, ...trimDetails(details)].join("\n"));
     });
   const warnings = notes.filter(({ kind }) => kind !== "pass");
   const waived = waivedLines(outcome);

@@ -7,6 +7,7 @@ import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
 import { withSides } from "../run/intervals.ts";
 import { periodTitle, widePeriods } from "../run/periods.ts";
@@ -14,7 +15,6 @@ import { latencyText, legendFor } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
-import { formatTarget } from "../text/target.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
 export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Samples): Outcome {
@@ -44,7 +44,7 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
     );
   const build = labelledBuildText(samples.environment);
   const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
-  const target = `${formatTarget(samples.environment.target)}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
+  const target = `${asShown(samples.environment).target}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
   return [
     { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },
     { title: "Metrics", only: ["markdown"], folded: true, blocks: [{ columns, rows }, ...legendFor(rows), limit] },

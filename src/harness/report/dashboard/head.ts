@@ -19,7 +19,6 @@ import {
   regressionAdvice,
   unmeasuredText,
 } from "../text/regression.ts";
-import { besideStatus } from "../text/status.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
 import { type OpenRegression, regressionSubject, type SuiteStanding } from "./regressions.ts";
@@ -55,7 +54,7 @@ export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteS
   const row = rows.find(({ runs }) => isCause(runs[0]));
   if (row === undefined) return { sentence: asShown(reason).summary, next: nextStepsOf(outcome) };
   const run = row.runs[0] as SuiteEntry;
-  const sentence = `${row.label}: ${besideStatus(outcome.status, asShown(run).headline)}`;
+  const sentence = `${row.label}: ${asShown(run).headline}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
   const advice = steps.slice(0, 1).map(({ text }) => text);

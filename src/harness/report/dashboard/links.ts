@@ -4,8 +4,6 @@ import type { SuiteEntry } from "../../model/suite-run.ts";
 import { BUGS } from "../../policy/known-issues.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 
-/** A suite history has issues only in its texts: "(known, issue 15220, URL)" or "matches etcd 18667". */
-const ISSUE = /(?<=\bissue (?:[^\s,]{1,200}, ){0,9}#?)(?:\d+\b|https?:\/\/[^\s,;)]+)|(?<=\betcd )\d+\b/g;
 const ISSUES_MAX = 10;
 
 /** The run reports that still exist, as paths relative to the dashboard. */
@@ -19,11 +17,12 @@ export function reportLink({ report }: Pick<SuiteEntry, "report">, links: Report
  * Links to the issues that these entries name, in parentheses; null if there are none. A number that is not in the
  * catalogue of Go etcd's bugs may belong to any tracker, and gets no link.
  */
-export function issueLinks(runs: readonly Pick<SuiteEntry, "headline">[]): Html | null {
-  const issues = new Set(runs.flatMap(({ headline }) => headline.match(ISSUE) ?? []));
+export function issueLinks(runs: readonly Pick<SuiteEntry, "issues">[]): Html | null {
+  const issues = new Set(runs.flatMap((run) => run.issues ?? []).map((issue) => issue.replace(/^#/, "")));
   const links = [...issues].flatMap((issue) => {
-    if (issue.startsWith("http")) return html`<a href="${issue}">${issue}</a>`;
-    return BUGS.some(({ id }) => id === issue) ? html`<a href="${issueUrl(issue)}">etcd issue ${issue}</a>` : [];
+    if (/^https?:\/\/\S+$/.test(issue)) return html`<a href="${issue}">${issue}</a>`;
+    const url = BUGS.some(({ id }) => id === issue) ? issueUrl(issue) : null;
+    return url === null ? [] : html`<a href="${url}">etcd issue ${issue}</a>`;
   });
   if (links.length === 0) return null;
   return html`(${links.slice(0, ISSUES_MAX).map((link, i) => html`${i === 0 ? "" : ", "}${link}`)})`;

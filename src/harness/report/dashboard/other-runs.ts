@@ -5,6 +5,7 @@ import { join, posix } from "node:path";
 import { labelledBuildText } from "../../model/build.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatCount } from "../../model/format.ts";
+import { asShown } from "../../model/wording.ts";
 import { redact } from "../../secrets/known.ts";
 import { HUNT_FILES, readHuntSummary } from "../../stored/hunt-files.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
@@ -14,8 +15,6 @@ import { statusBadge } from "../document/badge.ts";
 import { type Html, hrefOf, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { shownHeadline } from "../text/caveats.ts";
-import { besideStatus } from "../text/status.ts";
-import { formatTarget } from "../text/target.ts";
 import { startTimeOf } from "./text.ts";
 
 /** Only the newest are read. The name of a run folder starts with its date. */
@@ -111,8 +110,8 @@ function runRow(reportsDir: string, run: string): Row {
     const environment = redact(samples.environment);
     return [
       html`${name}<div class="soft">${startTimeOf(samples)}</div>`,
-      html`${statusBadge(outcome.status)} ${besideStatus(outcome.status, headline)}`,
-      html`${formatTarget(environment.target)}<div class="soft">${labelledBuildText(environment)}</div>`,
+      html`${statusBadge(outcome.status)} ${headline}`,
+      html`${asShown(environment).target}<div class="soft">${labelledBuildText(environment)}</div>`,
     ];
   } catch (error) {
     return [name, whyUnreadable(error)];

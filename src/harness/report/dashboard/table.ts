@@ -1,7 +1,7 @@
 /** Arranges the suite history as one table per suite, and finds failure streaks. */
 import { Successions } from "../../metrics/trends/successions.ts";
 import { isSameSource } from "../../model/build.ts";
-import { runSubject, type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
+import { type SuiteEntry, type SuiteRun, testedBuild } from "../../model/suite-run.ts";
 import { shownSummary } from "../text/caveats.ts";
 import { dayOf } from "./text.ts";
 
@@ -62,11 +62,7 @@ function rowsOf(suiteRuns: readonly SuiteRun[]): readonly RunRow[] {
 /** Why the suite failed on the metrics of an entry that itself passed: a regression or a threshold. Else null. */
 export function failureAgainstHistory(run: SuiteEntry, { outcome }: SuiteRun): string | null {
   if ((run.outcome !== "passed" && run.outcome !== "known") || run.part === "search") return null;
-  const reason = outcome?.reasons.find(
-    ({ kind, subject }) =>
-      (kind === "regression" && subject.endsWith(` of ${runSubject(run)}`)) ||
-      (kind === "threshold" && subject.startsWith(`${runSubject(run)}: `)),
-  );
+  const reason = outcome?.reasons.find(({ entry }) => entry?.plan === run.plan && entry.target === run.target);
   return reason === undefined ? null : shownSummary(reason);
 }
 

@@ -18,9 +18,9 @@ import {
 } from "../../model/outcome.ts";
 import { asShown } from "../../model/wording.ts";
 import { caveatDetails, caveatLine, shownSummary, valueCaveats } from "../text/caveats.ts";
+import { holdsCommand } from "../text/pasted.ts";
 import { causesOf, itemized, policyLines } from "../text/policy.ts";
 import { distinctWarnings } from "../text/series-warnings.ts";
-import { besideStatus } from "../text/status.ts";
 import { isActionable } from "../text/warnings.ts";
 import {
   listedEvidence,
@@ -94,9 +94,8 @@ const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
 };
 
 export function headOf(document: HeadSource): Head {
-  const { outcome, headline, proof, next = nextStepsOf(outcome), report, success = "PASS" } = document;
+  const { outcome, headline: sentence, proof, next = nextStepsOf(outcome), report, success = "PASS" } = document;
   const caveats = caveatsOf(document);
-  const sentence = besideStatus(outcome.status, headline);
   const listed = listedEvidence(document);
   // An error or a signal can be added after the proof was written.
   const reasons = listed.filter(
@@ -168,8 +167,8 @@ function reasonOf(evidence: Evidence, sentence: string): Reason {
   const { summary, details = [] } = asShown(evidence);
   return {
     status,
-    text: sentence.includes(besideStatus(status, summary)) ? null : withSubject(asShown(evidence), summary),
-    details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || line.startsWith("repeat")),
+    text: sentence.includes(summary) ? null : withSubject(asShown(evidence), summary),
+    details: details.filter((line, i) => i < DETAILS_MAX || i === details.length - 1 || holdsCommand(line)),
   };
 }
 
@@ -181,7 +180,7 @@ export function evidenceText(evidence: Evidence): string {
 function withSubject({ subject, source, kind }: Evidence, summary: string): string {
   const name = source !== undefined && "name" in source ? source.name : subject;
   const hasPrefix = (kind === "pass" && source?.type === "check") || !mentions(summary, name);
-  return besideStatus(statusOf(kind), hasPrefix ? `${name}: ${summary}` : summary);
+  return hasPrefix ? `${name}: ${summary}` : summary;
 }
 
 /** Whether `summary` contains `name` at the end of a word: "1 watcher" does not mention the check "watch". */

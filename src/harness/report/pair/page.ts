@@ -4,7 +4,7 @@ import { busyHost } from "../../metrics/indicative.ts";
 import { hasOpenLoop } from "../../metrics/method.ts";
 import { commitText, labelledBuildText } from "../../model/build.ts";
 import { formatDuration } from "../../model/format.ts";
-import { pathOf } from "../../model/proxies.ts";
+import { asShown } from "../../model/wording.ts";
 import { FLAME_STYLE } from "../difference/flame.ts";
 import { statusBadge } from "../document/badge.ts";
 import { reportPage } from "../document/frame.ts";
@@ -14,7 +14,6 @@ import type { NextStep } from "../document/result.ts";
 import { shownHeadline } from "../text/caveats.ts";
 import { indicativeText } from "../text/indicative.ts";
 import { pathText } from "../text/method.ts";
-import { formatTarget } from "../text/target.ts";
 import { distributionCharts, timeCharts } from "./charts.ts";
 import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } from "./metrics.ts";
 import { isTooBusyToCompare } from "./noise.ts";
@@ -103,7 +102,7 @@ function buildOf({ samples: { environment } }: PairedRun): string {
 
 function runCard({ letter, verdict, samples }: PairedRun): Html {
   const [build, indicative] = [labelledBuildText(samples.environment), indicativeText(samples)];
-  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${formatTarget(samples.environment.target)}</h2>
+  return html`<article class="run-${letter.toLowerCase()}"><h2>${letter}: ${asShown(samples.environment).target}</h2>
 <p>${statusBadge(verdict.outcome.status)} ${shownHeadline(verdict, verdict.outcome.reasons)}</p><p class="soft">${build === null ? "" : `Build ${build} · `}${samples.run}${indicative === null ? "" : `. Some latencies are ${indicative}`}</p></article>
 `;
 }
@@ -127,7 +126,7 @@ function methodWarnings(pair: RunPair): readonly string[] {
   const a = pair[0].samples.environment;
   const b = pair[1].samples.environment;
   const warnings: string[] = [];
-  if (pathOf(a.proxy) !== pathOf(b.proxy))
+  if (a.path !== b.path)
     warnings.push(
       `A ran ${pathText(a)} and B ${pathText(b)}, so their latency, throughput and CPU time are not comparable.`,
     );

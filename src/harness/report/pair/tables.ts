@@ -8,7 +8,6 @@ import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
 import { badge, thresholdBadge } from "../run/sections.ts";
-import { formatTarget } from "../text/target.ts";
 import { measuredText } from "../text/threshold.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 
@@ -59,7 +58,7 @@ export function checksTable(pair: RunPair): Html {
 /** Versions, host and command of both runs. Equal values are dimmed. */
 export function environmentTable(pair: RunPair): Html {
   const rows: readonly (readonly [string, (run: PairedRun) => string])[] = [
-    ["target", ({ samples }) => formatTarget(samples.environment.target)],
+    ["target", ({ samples }) => asShown(samples.environment).target],
     ["build", ({ samples }) => labelledBuildText(samples.environment) ?? "not recorded"],
     ["faultline", ({ samples }) => samples.environment.faultlineVersion],
     ["started", ({ samples }) => samples.startedAt],

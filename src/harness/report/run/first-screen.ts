@@ -14,8 +14,6 @@ import type { NextStep } from "../document/result.ts";
 import { environmentRemarks } from "../text/environment.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
-import { besideStatus } from "../text/status.ts";
-import { formatTarget } from "../text/target.ts";
 import { runCaveats } from "./caveats.ts";
 import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
@@ -63,7 +61,7 @@ export function firstScreen(
     caveats: runCaveats(samples, verdict),
     next: run.isRunning ? [] : [...fixSteps(verdict), ...stepsOf(verdict, shrink)],
     page: {
-      about: `${samples.run} · ${formatTarget(samples.environment.target)}, ${pathText(samples.environment)} · ${samples.startedAt}`,
+      about: `${samples.run} · ${asShown(samples.environment).target}, ${pathText(samples.environment)} · ${samples.startedAt}`,
     },
     ...(run.isRunning && interimHead(verdict)),
   };
@@ -73,7 +71,7 @@ export function firstScreen(
     .filter(({ source }) => source?.type !== "check" && source?.type !== "threshold")
     .map(asShown)
     .flatMap(({ kind, summary, details = [] }) =>
-      [besideStatus(statusOf(kind), summary), ...details]
+      [summary, ...details]
         .filter((text) => !said.includes(text))
         .map((text) => html`<p class="cause">${statusBadge(statusOf(kind))} ${text}</p>`),
     );

@@ -22,12 +22,12 @@ import { starvationText } from "../../model/starvation.ts";
 import { THRESHOLD_STATUS, type ThresholdResult } from "../../model/threshold.ts";
 import { topologyText } from "../../model/topology.ts";
 import { CHECK_STATUS, type Verdict, type VerdictKind } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 import { statusBadge } from "../document/badge.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, factTable, folded } from "../document/table.ts";
 import type { Axis } from "../plot/model.ts";
 import { eventText } from "../text/event.ts";
-import { formatTarget } from "../text/target.ts";
 import { measuredText, qualifiersOf } from "../text/threshold.ts";
 import { nearestTo, omissionNote } from "./abridge.ts";
 import { utcTime } from "./time-axis.ts";
@@ -167,7 +167,7 @@ export function environment(plan: Plan, samples: Samples): Html {
   const build = labelledBuildText(environment);
   const rows: readonly (readonly [string, string])[] = [
     ...(plan.description ? [["plan", plan.description] as const] : []),
-    ["target", formatTarget(environment.target)],
+    ["target", asShown(environment).target],
     ...(build === null ? [] : [["build", build] as const]),
     ...(plan.topology === undefined
       ? []

@@ -9,7 +9,6 @@ import { asShown } from "../../model/wording.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
 import { redact } from "../../secrets/known.ts";
 import type { NextStep, ResultDocument } from "../document/result.ts";
-import { besideStatus } from "../text/status.ts";
 import { thresholdSentence } from "../text/threshold.ts";
 import { unresponsiveText } from "../text/unresponsive.ts";
 
@@ -78,7 +77,7 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
   if (isOfLogs(reason)) return loggedLines(reason, verdict);
   const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
   return [
-    ...(verdict.headline.includes(summary) ? [] : [besideStatus("INCONCLUSIVE", summary)]),
+    ...(verdict.headline.includes(summary) ? [] : [summary]),
     ...more.slice(0, 1).map((line) => (reason.cause === "fault-unverified" ? line : `Also: ${line}`)),
   ];
 }

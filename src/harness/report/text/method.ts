@@ -1,7 +1,7 @@
 /** Words how a run was measured, and how two methods differ. */
 import { measureOf } from "../../metrics/measures.ts";
 import type { Method } from "../../metrics/method.ts";
-import { type NetworkPath, pathOf } from "../../model/proxies.ts";
+import type { NetworkPath } from "../../model/proxies.ts";
 import type { Environment } from "../../model/samples.ts";
 
 export const PATH_TEXTS: Readonly<Record<NetworkPath, string>> = {
@@ -14,8 +14,8 @@ const REDEFINED = "the measure's definition changed with this version of faultli
 const RETIMED = "latencies no longer include up to 1 ms of faultline's timer";
 
 /** For example "without proxies". */
-export function pathText({ proxy }: Pick<Environment, "proxy">): string {
-  return PATH_TEXTS[pathOf(proxy)];
+export function pathText({ path }: Pick<Environment, "path">): string {
+  return path === undefined ? "on an unknown path" : PATH_TEXTS[path];
 }
 
 /** Why a metric's values cannot be compared across a change between two different methods. */

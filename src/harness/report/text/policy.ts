@@ -4,11 +4,10 @@ import { addCoverage, type ExcusingFaults, shownCoverage } from "../../model/cov
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
-import { withoutRunCount } from "../../policy/series.ts";
+import { qualifiedText } from "../../model/released.ts";
+import { asShown } from "../../model/wording.ts";
 import { WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
-import { shownSummary } from "./caveats.ts";
-import { besideStatus } from "./status.ts";
 
 const CAUSES_MAX = 2;
 const NAMES_MAX = 3;
@@ -38,11 +37,11 @@ export function waivedLines(outcome: Outcome): readonly string[] {
 
 /** The subject, unless that would not tell the waived result from the headline's. */
 function waivedName(evidence: Evidence, { isQuoted }: Waiver): string {
-  const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? shownSummary(evidence) : evidence.subject;
+  // The line has a count of its own.
+  const summary = qualifiedText(evidence.example ?? asShown(evidence).summary, evidence.qualifiers);
+  const name = isQuoted || evidence.subject === ABOUT_RUN.subject ? summary : evidence.subject;
   // A secret that was cut could no longer be redacted.
-  return besideStatus("INCONCLUSIVE", withoutRunCount(redact(name)))
-    .replaceAll("\n", " ")
-    .replace(/\.$/, "");
+  return redact(name).replaceAll("\n", " ").replace(/\.$/, "");
 }
 
 /** Cuts a text that is too long after a clause, unless that would leave too little. */

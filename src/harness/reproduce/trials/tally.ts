@@ -1,6 +1,5 @@
 /** Keeps the evidence of a series that may last for days, in space that does not grow with each run. */
 import type { Evidence } from "../../model/outcome.ts";
-import { amended } from "../../model/wording.ts";
 import { type EvaluatedSeries, evidenceKey, mergeEvidence, type SeriesRun, withRunCount } from "../../policy/series.ts";
 
 /** Counts the runs that ended alike, and keeps the texts of the first. */
@@ -28,6 +27,6 @@ export function summarizeSeries({ runs, total }: EvaluatedSeries): readonly Evid
     const count = runs
       .filter(({ evidence }) => evidence.map(evidenceKey).includes(evidenceKey(merged)))
       .reduce((sum, { times = 1 }) => sum + times, 0);
-    return amended(merged, ({ summary }) => ({ summary: withRunCount(summary, count, total) }));
+    return withRunCount(merged, count, total);
   });
 }

@@ -19,10 +19,12 @@ import { warmingQualifiers } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
+import { plannedPath } from "../../model/proxies.ts";
 import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { settingsOf } from "../../plan/workloads.ts";
 import type { Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
@@ -75,15 +77,16 @@ export function environmentOf(
   { subject, version, label, profile }: Pick<Recorded, "subject" | "version" | "label" | "profile">,
   saturated: LoadResult["saturated"] = [],
 ): Environment {
-  const { cluster, machine, description, build, buildName } = subject;
+  const { cluster, machine, build, buildName } = subject;
   return {
     ...withEnvironmentQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
     faultlineVersion: version,
-    target: description,
+    ...worded((wording) => ({ target: inWording(subject, wording).description })),
     build,
     ...(buildName === undefined ? {} : { buildName }),
     ...(label === undefined ? {} : { label }),
     proxy: cluster.proxyVersion,
+    path: plannedPath(subject.plan),
     latencyRevision: LATENCY_REVISION,
   };
 }

@@ -14,9 +14,11 @@ import { memberLogFile } from "../../cluster/paths.ts";
 import { inspectMachine } from "../../host/environment.ts";
 import { logTail } from "../../host/managed-process.ts";
 import type { BuildIdentity } from "../../model/build.ts";
+import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import { securityLabels } from "../../model/security.ts";
+import { worded } from "../../model/wording.ts";
 import { logPatternsOf } from "../../plan/log-patterns.ts";
 import { CrashReasons } from "../../targets/crash-signature.ts";
 import type { Journal } from "../journal.ts";
@@ -58,6 +60,8 @@ export interface SystemUnderTest {
   readonly plan: Plan;
   /** Describes the cluster for the report. */
   readonly description: string;
+  /** What people are shown instead, since JSON keeps the released "1 members". */
+  readonly shown?: { readonly description?: string };
   readonly build: BuildIdentity;
   /** The build's display name. Absent for an external cluster. */
   readonly buildName?: string;
@@ -87,7 +91,8 @@ export async function launchMembers(
   const onBroken = (reason: string): void => journal?.record({ atNs: journal.nowNs(), kind: "harness-broke", reason });
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
-  const description = [runtime.label, `${cluster.members.length} members`, runsAs, ...securityLabels(plan)].join(", ");
+  const { length } = cluster.members;
+  const size = { stored: `${length} members`, shown: plural(length, "member") };
   return {
     cluster,
     apps,
@@ -95,7 +100,9 @@ export async function launchMembers(
     network: networkOf(cluster.tls),
     tls: cluster.tls,
     plan,
-    description,
+    ...worded((wording) => ({
+      description: [runtime.label, size[wording], runsAs, ...securityLabels(plan)].join(", "),
+    })),
     build: runtime.identity,
     buildName: runtime.label,
     machine,

@@ -28,7 +28,6 @@ import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
-import { IN_CONTAINER } from "../../model/proxies.ts";
 import { describeLogTail } from "../../targets/crash-signature.ts";
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
@@ -188,7 +187,7 @@ class StarHost implements Host {
       return address;
     };
     await this.control.populate(proxySpecs(topology, addressIn));
-    return `${proxy.name} ${version}${IN_CONTAINER}`;
+    return `${proxy.name} ${version}, in a container`;
   }
 
   async #startContainer(spec: ContainerSpec, onCreated?: () => Promise<void>): Promise<void> {

@@ -20,7 +20,6 @@ import { logTail, ManagedProcess } from "../../host/managed-process.ts";
 import { RuleTable } from "../../host/nftables.ts";
 import { ProcessRegistry } from "../../host/pid-registry.ts";
 import { Ports } from "../../host/ports.ts";
-import { NO_PROXY } from "../../model/proxies.ts";
 import { describeLogTail } from "../../targets/crash-signature.ts";
 import { dialerEnvironment, pingDialer, startDialer, withoutProxyVariables } from "./dialer.ts";
 
@@ -124,7 +123,7 @@ export abstract class LocalHost<S extends Slot & { readonly diskWriter: DiskWrit
   async #openLinks(): Promise<string> {
     const { control } = this;
     const { proxy } = this.options;
-    if (proxy === null || control === null) return NO_PROXY;
+    if (proxy === null || control === null) return "none (direct connections)";
     const proxyVersion = await this.#startProxy(proxy, control);
     const routes = routesOf(this.instances);
     for (const { listenPort } of routes) await this.#network.ports.release(listenPort);

@@ -27,6 +27,7 @@ import { ACCOUNT_ENTRY, EPOCH_FACTS } from "../formats/samples.ts";
 import { EPOCH_RESULT } from "../formats/verdict.ts";
 import { HistoryError, linesOf, parseLine } from "../reader.ts";
 import { isUnfinished, jsonLines, RUN_FILES, readJson, readLines, writeAccount } from "../run-files.ts";
+import { withToleratedFacts } from "../upgrade/facts.ts";
 import { withShownSummary, withShownTexts } from "../upgrade/wording.ts";
 
 const FACTS_FILE = "epoch.json";
@@ -184,7 +185,8 @@ export async function* readEpochResults(folder: string): AsyncGenerator<StoredEp
     if (epoch === 0) continue;
     const result = parseStored(line, EPOCH_RESULT, `${path}:${number}`);
     if ((result.epoch ?? epoch) !== epoch) throw missingResultError(folder, epoch);
-    yield { ...result, checks: result.checks.map(withShownSummary), liveness: result.liveness.map(withShownTexts) };
+    const checks = result.checks.map(withShownSummary).map(withToleratedFacts);
+    yield { ...result, checks, liveness: result.liveness.map(withShownTexts) };
   }
 }
 

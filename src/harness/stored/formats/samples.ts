@@ -147,6 +147,8 @@ const environment = z.object({
   target: text,
   build: BUILD.optional(),
   buildName: text.optional(),
+  path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
+  shown: z.object({ target: text.optional() }).optional(),
   label: text.optional(),
   proxy: text,
   latencyRevision: number.optional(),

@@ -47,6 +47,7 @@ const entry = z.object({
   command: text,
   report: innerPath.nullable(),
   changes: z.array(z.object({ kind: z.enum(CHANGE_KINDS), name: text, becomes: text.optional() })).optional(),
+  issues: texts.optional(),
   isUnfit: z.literal(true).optional(),
   times: number.optional(),
   superseded: otherRuns.optional(),

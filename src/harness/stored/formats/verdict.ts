@@ -47,6 +47,14 @@ const finding = z.object({
   counterexample: counterexample.optional(),
 });
 
+const tolerated = z.object({
+  deviation: text,
+  count: number,
+  example: text.optional(),
+  isStoreIdentified: z.boolean().optional(),
+  summary: text,
+});
+
 const check = z.object({
   check: text,
   label: text.optional(),
@@ -65,7 +73,7 @@ const check = z.object({
   warnings: texts.optional(),
   waived: z.object({ by: z.enum(WAIVER_NAMES), count: number, summary: text }).optional(),
   situations: z.array(z.object({ app: text, tests: text, needs: text, arose: z.boolean() })).optional(),
-  tolerated: z.array(z.object({ deviation: text, count: number, summary: text })).optional(),
+  tolerated: z.array(tolerated).optional(),
   tookMs: number,
 });
 

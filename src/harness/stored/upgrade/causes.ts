@@ -19,7 +19,7 @@ import type { PlannedFault } from "../../model/plan.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { violationsAndCrashes, withFailures, withRules } from "../../policy/identify.ts";
-import { withEvidenceFacts, withPowerLoss, withVerdictFacts } from "./facts.ts";
+import { withEvidenceFacts, withExample, withIssues, withPowerLoss, withVerdictFacts, withSeriesFacts } from "./facts.ts";
 import { typedMetric, withTypedCaveats } from "./qualifiers.ts";
 import { withShownHeadline, withShownSummary, withShownTexts } from "./wording.ts";
 
@@ -95,9 +95,10 @@ export function typedEvidence(evidence: Evidence): Evidence {
 /** A suite run with the causes of its doubts, and the qualifiers of its values. */
 export function typedSuiteRun(suiteRun: SuiteRun): SuiteRun {
   const { outcome, runs } = suiteRun;
+  const typed = (evidence: Evidence): Evidence => withSeriesFacts(withCauseAndCaveats(evidence), runs);
   return {
     ...suiteRun,
-    ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, withCauseAndCaveats) }),
+    ...(outcome === undefined ? {} : { outcome: mapEvidence(outcome, typed) }),
     runs: runs.map(typedEntry),
   };
 }
@@ -105,7 +106,7 @@ export function typedSuiteRun(suiteRun: SuiteRun): SuiteRun {
 function typedEntry(entry: SuiteEntry): SuiteEntry {
   const { evidence, figures, noisyFigures, superseded } = entry;
   return {
-    ...withShownHeadline(entry, evidence),
+    ...withShownHeadline(withIssues(entry), evidence),
     figures: figures.map(typedMetric),
     ...(noisyFigures && { noisyFigures: noisyFigures.map(typedMetric) }),
     ...(evidence && { evidence: evidence.map(withCauseAndCaveats) }),
@@ -114,7 +115,7 @@ function typedEntry(entry: SuiteEntry): SuiteEntry {
 }
 
 function withCauseAndCaveats(evidence: Evidence): Evidence {
-  return withShownTexts(withTypedCaveats(withCause(evidence)));
+  return withExample(withShownTexts(withTypedCaveats(withCause(evidence))));
 }
 
 function withCause(evidence: Evidence): Evidence {

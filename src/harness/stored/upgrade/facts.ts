@@ -5,8 +5,12 @@
 
 import { classifyError } from "../../model/etcd-errors.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { ALL_WRITES, stuckOfLabel } from "../../model/failure.ts";
 import { type Evidence, mapEvidence, type Outage } from "../../model/outcome.ts";
-import type { Finding, Verdict } from "../../model/verdict.ts";
+import type { Environment } from "../../model/samples.ts";
+import type { SuiteEntry } from "../../model/suite-run.ts";
+import type { CheckResult, Finding, Verdict } from "../../model/verdict.ts";
+import { asShown } from "../../model/wording.ts";
 
 /** Where an outage's text lists the members that failed. It also names others, such as those that a fault took out. */
 const FAILING_MEMBERS: readonly RegExp[] = [
@@ -57,7 +61,64 @@ function withField(finding: Finding): Finding {
   return /^\w+ member list: peer URLs of /.test(finding.text) ? { ...finding, field: "peerURLs" } : finding;
 }
 
+export function withPath(environment: Environment): Environment {
+  const { path, proxy } = environment;
+  if (path !== undefined) return environment;
+  if (proxy.startsWith("none")) return { ...environment, path: "direct" };
+  return { ...environment, path: proxy.startsWith("embedded") ? "embedded" : "toxiproxy" };
+}
+
 export function withPowerLoss(event: Extract<RunEvent, { kind: "fault-injected" }>): RunEvent {
   if (event.powerLoss !== undefined || !event.description.includes("lost power")) return event;
   return { ...event, powerLoss: event.description.includes("lost power at") ? "at-site" : "at-once" };
+}
+
+/** "(known, issue 15220, URL)" or "matches etcd 18667". */
+const ISSUE = /(?<=\bissue (?:[^\s,]{1,200}, ){0,9}#?)(?:\d+\b|https?:\/\/[^\s,;)]+)|(?<=\betcd )\d+\b(?!\.\d)/g;
+const RUN_COUNT = /(?<=^|: )In \d+ of [\d,]+ runs?(?:, for example)?: /;
+
+export function withIssues(entry: SuiteEntry): SuiteEntry {
+  if (entry.issues !== undefined || entry.outcome === "passed") return entry;
+  const issues = entry.headline.match(ISSUE);
+  return issues === null ? entry : { ...entry, issues: [...issues] };
+}
+
+/** `evidence` must have its shown texts. */
+export function withExample(evidence: Evidence): Evidence {
+  const { summary } = asShown(evidence);
+  return RUN_COUNT.test(summary) ? { example: summary.replace(RUN_COUNT, ""), ...evidence } : evidence;
+}
+
+/** For the evidence of a suite run as a whole, whose entries are `runs`. */
+export function withSeriesFacts(evidence: Evidence, runs: readonly SuiteEntry[]): Evidence {
+  const { kind, subject, summary, isRemark } = evidence;
+  const run = runs.find(
+    ({ plan, target }) =>
+      (kind === "regression" && subject.endsWith(` of ${plan} on ${target}`)) ||
+      (kind === "threshold" && subject.startsWith(`${plan} on ${target}: `)),
+  );
+  const replaced = isRemark && / continues the series of (.+), which it replaced$/s.exec(summary)?.[1];
+  return {
+    ...(run && { entry: { plan: run.plan, target: run.target } }),
+    ...(replaced && { replacedTargets: [replaced] }),
+    ...evidence,
+  };
+}
+
+/** Adds what merging the results of epochs needs to write the summary of a deviation again. */
+export function withToleratedFacts(result: CheckResult): CheckResult {
+  const tolerated = result.tolerated?.map((defect) => {
+    const [, store, example] = /^a defect of (.+?), seen in .+?: (.*)$/s.exec(defect.summary) ?? [];
+    return example === undefined ? defect : { example, isStoreIdentified: store === "Go etcd", ...defect };
+  });
+  return tolerated === undefined ? result : { ...result, tolerated };
+}
+
+/**
+ * What is stuck according to a cause in the findings of a hunt up to 0.4.0. It named any one of the symptoms, in forms
+ * such as "put (api)", "lease expiry and lock handover", and "writes" for those of all members too.
+ */
+export function stuckInFormerCause(cause: string): readonly string[] {
+  const labels = /^liveness failure of (.+)$/.exec(cause)?.[1]?.split(" and ") ?? [];
+  return labels.flatMap((label) => (label === "writes" ? [label, ALL_WRITES] : stuckOfLabel(label)));
 }

@@ -8,6 +8,8 @@ import { type EnvironmentQualifier, PLAIN_QUALIFIERS, type ValueQualifier } from
 import { environmentFields, PHRASES, qualifierText } from "../../model/released.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { SuiteMetric } from "../../model/suite-run.ts";
+import { withPath } from "./facts.ts";
+import { withShownTarget } from "./wording.ts";
 
 const WITHOUT_NUMBERS: readonly ValueQualifier[] = [
   // Those releases had one sentence for a saturated generator, whatever the cause.
@@ -43,7 +45,8 @@ export function typedSamples(samples: Samples): Samples {
   return environment === samples.environment ? samples : withSaturationCauses({ ...samples, environment });
 }
 
-export function typedEnvironment(environment: Environment): Environment {
+export function typedEnvironment(stored: Environment): Environment {
+  const environment = withShownTarget(withPath(stored));
   const { qualifiers, warnings } = environment;
   if (qualifiers !== undefined || warnings.length === 0) return environment;
   return { ...environment, ...environmentFields(warnings.map(qualifierOfWarning)), warnings };

@@ -3,7 +3,8 @@
  * phrases in them are replaced.
  */
 import type { Evidence } from "../../model/outcome.ts";
-import { PHRASES } from "../../model/released.ts";
+import { doubtPrefix, PHRASES } from "../../model/released.ts";
+import type { Environment } from "../../model/samples.ts";
 import type { CheckResult } from "../../model/verdict.ts";
 import { amended, type Phrase, phrase, type Worded, type Wording } from "../../model/wording.ts";
 
@@ -12,6 +13,16 @@ const TERMS: readonly Phrase[] = [
   PHRASES.whileStalled,
   phrase((wording) => `on a ${PHRASES.sharedNode[wording]}`),
 ];
+
+/** "Inconclusive: " or "Inconclusive (CHECK): ", at the start or after a subject. */
+const OWN_STATUS = /(?<=^|: )Inconclusive(?: \(([^)]+)\))?: /g;
+
+export function withShownTarget(environment: Environment): Environment {
+  if (environment.shown !== undefined) return environment;
+  return amended(environment, ({ target }, wording) => ({
+    target: wording === "stored" ? target : target.replace(", 1 members,", ", 1 member,"),
+  }));
+}
 
 export function withShownTexts(evidence: Evidence): Evidence {
   if (evidence.shown !== undefined) return evidence;
@@ -49,6 +60,7 @@ function textIn(wording: Wording, text: string, quoted: readonly Evidence[]): st
   const bare = longestFirst.reduce((result, caveat) => result.replaceAll(`; ${caveat}`, ""), text);
   const reworded = quoted
     .flatMap(({ rewording }) => rewording ?? [])
-    .reduce((result, { stored, shown }) => result.replace(stored, () => shown), bare);
+    .reduce((result, { stored, shown }) => result.replace(stored, () => shown), bare)
+    .replaceAll(OWN_STATUS, (_, check?: string) => doubtPrefix(wording, check));
   return TERMS.reduce((result, { stored, shown }) => result.replaceAll(stored, shown), reworded);
 }

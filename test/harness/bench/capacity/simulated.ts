@@ -179,6 +179,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
       faultlineVersion: "0",
       target: "a simulated store",
       proxy: "none",
+      path: "direct",
     },
     stretches: [{ ...total, name: "steady", phase: phase.name, loop: "open", faults: [], startNs: 0 }],
     total,

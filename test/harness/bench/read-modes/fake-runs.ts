@@ -12,7 +12,7 @@ import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { OperationRecord } from "../../../../src/harness/model/history.ts";
 import { classified, decideOutcome, kindOfExitCode } from "../../../../src/harness/model/outcome.ts";
 import { memberNames, type Phase, type Plan } from "../../../../src/harness/model/plan.ts";
-import { hasProxies, NO_PROXY } from "../../../../src/harness/model/proxies.ts";
+import { hasProxies, plannedPath } from "../../../../src/harness/model/proxies.ts";
 import { environmentFields } from "../../../../src/harness/model/released.ts";
 import { isSiteChoice, membersAt } from "../../../../src/harness/model/topology.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
@@ -167,9 +167,14 @@ export function runOf(
     requests: { latency: { percentilesNs: { p50: MS } } },
   }));
   const machine = { cpu: "c", cores: 2, filesystem: "ext4", fsyncP99Ns: MS, node: "20", faultlineVersion: "1" };
-  const proxy = hasProxies(plan) ? "embedded toxiproxy 2" : NO_PROXY;
+  const proxy = hasProxies(plan) ? "embedded toxiproxy 2" : "none (direct connections)";
   const saturated = capacity.map(({ phase }) => ({ kind: "generator-saturated", phase, busyPercent: 99 }));
-  const environment = { ...machine, proxy, ...environmentFields(saturatesGenerator ? saturated : []) };
+  const environment = {
+    ...machine,
+    proxy,
+    path: plannedPath(plan),
+    ...environmentFields(saturatesGenerator ? saturated : []),
+  };
   const outcome = decideOutcome(
     ["run"],
     [

@@ -113,6 +113,7 @@ test("with powerLoss, the disk is cut while the killed member is down", async (t
   const fault = begin({ kind: "kill-at-lock", member: "n1", visit: 1, powerLoss: true }, cluster);
   const effect = await fault.effect;
   assert.match(effect.description, /n1 lost power at/);
+  assert.equal(effect.powerLoss, "at-site");
   const sustained = effect.sustain?.(new AbortController().signal);
   assert.equal(cutPower.mock.callCount(), 0);
   act(RULE.stoppedAt, 1);

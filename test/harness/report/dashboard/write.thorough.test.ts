@@ -9,6 +9,7 @@ import type { SuiteEntry, SuiteRun } from "../../../../src/harness/model/suite-r
 import { issueLinks } from "../../../../src/harness/report/dashboard/links.ts";
 import { writeDashboard } from "../../../../src/harness/report/dashboard/write.ts";
 import { appendSuiteRun, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
+import { withIssues } from "../../../../src/harness/stored/upgrade/facts.ts";
 import { historyEvidence } from "../../../../src/harness/suite/against-history.ts";
 import { decideSuiteRun } from "../../../../src/harness/suite/outcome.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
@@ -189,7 +190,7 @@ test("the head follows a stored outcome, and blames no build for a regression th
 });
 
 test("a known failure links to its issue, unless the tracker is unknown", () => {
-  const linksOf = (headline: string) => issueLinks([{ headline }])?.markup.match(/(?<=href=")[^"]*/g) ?? [];
+  const linksOf = (headline: string) => issueLinks([withIssues({ headline })])?.markup.match(/(?<=href=")[^"]*/g) ?? [];
   const etcd = "https://github.com/etcd-io/etcd/issues";
   assert.deepEqual(linksOf("watch (known, issue #15220, https://bugs.test/7)"), [
     `${etcd}/15220`,

@@ -19,6 +19,7 @@ import {
   writeSamples,
   writeVerdict,
 } from "../../../../src/harness/stored/run-files.ts";
+import { withPath } from "../../../../src/harness/stored/upgrade/facts.ts";
 import { observedPhase } from "../../metrics/difference/observed.ts";
 import { exampleRun, HOSTILE } from "../example.ts";
 import { fitsItsWindow, inBrowser, NO_BROWSER } from "../in-browser.ts";
@@ -124,7 +125,10 @@ test("the report warns if the hosts or the plans differ", () => {
 test("runs on different paths, or with different definitions of latency, cannot be compared", () => {
   const runWith = (proxy: string, latencyRevision?: number): typeof example => ({
     ...example,
-    samples: { ...example.samples, environment: { ...example.samples.environment, proxy, latencyRevision } },
+    samples: {
+      ...example.samples,
+      environment: withPath({ ...example.samples.environment, path: undefined, proxy, latencyRevision }),
+    },
   });
   const pageWith = (b: typeof example): string => readFileSync(beside(runWith("embedded toxiproxy 2"), b), "utf8");
   assert.match(

@@ -1,7 +1,10 @@
 /** The facts that are recovered from the sentences of release 0.5.0. Never reword those. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { typedEvent, typedEvidence } from "../../../../src/harness/stored/upgrade/causes.ts";
+import { mergeTolerated } from "../../../../src/harness/checks/tolerated.ts";
+import { ETCD_DEVIATIONS } from "../../../../src/harness/policy/etcd-deviations.ts";
+import { typedEvent, typedEvidence, typedSuiteRun } from "../../../../src/harness/stored/upgrade/causes.ts";
+import { withToleratedFacts } from "../../../../src/harness/stored/upgrade/facts.ts";
 
 function factsOf(what: string, text: string) {
   const [outage] = typedEvidence({
@@ -41,4 +44,41 @@ test("a fault's description tells of a power loss only if its event does not", (
   assert.equal(lossOf("n1 lost power at visit 1 of a random site"), "at-site");
   assert.equal(lossOf("follower n2 killed"), undefined);
   assert.equal(lossOf("a switch lost power", "never"), "never");
+});
+
+test("a suite run gets its entries' issues, the entry of each failure against its history, and replaced targets", () => {
+  const headline = "n1 crashed on etcd 3.5.4 (known, issue 15220)";
+  const runs = ["ts", "etcd"].map((target) => ({ plan: "api", target, outcome: "known", headline, figures: [] }));
+  const reasons = [
+    { kind: "regression", subject: "put.run.p50 of api on etcd", summary: "" },
+    { kind: "threshold", subject: "api on ts: put.run.p50 < baseline", summary: "" },
+  ];
+  const summary = "ts=b continues the series of ts=a, which it replaced";
+  const notes = [{ kind: "warning", subject: "series of ts=b", isRemark: true, summary }];
+  const typed = typedSuiteRun({ runs, outcome: { reasons, notes } });
+  assert.deepEqual(typed.runs[0].issues, ["15220"]);
+  assert.deepEqual(
+    typed.outcome.reasons.map(({ entry }) => entry.target),
+    ["etcd", "ts"],
+  );
+  assert.deepEqual(typed.outcome.notes[0].replacedTargets, ["ts=a"]);
+});
+
+test("a doubt is shown without its status, and its example without the count of runs", () => {
+  const summary = "api on ts: In 2 of 9 runs, for example: Inconclusive (watch): no event";
+  const { shown, example } = typedEvidence({ subject: "api on ts", kind: "inconclusive", summary });
+  assert.equal(shown.summary, "api on ts: In 2 of 9 runs, for example: watch: no event");
+  assert.equal(example, "api on ts: watch: no event");
+});
+
+test("the deviations of stored epochs add up", () => {
+  const seen = (count: number, example: string) =>
+    `a defect of Go etcd, seen in ${count} ${ETCD_DEVIATIONS["endless-ttl"].unit}s: ${example}`;
+  const stored = ["n1: 292 years", "n2"].map((example) => ({
+    deviation: "endless-ttl",
+    count: 2,
+    summary: seen(2, example),
+  }));
+  const { tolerated } = mergeTolerated(withToleratedFacts({ tolerated: stored }).tolerated);
+  assert.equal(tolerated[0].summary, seen(4, "n1: 292 years"));
 });

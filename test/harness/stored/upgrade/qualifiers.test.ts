@@ -49,6 +49,8 @@ const OF_ENVIRONMENT = {
   "something else": { kind: "legacy", text: "something else" },
 };
 
+const CLUSTER = { target: "etcd-ts", path: "direct" };
+
 test("the caveat of a metric, a pair and an estimate", () => {
   const [caveat, qualifiers] = [Object.keys(OF_VALUES).join("; "), Object.values(OF_VALUES)];
   assert.deepEqual(metricFields(qualifiers), { caveat, qualifiers });
@@ -62,7 +64,7 @@ test("the warnings of an environment", () => {
   const [warnings, qualifiers] = [Object.keys(OF_ENVIRONMENT), Object.values(OF_ENVIRONMENT)];
   const expected = { warnings, qualifiers, saturated: [{ phase: "a; b", busyPercent: 98 }] };
   assert.deepEqual(environmentFields(qualifiers), expected);
-  assert.deepEqual(typedEnvironment({ warnings }), expected);
+  assert.deepEqual(typedEnvironment({ ...CLUSTER, warnings }), { ...CLUSTER, ...expected });
 });
 
 test("a sentence whose facts are lost is displayed as it was stored", () => {
@@ -82,6 +84,6 @@ test("a sentence whose facts are lost is displayed as it was stored", () => {
 
 test("sentences are not read where the facts are stored", () => {
   const metric = { caveat: "a lower bound", qualifiers: [{ kind: "all-cores" }] };
-  const environment = { warnings: Object.keys(OF_ENVIRONMENT), qualifiers: [{ kind: "profiled" }] };
+  const environment = { ...CLUSTER, warnings: Object.keys(OF_ENVIRONMENT), qualifiers: [{ kind: "profiled" }] };
   assert.deepEqual([typedMetric(metric), typedEnvironment(environment)], [metric, environment]);
 });

@@ -31,7 +31,9 @@ for (const [release, folder] of Object.entries(RELEASED)) {
 
   test(`${release}: the samples stay as they were stored, and the run says how it measured`, () => {
     const { samples, events, scope, latenciesIncludeTimeouts } = readRun(folder);
-    assert.deepEqual(samples, JSON.parse(readFileSync(join(folder, "samples.json"), "utf8")));
+    const { path, ...environment } = samples.environment;
+    assert.equal(path, "embedded");
+    assert.deepEqual({ ...samples, environment }, JSON.parse(readFileSync(join(folder, "samples.json"), "utf8")));
     assert.equal(latenciesIncludeTimeouts, release !== "8f0eb037");
     assert.equal(scope?.isMerged, release !== "8f0eb037");
     assert.equal(events.find((event) => event.kind === "fault-injected")?.onlyDelays, false);

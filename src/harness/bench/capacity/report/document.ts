@@ -11,7 +11,6 @@ import { noteCaveats } from "../../../report/text/caveats.ts";
 import { environmentRemarks } from "../../../report/text/environment.ts";
 import { latencyText, MARK_LEGEND } from "../../../report/text/indicative.ts";
 import { pathText } from "../../../report/text/method.ts";
-import { formatTarget } from "../../../report/text/target.ts";
 import { TargetNames } from "../../../report/text/target-names.ts";
 import { latencyCurves } from "./curves.ts";
 import { groups, HEAT_STYLE, heatMaps } from "./heat-maps.ts";
@@ -247,9 +246,7 @@ function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Bloc
   const targets = groups(searches, ({ target }) => target).map(([name, own]) => {
     // A grid can vary the cluster itself, such as its size.
     const clusters = new Set(
-      own.flatMap(({ environment }) =>
-        environment ? `${formatTarget(environment.target)}, ${pathText(environment)}` : [],
-      ),
+      own.flatMap(({ environment }) => (environment ? `${asShown(environment).target}, ${pathText(environment)}` : [])),
     );
     return [name, [...clusters].join("; ") || "not started"] as const;
   });

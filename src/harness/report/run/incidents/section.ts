@@ -116,7 +116,7 @@ ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, s
 function isShownWithoutText({ finding, proof: { conflict }, crash, similar }: Entry, { headline }: Verdict): boolean {
   if (crash?.reason !== undefined) return similar.length === 0 && headline.includes(crash.reason);
   if (conflict === null || conflict.reason.length > REASON_MAX_CHARACTERS) return false;
-  return finding.text === conflict.reason || finding.text.includes(`, but ${conflict.reason}`);
+  return finding.text.includes(conflict.reason);
 }
 
 /** What helps to debug it: similar findings, all members' logs and the commands. */

@@ -11,12 +11,13 @@ import { replaceFile } from "../../../../env/node/replace-file.ts";
 import type { Diagnosis } from "../../../diagnosis/diagnosis.ts";
 import { lockSite } from "../../../faults/members/instrumented.ts";
 import { isSystemError } from "../../../model/exit.ts";
-import { ALL_WRITES, ANY_OUTAGE, failureKey, failureText, stuckOf, stuckOfLabel } from "../../../model/failure.ts";
+import { ANY_OUTAGE, failureKey, stuckOf } from "../../../model/failure.ts";
 import type { Plan } from "../../../model/plan.ts";
 import { workloadKey } from "../../../model/workload-keys.ts";
 import type { Registry } from "../../../registry.ts";
 import { RunError } from "../../../run/error.ts";
 import { redact } from "../../../secrets/known.ts";
+import { stuckInFormerCause } from "../../../stored/upgrade/facts.ts";
 import { disturbances } from "../../trials/coverage.ts";
 import { problemKey, type TrialProblem } from "../../trials/problems.ts";
 import { type Pair, pairKey } from "../generate/directed/pairs.ts";
@@ -118,17 +119,12 @@ function keysOf(problem: TrialProblem): readonly string[] {
   return isOutage ? [problemKey(problem), failureKey(ANY_OUTAGE)] : [problemKey(problem)];
 }
 
-/**
- * Whether such a release has recorded this outage as a cause. It named any one of the symptoms, in forms such as
- * "put (api)", "lease expiry and lock handover", and "writes" for those of all members too.
- */
-function hasOutageByFormerName({ failures, causes = [] }: StoredFindings, { cause, symptoms }: Diagnosis): boolean {
-  const prefix = `${failureText(ANY_OUTAGE)} of `;
-  if (!cause.startsWith(prefix) || !Object.hasOwn(failures, failureKey(ANY_OUTAGE))) return false;
-  const recorded = causes
-    .filter((earlier) => earlier.startsWith(prefix))
-    .flatMap((earlier) => earlier.slice(prefix.length).split(" and "))
-    .flatMap((label) => (label === "writes" ? [label, ALL_WRITES] : stuckOfLabel(label)));
+/** Whether such a release has recorded this outage as a cause. */
+function hasOutageByFormerName({ failures, causes = [] }: StoredFindings, { match, symptoms }: Diagnosis): boolean {
+  const [root] = symptoms;
+  const isUnknownOutage = match === null && root !== undefined && stuckOf(root) !== undefined;
+  if (!isUnknownOutage || !Object.hasOwn(failures, failureKey(ANY_OUTAGE))) return false;
+  const recorded = causes.flatMap(stuckInFormerCause);
   return symptoms.some((symptom) => recorded.some((stuck) => stuck === stuckOf(symptom)));
 }
 

@@ -7,7 +7,6 @@ import { headlineOf, type Outcome } from "../../../model/outcome.ts";
 import { asShown } from "../../../model/wording.ts";
 import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
 import { shownSummary } from "../../../report/text/caveats.ts";
-import { besideStatus } from "../../../report/text/status.ts";
 import { redact } from "../../../secrets/known.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
 import { type CauseGroup, isUnknown } from "../triage/groups.ts";
@@ -39,7 +38,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   const doubts = failing ? [] : others.filter(({ kind }) => kind === "inconclusive").slice(0, HEAD_FINDINGS_MAX);
   const followed = outcome.status === "PASS" ? groups[0] : failing;
   const remarks: readonly Text[] = [
-    ...doubts.map((doubt) => besideStatus("INCONCLUSIVE", shownSummary(doubt))),
+    ...doubts.map((doubt) => shownSummary(doubt)),
     { text: tallyText(result, seed), style: "soft" },
   ];
   return {

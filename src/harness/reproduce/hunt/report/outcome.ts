@@ -104,6 +104,7 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
     subject: cause,
     kind: severestKind(symptoms.map(({ failure }) => failure)),
     failures: symptoms.map(({ failure }) => failure),
+    ...(match && { issues: [match.bug] }),
     summary,
     details: [
       ...reproductionOf(group, facts),
