@@ -1,3 +1,4 @@
+/** Whole comparisons and their pages, from simulated pairs. */
 import type { Build, Comparison, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { type ComparisonFindings, conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { comparisonDocument } from "../../../../src/harness/bench/compare/document.ts";
