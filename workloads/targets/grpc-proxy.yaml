@@ -3,8 +3,7 @@ description: One `etcd grpc-proxy` for each of the plan's members, in front of t
 version: 3.7.5
 deviations: [cached-serializable-reads, backend-member-ids]
 # A proxy keeps sending requests to a member of etcd that is paused or partitioned, so it may lose none of those.
-availability:
-  mayLose: { proxy: all-but-one, etcd: 0 }
+availability: { mayLose: { proxy: all-but-one, etcd: 0 } }
 roles:
   - name: etcd
     count: 3
@@ -28,3 +27,4 @@ roles:
     argumentsFor:
       tls: ["--cert-file={tls.cert}", "--key-file={tls.key}"]
       mutualTls: ["--trusted-ca-file={tls.clientCa}"]
+      revocationList: ["--client-crl-file={tls.crl}"]
