@@ -1,7 +1,7 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
 
 import { splitMetricName } from "../model/metric.ts";
-import { isExternal, isFileTarget, type Phase, type Plan } from "../model/plan.ts";
+import type { Phase, Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
@@ -82,8 +82,9 @@ function dependsOnPath(metric: string, { phases }: Plan): boolean {
  * pulled, and a suite's history does not say whether it could.
  */
 function hasNewPath({ plan, samples: { environment } }: MeasuredRun): boolean {
-  if (environment.path === "direct") return !isExternal(plan.target);
-  // The proxy of a target file's containers runs on the host.
-  const hasProxyContainer = plan.runtime === "docker" && !isFileTarget(plan.target);
+  // A suite has the plan as loaded for its first target, so only the environment knows this run's target.
+  const { path, buildName, hasProxyContainer = false } = environment;
+  const isLaunched = buildName !== undefined;
+  if (path === "direct") return isLaunched;
   return hasProxyContainer && plan.proxy === "auto" && plan.faults.length === 0;
 }

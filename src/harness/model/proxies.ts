@@ -1,5 +1,5 @@
 /** Decides which runs have proxies. A proxy adds latency and takes CPU, so a run that cannot use one has none. */
-import { isExternal, type Plan } from "./plan.ts";
+import { isExternal, isFileTarget, type Plan } from "./plan.ts";
 
 /** What a run's traffic passed through: nothing, the embedded proxy or Shopify's. */
 export type NetworkPath = "direct" | "embedded" | "toxiproxy";
@@ -18,6 +18,11 @@ export function hasProxies({ target, runtime, proxy, faults, topology, apps = []
   if (isExternal(target)) return false;
   if (runtime !== "process" || proxy !== "auto") return true;
   return faults.length > 0 || topology !== undefined || apps.length > 0 || plugins.length > 0;
+}
+
+/** Whether the proxy runs in a container. That of a target file's containers runs on the host. */
+export function hasProxyContainer(plan: Plan): boolean {
+  return hasProxies(plan) && plan.runtime === "docker" && !isFileTarget(plan.target);
 }
 
 /** Gives a launched cluster proxies. The plan names them, so that its stored copy repeats the run as it was. */

@@ -394,6 +394,8 @@ export interface Environment extends MachineEnvironment {
   readonly proxy: string;
   /** Absent up to 0.5.0, and then added when a run is read. */
   readonly path?: NetworkPath;
+  /** Set if the proxy had a container of its own. Absent up to 0.5.0. */
+  readonly hasProxyContainer?: true;
   /** The revision of the definition of open-loop latencies. Absent up to release 0.4.0, which had the first. */
   readonly latencyRevision?: number;
 }

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isMeasuredAlike, methodKey, methodOf } from "../../../src/harness/metrics/method.ts";
-import type { Plan } from "../../../src/harness/model/plan.ts";
-import { onSamePath, plannedPath } from "../../../src/harness/model/proxies.ts";
+import { isExternal, type Plan } from "../../../src/harness/model/plan.ts";
+import { hasProxyContainer, onSamePath, plannedPath } from "../../../src/harness/model/proxies.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -23,7 +23,9 @@ function planWith(settings: object = {}): Plan {
 function runOf(proxy: string, settings: object = {}, latencyRevision = 2) {
   const plan = planWith(settings);
   const stretches = plan.phases.map(({ name }) => ({ name, phase: name }));
-  return { plan, samples: { stretches, environment: withPath({ proxy, latencyRevision }) } as unknown as Samples };
+  const buildName = isExternal(plan.target) ? undefined : "etcd-ts";
+  const environment = withPath({ proxy, latencyRevision, buildName, hasProxyContainer: hasProxyContainer(plan) });
+  return { plan, samples: { stretches, environment } as unknown as Samples };
 }
 
 test("only processes that nothing can disturb have no proxies", () => {
@@ -64,6 +66,13 @@ test("a metric starts a new series only if the timer or the path can have change
     ["request.steady.cpu", runOf(container, { runtime: "docker", proxy: "embedded" }), "1"],
   ] as const)
     assert.equal(methodKey(methodOf(metric, run)), expected, `${metric}, ${run.samples.environment.proxy}`);
+});
+
+test("a run's series does not depend on the target for which a suite has loaded its plan", () => {
+  const keyOf = (run, first: object) => methodKey(methodOf("request.steady.cpu", { ...run, plan: planWith(first) }));
+  assert.equal(keyOf(runOf(NO_PROXY), EXTERNAL), "1 direct");
+  assert.equal(keyOf(runOf("none (external cluster)", EXTERNAL), {}), "1");
+  assert.equal(keyOf(runOf(EMBEDDED), { runtime: "docker" }), "1");
 });
 
 test("two stored runs are alike in the metrics that their difference in method does not affect", () => {

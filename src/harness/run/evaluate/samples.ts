@@ -19,7 +19,7 @@ import { warmingQualifiers } from "../../metrics/warm-up.ts";
 import { keysPerRange } from "../../model/data-set.ts";
 import { type HistoryHeader, sharesEvents } from "../../model/history.ts";
 import type { Plan } from "../../model/plan.ts";
-import { plannedPath } from "../../model/proxies.ts";
+import { hasProxyContainer, plannedPath } from "../../model/proxies.ts";
 import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
@@ -87,6 +87,7 @@ export function environmentOf(
     ...(label === undefined ? {} : { label }),
     proxy: cluster.proxyVersion,
     path: plannedPath(subject.plan),
+    ...(hasProxyContainer(subject.plan) && { hasProxyContainer: true }),
     latencyRevision: LATENCY_REVISION,
   };
 }

@@ -148,6 +148,7 @@ const environment = z.object({
   build: BUILD.optional(),
   buildName: text.optional(),
   path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
+  hasProxyContainer: z.literal(true).optional(),
   shown: z.object({ target: text.optional() }).optional(),
   label: text.optional(),
   proxy: text,
