@@ -60,7 +60,7 @@ export function runLines(one: RepeatedRun, number: number, times: number): strin
   if (verdict.outcome.status !== "FAIL") return [line];
   const broken = verdict.checks.filter((check) => check.verdict === "invalid");
   const shown = [
-    ...broken.map((check) => `${check.check.padEnd(8)} ${check.summary}`),
+    ...broken.map((check) => `${check.check.padEnd(8)} ${asShown(check).summary}`),
     ...(leases === null ? [] : leaseLines(leases)),
     `report   ${report}`,
     `repeat   ${command}`,

@@ -64,6 +64,8 @@ export interface RateStep {
   readonly checks: Status;
   /** Why `checks` is not PASS. */
   readonly checksReason: string | null;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly checksReason?: string | null };
   /** The run folder, relative to the benchmark's. Null if it was not kept. */
   readonly run: string | null;
 }

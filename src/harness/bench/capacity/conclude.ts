@@ -10,7 +10,7 @@ import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../
 import { isExternal } from "../../model/plan.ts";
 import { PHRASES } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { type Phrase, phrase, worded } from "../../model/wording.ts";
+import { inWording, type Phrase, phrase, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
@@ -129,15 +129,18 @@ function evidenceOfSearch(capacity: Capacity, { design: { range }, remarks }: Se
   }
   const requirements = held.thresholds.filter(isRequirement).map((one) => evidenceOfRequirement(one, capacity));
   const text = capacityText(capacity);
-  if (held.checks !== "PASS")
-    return [...requirements, ...inconclusive(`${text}; ${held.checksReason}`, causeAt(steps.indexOf(held)))];
+  const unchecked = (index: number, lead = ""): Evidence => {
+    const step = steps[index];
+    const texts = worded((wording) => {
+      const doubt = step && inWording(step, wording).checksReason;
+      return { summary: `${subject}: ${text}; ${lead}${doubt ?? stopped}` };
+    });
+    return { subject, kind: "inconclusive", cause: causeAt(index), ...texts };
+  };
+  if (held.checks !== "PASS") return [...requirements, unchecked(steps.indexOf(held))];
   if (limitedBy !== "max-rate" && beyond === null) {
     const missed = steps.findIndex(({ rate }) => rate === missedAt);
-    const doubt = steps[missed]?.checksReason ?? stopped;
-    return [
-      ...requirements,
-      ...inconclusive(`${text}; consistency was not checked just beyond the limit: ${doubt}`, causeAt(missed)),
-    ];
+    return [...requirements, unchecked(missed, "consistency was not checked just beyond the limit: ")];
   }
   return [{ subject, kind: "pass", summary: `${subject}: ${text}` }, ...requirements];
 }

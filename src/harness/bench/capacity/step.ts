@@ -6,6 +6,7 @@ import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";
@@ -69,7 +70,7 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
     thresholds,
     resources,
     checks,
-    checksReason: problem?.summary ?? null,
+    ...worded((wording) => ({ checksReason: problem === undefined ? null : inWording(problem, wording).summary })),
     run: samples.run,
   };
 }

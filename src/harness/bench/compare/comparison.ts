@@ -81,6 +81,8 @@ export interface SafetyResult {
    */
   readonly verdict: "kept" | "broken" | "unknown";
   readonly headline: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly headline?: string };
   /** The folder of the build's safety run, or null if there was none. */
   readonly run: string | null;
   /** The share of sequential puts with a disk flush before their response. It must be 1. Null if it is unknown. */

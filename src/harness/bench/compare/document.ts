@@ -6,6 +6,7 @@ import { formatDuration, formatRate, NO_VALUE } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { decideOutcome, headlineOf, interruptEvidence } from "../../model/outcome.ts";
 import { THRESHOLD_STATUS } from "../../model/threshold.ts";
+import { asShown } from "../../model/wording.ts";
 import { costBlocks, profileBlocks } from "../../report/difference/blocks.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import {
@@ -149,7 +150,7 @@ function buildFacts(build: Build): Block {
   const link = promises.run === null ? {} : { link: `../${promises.run}/report.html` };
   return {
     facts: [
-      ["safety run", { text: promises.headline, ...link }],
+      ["safety run", { text: asShown(promises).headline, ...link }],
       ["syncs", syncText(build)],
       ["capacity alone", capacityPerSecond === null ? NO_VALUE : formatRate(capacityPerSecond)],
     ],

@@ -59,7 +59,8 @@ function mayRepeat({ outcome, silentPhases = [] }: Verdict): boolean {
 }
 
 /** The safety run's result as comparison.json records it. */
-export function safetyResultOf({ outcome, headline, run }: Verdict, flushed: number | null): SafetyResult {
+export function safetyResultOf({ outcome, headline, shown, run }: Verdict, flushed: number | null): SafetyResult {
   const isBroken = outcome.reasons.some(({ kind }) => kind === "violation");
-  return { run, flushed, headline, verdict: outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown" };
+  const verdict = outcome.status === "PASS" ? "kept" : isBroken ? "broken" : "unknown";
+  return { run, flushed, headline, ...(shown && { shown }), verdict };
 }

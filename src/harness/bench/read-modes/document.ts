@@ -5,6 +5,7 @@ import { MEASURES } from "../../metrics/measures.ts";
 import { type Caveat, caveatOf } from "../../model/caveats.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
+import { asShown } from "../../model/wording.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
@@ -71,16 +72,6 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
     if (!isAnswered) return [UNCONFIRMED];
     return cluster === first ? [] : [conclusionsOf(cluster).join(" ")];
   };
-  const runTable: Block = {
-    columns: [
-      { title: "run", kind: "name" },
-      { title: "verdict", kind: "text" },
-    ],
-    rows: runs.map(({ subject, said, report }) => [
-      subject,
-      report === null ? said : { text: said, link: relative(folder, report) },
-    ]),
-  };
   const host =
     machine &&
     `${machine.cpu}, ${machine.cores} cores, ${machine.filesystem}, fsync p99 ${formatDuration(machine.fsyncP99Ns)}, Node ${machine.node}, faultline ${machine.faultlineVersion}`;
@@ -136,7 +127,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       ),
       { title: "Throughput", verbose: true, blocks: throughputBlocks({ figures, clusters }) },
       { only: ["terminal", "markdown"], blocks: [result.indicativeOnly] },
-      { title: "Runs", only: ["page"], blocks: [runTable] },
+      { title: "Runs", only: ["page"], blocks: [runTable(runs, folder)] },
       {
         title: "Method",
         only: ["page"],
@@ -145,6 +136,21 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
         ],
       },
     ],
+  };
+}
+
+function runTable(runs: ReadModesResult["runs"], folder: string): Block {
+  return {
+    columns: [
+      { title: "run", kind: "name" },
+      { title: "verdict", kind: "text" },
+    ],
+    rows: runs
+      .map(asShown)
+      .map(({ subject, said, report }) => [
+        subject,
+        report === null ? said : { text: said, link: relative(folder, report) },
+      ]),
   };
 }
 

@@ -6,6 +6,7 @@ import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
 import type { NamedIntervalSummary } from "../../model/samples.ts";
+import { inWording, worded } from "../../model/wording.ts";
 import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { type Limit, limitsIn } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
@@ -25,6 +26,8 @@ interface RunOutcome extends Cluster {
   readonly exitCode: number;
   /** The verdict's headline, or the error if there is no verdict. */
   readonly said: string;
+  /** What people are shown instead; see model/wording.ts. */
+  readonly shown?: { readonly said?: string };
   readonly report: string | null;
   /** The command line that repeats the run. Null if the run left no folder. */
   readonly command: string | null;
@@ -89,8 +92,9 @@ export async function measureReadModes(
       return null;
     }
     const { samples, verdict, reportPath } = end.result;
-    const { exitCode, headline } = verdict;
-    runs.push({ ...cluster, subject, exitCode, said: headline, report: reportPath, command: samples.command });
+    const { exitCode } = verdict;
+    const texts = worded((wording) => ({ said: inWording(verdict, wording).headline }));
+    runs.push({ ...cluster, subject, exitCode, ...texts, report: reportPath, command: samples.command });
     machine ??= samples.environment;
     evidence.push(...evidenceOfRun(subject, end, samples.command));
     return exitCode === EXIT.safety ? null : end.result;

@@ -9,6 +9,7 @@ import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
+import { asShown } from "../../model/wording.ts";
 import { withoutDerivedFields } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { exitCodeOfError } from "../../run/error.ts";
@@ -80,7 +81,8 @@ async function execute(options: BisectOptions): Promise<Bisection> {
     const observations = [...observationsOf(record, revision.id), observation];
     record.builds[revision.id] = { title: revision.title, observations };
     saveRecord(folder, record);
-    const reason = "reason" in observation ? ` (${observation.reason})` : "";
+    const shown = observation.kind === "inconclusive" ? asShown(observation) : observation;
+    const reason = "reason" in shown ? ` (${shown.reason})` : "";
     progress.log(`${revision.title}: ${resultText(observations, symptom)}${reason}`);
     return true;
   };

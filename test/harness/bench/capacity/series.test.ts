@@ -15,6 +15,7 @@ const UNDECIDED: Evidence = {
   kind: "inconclusive",
   cause: "missing-data",
   summary: "Inconclusive (watch)",
+  shown: { summary: "watch: no event" },
 };
 const FAST = { p99Ms: 5 };
 
@@ -152,7 +153,10 @@ test("waiver rate-probe stops at a crash, and at checks without a result at or j
     [beyond, within, farBeyond].map(({ outcome }) => outcome.exitCode),
     [3, 3, 0],
   );
-  for (const { outcome } of [beyond, within]) assert.equal(outcome.reasons[0]?.cause, "missing-data");
+  for (const { outcome, headline, shown } of [beyond, within]) {
+    assert.equal(outcome.reasons[0]?.cause, "missing-data");
+    assert.equal(shown.headline, headline.replace(UNDECIDED.summary, "watch: no event"));
+  }
 });
 
 test("a required throughput gates the result: it fails only if the whole bracket is below it", async () => {

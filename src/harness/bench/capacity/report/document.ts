@@ -232,7 +232,7 @@ function serverCores({ resources }: RateStep): string {
 }
 
 function resultCell(step: RateStep): Html {
-  const doubt = step.checks === "INCONCLUSIVE" ? html` <span class="soft">${step.checksReason}</span>` : null;
+  const doubt = step.checks === "INCONCLUSIVE" ? html` <span class="soft">${asShown(step).checksReason}</span>` : null;
   return html`${step.verdict === "held" ? html`<span class="better">held</span>` : stepText(step)}${doubt}`;
 }
 
