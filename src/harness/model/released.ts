@@ -74,6 +74,13 @@ export function qualifierText(qualifier: ValueQualifier): string {
   }
 }
 
+/** Releases up to 0.5.0 had one sentence for a saturated generator, whatever the cause. */
+export function shownQualifierText(qualifier: ValueQualifier): string {
+  return qualifier.kind === "generator-lacked-cpu"
+    ? "a lower bound, because the load generator waited for a core"
+    : qualifierText(qualifier);
+}
+
 export function warningText(qualifier: EnvironmentQualifier): string {
   switch (qualifier.kind) {
     case "generator-saturated":
@@ -96,8 +103,12 @@ export function warningText(qualifier: EnvironmentQualifier): string {
 }
 
 /** A sentence about a value, followed by what qualifies that value. */
-export function qualifiedText(text: string, qualifiers: readonly ValueQualifier[] = []): string {
-  return [text, ...qualifiers.map(qualifierText)].join(SEPARATOR);
+export function qualifiedText(
+  text: string,
+  qualifiers: readonly ValueQualifier[] = [],
+  wording: Wording = "shown",
+): string {
+  return [text, ...qualifiers.map(wording === "shown" ? shownQualifierText : qualifierText)].join(SEPARATOR);
 }
 
 function caveatText(qualifiers: readonly ValueQualifier[]): string {

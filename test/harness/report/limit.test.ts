@@ -7,7 +7,7 @@ import { metricsOf } from "../../../src/harness/metrics/metrics.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { caveatLine, valueCaveats } from "../../../src/harness/report/text/caveats.ts";
 import { environmentRemarks } from "../../../src/harness/report/text/environment.ts";
-import { limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
+import { limitCaveats, limitsIn, limitsOf, limitText, seriesCaveats } from "../../../src/harness/report/text/limit.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { slowTest } from "../../support/effort.ts";
@@ -58,7 +58,16 @@ slowTest("a generator that was busy waiting for a core is not blamed for the hos
   const [waiting, busy] = [0.15, 0.6].map((used) => throughput(using(used, cores(60))));
   assert.match(caveatLine(valueCaveats([waiting])), /because the load generator waited for a core\.$/);
   assert.match(caveatLine(valueCaveats([busy])), /because the load generator was saturated\.$/);
+  assert.match(valueCaveats([waiting])[0].detail, /waited for a core\.$/);
   assert.equal(waiting.caveat, busy.caveat);
+});
+
+test("a generator that waited for a core is not called saturated where no other limit is named", () => {
+  const stored = readSamples(EXAMPLE);
+  const environment = { ...stored.environment, qualifiers: [{ ...BUSY.saturated[0], lackedCpu: true }] };
+  const limits = limitsIn({ ...stored, environment }, stored.stretches, []).slice(0, 1);
+  for (const caveats of [limitCaveats(limits), seriesCaveats([limits])])
+    assert.match(caveatLine(caveats), /because the load generator waited for a core\.$/);
 });
 
 slowTest("nothing is named for a moment without a free core, or for a stall that cannot reach the p99", () => {

@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatChange, formatMetric, plural } from "../../model/format.ts";
-import { qualifierText } from "../../model/released.ts";
+import { shownQualifierText } from "../../model/released.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords, movementText } from "../../report/text/metric-change.ts";
 import { LARGE } from "./changes.ts";
@@ -102,7 +102,7 @@ export function syncText({ promises: { flushed } }: Build): string {
 export function pairCaveats(changes: readonly Pick<Change, "figure">[], pairs: readonly Pair[]): readonly Caveat[] {
   const values = changes.flatMap(({ figure }) => {
     const all = pairs.flatMap((pair) => pair.qualifiers?.[figure] ?? []);
-    return [...groupBy(all, qualifierText).values()].map((qualifiers) => ({
+    return [...groupBy(all, shownQualifierText).values()].map((qualifiers) => ({
       name: `${figure} (${qualifiers.length} of ${pairs.length} pairs)`,
       qualifiers,
     }));

@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { type Caveat, caveatNameOf, caveatOf } from "../../model/caveats.ts";
 import { decideOutcome, type Evidence } from "../../model/outcome.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
-import { qualifiedText, qualifierText } from "../../model/released.ts";
+import { qualifiedText, shownQualifierText } from "../../model/released.ts";
 import { asShown, type Worded } from "../../model/wording.ts";
 import { MARK } from "./indicative.ts";
 
@@ -33,7 +33,7 @@ interface QualifiedValue {
 /** A caveat for each distinct qualifier, which names the values that have it. */
 export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat[] {
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
-  return [...groupBy(uses, ({ qualifier }) => qualifierText(qualifier))].flatMap(([text, alike]) => {
+  return [...groupBy(uses, ({ qualifier }) => shownQualifierText(qualifier))].flatMap(([text, alike]) => {
     const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
     const causes = new Set(alike.map(({ qualifier }) => caveatNameOf(qualifier)));
     return [...causes].map((cause) => caveatOf(cause, detail));

@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
-import { type Caveat, caveatOf } from "../../model/caveats.ts";
+import { type Caveat, type CaveatName, caveatOf } from "../../model/caveats.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
 import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
@@ -20,6 +20,8 @@ const CAVEAT_NAMES = {
 export interface Limit {
   readonly name: keyof typeof CAVEAT_NAMES;
   readonly evidence: string;
+  /** For the load generator: it mostly waited for a core. */
+  readonly lackedCpu?: true;
 }
 
 const LIST = new Intl.ListFormat("en-GB");
@@ -32,15 +34,20 @@ export function limitText(limits: readonly Limit[]): string | null {
   return `Limited by ${LIST.format(limits.map(({ name }) => name))}`;
 }
 
+function causeOf({ name, lackedCpu }: Limit): CaveatName {
+  return lackedCpu ? "generator-lacked-cpu" : CAVEAT_NAMES[name];
+}
+
 export function limitCaveats(limits: readonly Limit[]): readonly Caveat[] {
-  return limits.map((limit) => caveatOf(CAVEAT_NAMES[limit.name], `${limitText([limit])}.`));
+  return limits.map((limit) => caveatOf(causeOf(limit), `${limitText([limit])}.`));
 }
 
 /** The caveats of a series, given the limits of each of its runs. */
 export function seriesCaveats(runs: readonly (readonly Limit[])[]): readonly Caveat[] {
-  return [...groupBy(runs.flat(), ({ name }) => name)].map(([name, { length }]) =>
-    caveatOf(CAVEAT_NAMES[name], `Limited by ${name} in ${formatCount(length)} of ${plural(runs.length, "run")}.`),
-  );
+  return [...groupBy(runs.flat(), ({ name }) => name)].flatMap(([name, alike]) => {
+    const detail = `Limited by ${name} in ${formatCount(alike.length)} of ${plural(runs.length, "run")}.`;
+    return [...new Set(alike.map(causeOf))].map((cause) => caveatOf(cause, detail));
+  });
 }
 
 /** A closed loop's rate in these phases, marked as a lower bound if the load generator limited one of them. */
@@ -87,7 +94,11 @@ export function limitsIn(
     ({ phase, lackedCpu }) => phases.includes(phase) && !(lackedCpu && namesCause),
   );
   if (busy !== undefined)
-    limits.push({ name: "the load generator", evidence: `it was ${busy.busyPercent} % busy in ${busy.phase}` });
+    limits.push({
+      name: "the load generator",
+      evidence: `it was ${busy.busyPercent} % busy in ${busy.phase}`,
+      ...(busy.lackedCpu && { lackedCpu: true }),
+    });
 
   if (loadedRows.some(usedAllCores)) {
     const saturated = formatDuration(sum(loadedRows.map(({ cpuSaturatedNs = 0 }) => cpuSaturatedNs)));

@@ -72,7 +72,7 @@ export function concludeThreshold(
 /** People are shown the qualifiers on a line of their own. */
 function withQualifiers(evidence: Evidence, qualifiers: readonly ValueQualifier[]): Evidence {
   return amended({ ...evidence, ...evidenceFields(qualifiers) }, ({ summary }, wording) => ({
-    summary: wording === "stored" ? qualifiedText(summary, qualifiers) : summary,
+    summary: wording === "stored" ? qualifiedText(summary, qualifiers, wording) : summary,
   }));
 }
 
