@@ -11,7 +11,7 @@ import { COLUMNS, classesOf, errorRate, requestCells } from "../../harness/repor
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
-import { indicativeText, latencyText, legendFor } from "../../harness/report/text/indicative.ts";
+import { type Cell, indicativeText, latencyCell, legendFor } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
@@ -68,9 +68,9 @@ function workloadBlocks({ stretches = [] }: Samples): readonly TextBlock[] {
   return rows.length === 0 ? [] : [{ columns: ["", ...COLUMNS], rows }, ...legendFor(rows)];
 }
 
-function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): string[][] {
+function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): Cell[][] {
   const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
-  const line = (label: string, cell: (summary: ClassSummary) => string, watch = ""): string[] => [
+  const line = (label: string, cell: (summary: ClassSummary) => Cell, watch: Cell = ""): Cell[] => [
     label,
     ...classes.map((one) => {
       const summary = classIn(row, one);
@@ -80,8 +80,8 @@ function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: S
   ];
   const quantiles = (["p50", "p99", "p99.9"] as const)
     .map((measure) => {
-      const watched = delivery.count === 0 ? "" : latencyText(delivery, measure);
-      return line(`  ${measure}`, (one) => latencyText(one.latency, measure), watched);
+      const watched = delivery.count === 0 ? "" : latencyCell(delivery, measure);
+      return line(`  ${measure}`, (one) => latencyCell(one.latency, measure), watched);
     })
     .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
   const details = intervalDetails(row);

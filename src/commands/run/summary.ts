@@ -65,7 +65,7 @@ function latencyBlocks(samples: Samples): readonly TextBlock[] {
 }
 
 /** A side's label goes below the period's name, because the two would not fit 80 columns side by side. */
-function labelledRows({ name, who, rows }: Period): readonly (readonly string[])[] {
+function labelledRows({ name, who, rows }: Period): Period["rows"] {
   const labels = who === undefined ? [name] : [name, `  ${who}`];
   const length = Math.max(labels.length, rows.length);
   return Array.from({ length }, (_, i) => [labels[i] ?? "", ...(rows[i] ?? [])]);

@@ -11,7 +11,7 @@ import { asShown } from "../../model/wording.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
 import { withSides } from "../run/intervals.ts";
 import { periodTitle, widePeriods } from "../run/periods.ts";
-import { latencyText, legendFor } from "../text/indicative.ts";
+import { latencyCell, legendFor } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
@@ -37,8 +37,8 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
         label,
         OPERATIONS[one.class].label,
         rateText(one.perSecond, { name, loop }, samples),
-        latencyText(one.latency, "p50"),
-        latencyText(one.latency, "p99"),
+        latencyCell(one.latency, "p50"),
+        latencyCell(one.latency, "p99"),
         formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
       ]),
     );

@@ -19,7 +19,15 @@ import { type Html, html } from "../document/html.ts";
 import { styled } from "../document/result.ts";
 import { comparisonTexts, onlyClassOf } from "../text/comparison.ts";
 import { environmentRemarks } from "../text/environment.ts";
-import { indicativeText, latencyText, MARK, MARK_LEGEND } from "../text/indicative.ts";
+import {
+  type Cell,
+  cellText,
+  indicativeText,
+  isMarked,
+  latencyCell,
+  latencyText,
+  MARK_LEGEND,
+} from "../text/indicative.ts";
 import { peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
@@ -76,15 +84,21 @@ function metrics(samples: Samples, verdict: Verdict, scope: Scope): Html | null 
   ];
   const figures = html`${tables && html`<div class="overview">${tables}</div>`}
 ${sentences.map((text) => html`<p class="after">${text}.</p>`)}`;
-  const dash = tables?.markup.includes(NO_VALUE) ? ` A dash (${NO_VALUE}) means too few samples.` : "";
-  const mark = [figures, ...tiles(samples, scope)].some(({ markup }) => markup.includes(MARK))
-    ? ` ${MARK_LEGEND}.`
-    : "";
+  const cells = tableCells(samples, verdict, scope);
+  const dash = cells.includes(NO_VALUE) ? ` A dash (${NO_VALUE}) means too few samples.` : "";
+  const mark = [...cells, ...tileLatencies(scope)].some(isMarked) ? ` ${MARK_LEGEND}.` : "";
   // The marks already say which latencies are in doubt.
   const indicative = mark === "" ? indicativeText(samples) : null;
   const doubt = indicative === null ? "" : ` Some are ${indicative}. That does not affect the checks.`;
   const sides = scope.loop === "open" && samples.overview?.sides !== undefined ? ` ${SIDES_LEGEND}.` : "";
   return html`${figures}<p class="soft after">${scopeText(scope)}${timingText(samples)}${sides}${dash}${mark}${doubt}</p>`;
+}
+
+/** The cells of the periods' tables, or else of the table of read modes. */
+function tableCells(samples: Samples, verdict: Verdict, scope: Scope): readonly Cell[] {
+  const { periods } = widePeriods(samples, verdict);
+  if (periods.length > 0) return periods.flatMap(({ rows }) => rows.flat());
+  return filledRows(readModeRows(samples, verdict, scope)).flat();
 }
 
 /** The terminal's table, with its periods side by side; null without an open loop, and for the earliest releases. */
@@ -104,8 +118,11 @@ function periodTables(samples: Samples, verdict: Verdict): Html | null {
 function periodRows(period: Period, columns: readonly string[]): Html {
   const titles = columns.map((title) => (period.side !== undefined || COLUMNS.includes(title) ? title : ""));
   const head = [periodTitle(period), ...titles].map((title) => html`<th scope="col">${title}</th>`);
-  const rows = period.rows.map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`);
-  return html`<tbody><tr>${head}</tr>\n${rows}</tbody>`;
+  return html`<tbody><tr>${head}</tr>\n${period.rows.map(tableRow)}</tbody>`;
+}
+
+function tableRow(cells: readonly Cell[]): Html {
+  return html`<tr>${cells.map((cell) => html`<td>${cellText(cell)}</td>`)}</tr>\n`;
 }
 
 function scopeText({ loop, pooled, isMerged }: Scope): string {
@@ -133,24 +150,28 @@ function errorRate({ ok, failed, unknown }: ScopeSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
 }
 
+/** The p99 and the median, as far as the tiles show them. */
+function tileLatencies({ conditions, pooled, requests: { latency } }: Scope): readonly Cell[] {
+  if (conditions.length > 0) return [];
+  const p99 = latencyCell(latency, "p99");
+  // The highest median of merged intervals says nothing about the run.
+  return pooled === undefined ? [p99] : [p99, latencyCell(latency, "p50")];
+}
+
 /** With faults, one throughput and one p99 would describe no part of the run, so only the tables have them. */
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
   const { ok, failed, unknown, perSecond, latency } = scope.requests;
-  // The highest median of merged intervals says nothing about the run.
-  const median = scope.pooled === undefined ? "highest of any interval" : `p50 ${latencyText(latency, "p50")}`;
+  const [p99, p50] = tileLatencies(scope).map(cellText);
+  const median = p50 === undefined ? "highest of any interval" : `p50 ${p50}`;
   const hasFaults = scope.conditions.length > 0;
   const errors = `${hasFaults ? `${formatCount(ok)} ok, ` : ""}${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
   const { recoveryNs, electionsWithoutFault: unprovoked } = samples;
   const elections = samples.total?.elections;
   return [
     hasFaults ? null : tile("Throughput", rateText(perSecond, scope, samples), `${formatCount(ok)} succeeded`),
-    hasFaults
+    p99 === undefined
       ? null
-      : tile(
-          "p99 latency",
-          latencyText(latency, "p99"),
-          `${latency.p99Ns === null ? "too few samples; " : ""}${median}`,
-        ),
+      : tile("p99 latency", p99, `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
     tile("Error rate", errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
@@ -204,16 +225,22 @@ export function conditionsTable({ conditions }: Scope): Html | null {
   });
 }
 
-/** A small table with a column for each of `head`. Rows without a value are left out; null if all are. */
-function sideBySide(
-  title: string,
-  head: readonly Html[],
-  all: Readonly<Record<string, readonly (string | null)[]>>,
-): Html | null {
-  const rows = Object.entries(all).filter(([, cells]) => cells.some((cell) => cell !== null));
+/** A table's values by the name of their row. A missing value is null. */
+type NamedRows = Readonly<Record<string, readonly (Cell | null)[]>>;
+
+/** Each row that has a value, after its name. */
+function filledRows(all: NamedRows): Period["rows"] {
+  return Object.entries(all)
+    .filter(([, cells]) => cells.some((cell) => cell !== null))
+    .map(([name, cells]) => [name, ...cells.map((cell) => cell ?? NO_VALUE)]);
+}
+
+/** A small table with a column for each of `head`; null if no row has a value. */
+function sideBySide(title: string, head: readonly Html[], all: NamedRows): Html | null {
+  const rows = filledRows(all);
   if (rows.length === 0) return null;
   return html`<table class="modes"><thead><tr><th>${title}</th>${head.map((one) => html`<th>${one}</th>`)}</tr></thead><tbody>
-${rows.map(([name, cells]) => html`<tr><td>${name}</td>${cells.map((cell) => html`<td>${cell ?? NO_VALUE}</td>`)}</tr>\n`)}</tbody></table>`;
+${rows.map(tableRow)}</tbody></table>`;
 }
 
 /** The dropped requests that the store caused are among the failed ones. */
@@ -239,23 +266,27 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
 }
 
 /** Linearizable beside serializable reads; null if the run had neither. */
-export function readModes(samples: Samples, { staleness }: Verdict, { loop, classes }: Scope): Html | null {
+export function readModes(samples: Samples, verdict: Verdict, scope: Scope): Html | null {
+  const head = READ_MODES.map((name) => html`${classDot(name)}${name.slice("get-".length)}`);
+  return sideBySide("reads", head, readModeRows(samples, verdict, scope));
+}
+
+function readModeRows(samples: Samples, { staleness }: Verdict, { loop, classes }: Scope): NamedRows {
   const capacityOf = (name: OperationClass): string | null => {
     const own = samples.capacity.filter((one) => onlyClassOf(one) === name);
     const rates = own.flatMap((one) => one.classes.map(({ perSecond }) => perSecond));
     const phases = own.map(({ phase }) => phase);
     return loop === "closed" || rates.length === 0 ? null : peakText(Math.max(...rates), phases, samples);
   };
-  const measured = (text: (summary: ScopeSummary) => string): readonly (string | null)[] =>
+  const measured = (text: (summary: ScopeSummary) => Cell): readonly (Cell | null)[] =>
     READ_MODES.map((name) => (classes[name] === undefined ? null : text(classes[name])));
   const worstNs = staleness.reduce((ns, one) => Math.max(ns, one.stale > 0 ? one.worstNs : 0), 0);
-  const head = READ_MODES.map((name) => html`${classDot(name)}${name.slice("get-".length)}`);
-  return sideBySide("reads", head, {
+  return {
     throughput: measured(({ perSecond }) => rateText(perSecond, { loop }, samples)),
-    p50: measured(({ latency }) => latencyText(latency, "p50")),
-    p99: measured(({ latency }) => latencyText(latency, "p99")),
+    p50: measured(({ latency }) => latencyCell(latency, "p50")),
+    p99: measured(({ latency }) => latencyCell(latency, "p99")),
     "error rate": measured(errorRate),
     "max revision staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
     "closed-loop max": READ_MODES.map(capacityOf),
-  });
+  };
 }

@@ -17,7 +17,7 @@ import type { IntervalRow } from "../../model/stored-run.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Fact } from "../document/result.ts";
-import { latencyText } from "../text/indicative.ts";
+import { type Cell, latencyCell } from "../text/indicative.ts";
 import { hitMembersText, SIDE_NAMES, sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
@@ -25,7 +25,7 @@ const PHASES_MAX = 4;
 const LATENCIES = ["p50", "p99", "max"] as const;
 /** The titles of a row's cells after the first. */
 export const COLUMNS: readonly string[] = ["ok/s", ...LATENCIES, "errors"];
-const SERIALIZABLE_LABELS: readonly string[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
+const SERIALIZABLE_LABELS: readonly Cell[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
   serializable ? label : [],
 );
 
@@ -36,7 +36,7 @@ export interface Period {
   readonly who?: string;
   readonly side?: Side;
   /** For each class of `classesOf`, workloads and watches: name, successes per second, `LATENCIES` and error rate. */
-  readonly rows: readonly (readonly string[])[];
+  readonly rows: readonly (readonly Cell[])[];
 }
 
 const DURING_FAULTS = "during faults";
@@ -113,12 +113,12 @@ function requestRows(summary: IntervalSummary | SideSummary, whole: IntervalSumm
 }
 
 /** The cells under `COLUMNS`. */
-export function requestCells(summary: RequestSummary): readonly string[] {
+export function requestCells(summary: RequestSummary): readonly Cell[] {
   return [perSecond(summary.perSecond), ...latencyCells(summary.latency), errorRate(summary)];
 }
 
-function latencyCells(latency: LatencySummary): readonly string[] {
-  return LATENCIES.map((measure) => latencyText(latency, measure));
+function latencyCells(latency: LatencySummary): readonly Cell[] {
+  return LATENCIES.map((measure) => latencyCell(latency, measure));
 }
 
 /**

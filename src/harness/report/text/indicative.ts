@@ -8,9 +8,25 @@ const FIELDS = { p50: "p50Ns", p99: "p99Ns", "p99.9": "p999Ns", max: "maxNs" } a
 export const MARK = "~";
 export const MARK_LEGEND: string = `${MARK} marks a latency of which the load generator's scheduling delay may be 10 % or more`;
 
+/** A cell of a table of measurements. One with a mark says so, because its table then needs the legend. */
+export type Cell = string | { readonly text: string; readonly isMarked: true };
+
+export function isMarked(cell: Cell): boolean {
+  return typeof cell !== "string" && cell.isMarked;
+}
+
+export function cellText(cell: Cell): string {
+  return typeof cell === "string" ? cell : cell.text;
+}
+
 /** One measure of a latency, such as "p99", with a mark if it is indicative only. */
-export function latencyText(latency: Partial<LatencySummary>, measure: "p50" | "p99" | "p99.9" | "max"): string {
-  return `${latency.indicative?.includes(measure) ? MARK : ""}${formatDuration(latency[FIELDS[measure]] ?? null)}`;
+export function latencyCell(latency: Partial<LatencySummary>, measure: keyof typeof FIELDS): Cell {
+  const text = formatDuration(latency[FIELDS[measure]] ?? null);
+  return latency.indicative?.includes(measure) ? { text: MARK + text, isMarked: true } : text;
+}
+
+export function latencyText(latency: Partial<LatencySummary>, measure: keyof typeof FIELDS): string {
+  return cellText(latencyCell(latency, measure));
 }
 
 /** A value's text, followed by its caveat if it has one. */
@@ -19,8 +35,8 @@ export function withCaveat(text: string, caveat: string | undefined): string {
 }
 
 /** The legend, if any of a table's cells has a mark. */
-export function legendFor(rows: readonly (readonly string[])[]): readonly string[] {
-  return rows.some((cells) => cells.slice(1).some((cell) => cell.includes(MARK))) ? [MARK_LEGEND] : [];
+export function legendFor(rows: readonly (readonly Cell[])[]): readonly string[] {
+  return rows.flat().some(isMarked) ? [MARK_LEGEND] : [];
 }
 
 /** Completes "Some latencies are". Null if the scheduling delay was too low to change the headline latencies. */

@@ -9,7 +9,7 @@ import { type Html, html } from "../../document/html.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
 import type { Axis, LinePlot } from "../../plot/model.ts";
-import { MARK, MARK_LEGEND } from "../../text/indicative.ts";
+import { type Cell, cellText, isMarked, MARK, MARK_LEGEND } from "../../text/indicative.ts";
 import { AFTER_FAULTS, classesOf, WATCH_LABEL, WITHOUT_SIDES, widePeriods } from "../periods.ts";
 import { faultBands } from "../time-axis.ts";
 import { type MemberGroup, memberGroups } from "./groups.ts";
@@ -129,7 +129,7 @@ function footnote({ overview }: Samples, { columns, periods }: PeriodTable): Htm
     notes.push(
       html`The tables leave out ${[...new Set(omitted)].join(", and ")}: see <a href="#intervals">Metrics</a>. `,
     );
-  if (cells.some((cell) => cell.includes(MARK))) notes.push(html`${MARK} may include the load generator's delay. `);
+  if (cells.some(isMarked)) notes.push(html`${MARK} may include the load generator's delay. `);
   if (cells.includes(NO_VALUE)) notes.push(html`${NO_VALUE} means too few samples.`);
   return notes.length === 0 ? null : html`<p class="soft panel-note">${notes}</p>`;
 }
@@ -152,6 +152,7 @@ function valuesOf(label: string, { columns, periods }: PeriodTable, groups: read
   return html`<table><thead><tr><td></td>${shown.map(({ title }) => title)}</tr></thead><tbody>${rows}</tbody></table>`;
 }
 
-function valueCell(text: string): Html {
-  return text.includes(MARK) ? html`<td title="${MARK_LEGEND}">${text}</td>` : html`<td>${text}</td>`;
+function valueCell(cell: Cell): Html {
+  const text = cellText(cell);
+  return isMarked(cell) ? html`<td title="${MARK_LEGEND}">${text}</td>` : html`<td>${text}</td>`;
 }
