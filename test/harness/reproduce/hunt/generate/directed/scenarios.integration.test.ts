@@ -195,7 +195,7 @@ test("scenarios leave out the triggers of a checkout's known bugs", () => {
   });
   for (const [seed, activity] of activitiesOf(space).entries()) {
     const plan = planOf(space, { kind: "crash", activity }, seed);
-    assert.doesNotMatch(JSON.stringify([plan.phases, plan.faults]), /rewrite|look-back|constraints-snapshot|"grow"/);
+    assert.doesNotMatch(JSON.stringify([plan.phases, plan.faults]), /rewrite|look-back|needs-snapshot|"grow"/);
   }
 });
 
