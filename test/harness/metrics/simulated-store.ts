@@ -149,7 +149,7 @@ function evaluate(scenario: Scenario) {
   const recorded = {
     plan: { ...PLAN, phases: [{ ...PLAN.phases[0], durationMs: endNs / MS }] },
     registry: BUILT_IN,
-    subject: { cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
+    subject: { plan: PLAN, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
     load: { driver: { recorder }, saturated: [], starvation: [], cpu: [], appRecords: [], ...scenario.load },
     journal: { events, startedAt: new Date(0), nowNs: () => endNs },
   };

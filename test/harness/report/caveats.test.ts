@@ -5,7 +5,7 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { capacityDocument } from "../../../src/harness/bench/capacity/report/document.ts";
 import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { storageEnvironment } from "../../../src/harness/host/environment.ts";
-import { decideOutcome, evidenceOfPart, headlineOf } from "../../../src/harness/model/outcome.ts";
+import { decideOutcome, evidenceOfPart, headlineOf, withPrefix } from "../../../src/harness/model/outcome.ts";
 import { qualifierText } from "../../../src/harness/model/released.ts";
 import { evaluateSeries } from "../../../src/harness/policy/series.ts";
 import { waive } from "../../../src/harness/policy/waivers.ts";
@@ -163,6 +163,6 @@ test("several waivers of a series keep to the first clauses of what they name", 
     "Waived: a fault or a check that a run did not exercise: kill had no effect (2 in all)",
     "Waived: errors that the plan provokes or allows: 198 of 201 put requests failed in steady (2 in all)",
   ]);
-  const inSuite = series.map((one) => ({ ...one, summary: `hunt: ${one.summary}` }));
+  const inSuite = series.map((one) => withPrefix("hunt", one));
   assert.match(waivedLines(decideOutcome([], inSuite))[1], /allows: hunt: 198 of 201 put requests failed/);
 });
