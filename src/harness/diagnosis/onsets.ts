@@ -4,7 +4,7 @@ import type { ErrorClass } from "../model/etcd-errors.ts";
 import { loggedFailures } from "../model/events.ts";
 import { loggedText } from "../model/exit-texts.ts";
 import { type Failure, failureKey, failureText, isLogged, type Violation } from "../model/failure.ts";
-import { firstOutage } from "../model/outcome.ts";
+import { failingMembersOf, firstOutage } from "../model/outcome.ts";
 import type { Counterexample, CounterexampleStep, Finding } from "../model/verdict.ts";
 import { crashWith, loggedWith, violationOf } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
@@ -26,8 +26,9 @@ export interface Onset {
   readonly frames?: readonly string[] | undefined;
   /** For a liveness failure: when it began, which is well before it is proven at `atNs`. */
   readonly sinceNs?: number | undefined;
-  /** For a liveness failure: the members that failed to serve, and the class of their error. */
-  readonly members?: readonly string[] | undefined;
+  /** For a liveness failure whose members are known: when each was first proven not to serve. */
+  readonly members?: ReadonlyMap<string, number> | undefined;
+  /** For a liveness failure: the class of its first error. */
   readonly errorClass?: ErrorClass | undefined;
   readonly field?: Finding["field"];
 }
@@ -67,7 +68,8 @@ function detailsOf(symptom: Failure, facts: RunFacts): Partial<DescribedOnset> {
   if (symptom.cause === "unavailable") {
     const outage = firstOutage(verdict.outcome, symptom.stuck);
     if (outage === undefined) return {};
-    const { untilNs: atNs, sinceNs, members, errorClass, text } = outage;
+    const { untilNs: atNs, sinceNs, errorClass, text } = outage;
+    const members = outage.members?.length ? failingMembersOf(outage) : undefined;
     return { atNs, sinceNs, members, errorClass, text };
   }
   const timeout = events

@@ -115,8 +115,11 @@ function ownProcess({ member, atNs }: Onset, facts: RunFacts): Parameters<typeof
  * The first member's entry, if `find` has one for every member that failed to serve. A bug of one member does not
  * explain the outage of another, nor one whose members are unknown.
  */
-function onEachMember({ members = [] }: Onset, find: (member: string) => LogEntry | undefined): LogEntry | undefined {
-  const entries = members.map(find);
+function onEachMember(
+  { members }: Onset,
+  find: (member: string, atNs: number) => LogEntry | undefined,
+): LogEntry | undefined {
+  const entries = [...(members ?? [])].map(([member, atNs]) => find(member, atNs));
   return entries.includes(undefined) ? undefined : entries[0];
 }
 
@@ -392,8 +395,8 @@ function restartedAfterRemoval({ member, atNs }: Onset, facts: RunFacts): Trigge
 
 /** A fixed release also rejects the tokens from before the snapshot, so the evidence is not direct. */
 function joinedFromSnapshot(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  const snapshot = onEachMember(onset, (member) =>
-    logged(facts, "snapshot-applying", ownProcess({ ...onset, member }, facts)).find(({ atNs: fromNs }) => {
+  const snapshot = onEachMember(onset, (member, atNs) =>
+    logged(facts, "snapshot-applying", ownProcess({ ...onset, member, atNs }, facts)).find(({ atNs: fromNs }) => {
       const wasEmpty = logged(facts, "store-loaded", { member, untilNs: fromNs }).at(-1)?.revision === 1;
       return wasEmpty && logged(facts, "token-rejected", { member, fromNs }).length > 0;
     }),
@@ -416,18 +419,21 @@ function watchDeniedForToken({ errorClass }: Onset, facts: RunFacts): TriggerEvi
 
 /** If all members have the same wrong URL for the leader, only the requests that they forward to it show that. */
 function refusedUpdateReplayed(onset: Onset, facts: RunFacts): TriggerEvidence | undefined {
-  const { symptom, field, members = [], errorClass, atNs } = onset;
+  const { symptom, field, errorClass } = onset;
   const [refusal] = logged(facts, "peer-url-refused");
   if (refusal === undefined) return undefined;
-  const replays = logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs: atNs });
+  const replaysUntil = (untilNs: number) => logged(facts, "update-replayed", { fromNs: refusal.atNs, untilNs });
   const did = "replayed a MemberUpdate, after a peer URL had been refused";
-  if (symptom.kind !== "liveness") return field === "peerURLs" ? shownBy(replays, did) : undefined;
+  if (symptom.kind !== "liveness") return field === "peerURLs" ? shownBy(replaysUntil(onset.atNs), did) : undefined;
+  if (errorClass !== "timeout") return undefined;
   // The wrong URL is only in the memory of the process that replayed it, and a leader forwards nothing.
-  const leader = leadersOf(facts).findLast((one) => one.atNs <= atNs);
-  if (leader === undefined || members.includes(leader.member) || errorClass !== "timeout") return undefined;
-  const replay = onEachMember(onset, (member) =>
-    replays.findLast((one) => one.member === member && one.atNs >= processStartNs(facts, member, atNs)),
-  );
+  const replay = onEachMember(onset, (member, atNs) => {
+    const leader = leadersOf(facts).findLast((one) => one.atNs <= atNs);
+    if (leader === undefined || leader.member === member) return undefined;
+    return replaysUntil(atNs).findLast(
+      (one) => one.member === member && one.atNs >= processStartNs(facts, member, atNs),
+    );
+  });
   return replay && circumstantial(sentence(replay, did));
 }
 

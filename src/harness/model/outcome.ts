@@ -85,6 +85,8 @@ export interface Outage {
   readonly untilNs: number;
   /** The members that failed to serve it. Empty if the duty is the whole cluster's. Absent up to 0.5.0. */
   readonly members?: readonly string[] | undefined;
+  /** The other members that failed to serve it later in the run, each with its own `untilNs`. */
+  readonly laterMembers?: Readonly<Record<string, number>> | undefined;
   /** The class of the error that `text` quotes. Absent if there was none. */
   readonly errorClass?: ErrorClass | undefined;
   readonly text: string;
@@ -268,10 +270,26 @@ export function failuresIn(evidence: readonly Evidence[]): readonly Failure[] {
 
 /** The earliest outage of a run in which `stuck` was stuck, or without that, of all. */
 export function firstOutage({ reasons }: Outcome, stuck: string | undefined): Outage | undefined {
-  return reasons
+  const [first, ...later] = reasons
     .flatMap(({ outages = [] }) => outages)
     .filter(({ what }) => stuck === undefined || what === stuck)
-    .sort((a, b) => a.sinceNs - b.sinceNs)[0];
+    .sort((a, b) => a.sinceNs - b.sinceNs);
+  return first && withLaterMembers(first, later);
+}
+
+/** Each member that failed to serve, with the time by which that was proven. */
+export function failingMembersOf({ members = [], laterMembers = {}, untilNs }: Outage): ReadonlyMap<string, number> {
+  return new Map([...members.map((member) => [member, untilNs] as const), ...Object.entries(laterMembers)]);
+}
+
+/** Lets `first` stand for the `later` outages of the same thing, without hiding their members behind its own. */
+export function withLaterMembers(first: Outage, later: readonly Outage[]): Outage {
+  const laterMembers = new Map<string, number>();
+  for (const outage of [first, ...later].filter(({ what }) => what === first.what))
+    for (const [member, untilNs] of failingMembersOf(outage))
+      if (!first.members?.includes(member))
+        laterMembers.set(member, Math.min(untilNs, laterMembers.get(member) ?? Infinity));
+  return laterMembers.size === 0 ? first : { ...first, laterMembers: Object.fromEntries(laterMembers) };
 }
 
 /** Whether a series must keep this evidence of one of its runs: anything but a pass that waived nothing. */

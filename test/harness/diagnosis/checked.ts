@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { WHOLE_HISTORY } from "../../../src/harness/checks/epochs/epoch.ts";
 import { checkMetadata } from "../../../src/harness/checks/metadata.ts";
+import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { evidenceOf, INTERNAL, MEMBERS, S, type Scenario } from "../checks/liveness/scenario.ts";
 import type { Part } from "./runs.ts";
 
@@ -35,6 +36,17 @@ export function failedKeepalives(failing: readonly string[], reason: string, awa
       { atNs: 5 * S, kind: "fault-injected", fault: "cut", members: [away], description: "", consequence },
       { atNs: 35 * S, kind: "fault-healed", fault: "cut" },
     ],
+  });
+}
+
+/** Keepalives timed out through one member in the load, and through another in the recovery probe from 45 s on. */
+export function keepalivesFailedInTurn(first: string, second: string): Part {
+  const error = { shape: "lease-keepalive", reason: DEADLINE_REASON };
+  const sent = { workload: "leases", count: 100, startNs: 10 * S, endNs: 12 * S };
+  const probe = { startNs: 45 * S, atNs: 55 * S, members: MEMBERS, shapes: [error.shape] };
+  return outageIn({
+    account: [{ ...sent, ...error, member: first, outcome: "unknown" }],
+    events: [{ kind: "recovery-probed", ...probe, failures: [{ ...error, member: second }] }],
   });
 }
 

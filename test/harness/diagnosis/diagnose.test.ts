@@ -8,7 +8,7 @@ import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { matchText } from "../../../src/harness/model/known-bug.ts";
 import { BUGS } from "../../../src/harness/policy/known-issues.ts";
 import { crashFrames } from "../../../src/harness/targets/crash-signature.ts";
-import { failedKeepalives, unrecovered, unserved, wrongMemberList } from "./checked.ts";
+import { failedKeepalives, keepalivesFailedInTurn, unrecovered, unserved, wrongMemberList } from "./checked.ts";
 import { crash, diagnosedRun, event, found, logLine, type Part, pause, put, restart, step } from "./runs.ts";
 
 function causesOf(parts: readonly Part[], version?: string): readonly string[] {
@@ -158,6 +158,13 @@ test("the bug of a member that a fault has taken out does not explain an outage 
   assert.equal(causeOf(["n1", "n2", "n3"], "n3"), "liveness failure of lease-keepalive");
   assert.equal(causeOf(["n2"], "n3"), "liveness failure of lease-keepalive");
   assert.equal(causeOf(["n3"], "n2"), "etcd refused-url");
+});
+
+test("the bug of one member does not hide a later outage of another", () => {
+  const parts = [...REPLAYED_ON_N3, keepalivesFailedInTurn("n3", "n2")];
+  assert.deepEqual(causesOf(parts, "3.7.5"), ["liveness failure of lease-keepalive"]);
+  const replayedLater = logLine(44, "ignored already updated member", {}, "n2");
+  assert.deepEqual(causesOf([...parts, replayedLater], "3.7.5"), ["etcd refused-url"]);
 });
 
 test("an outage whose members or error are unknown matches no bug that needs them", () => {

@@ -3,7 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { demandsOf } from "../../model/account.ts";
 import { ALL_WRITES, stuckOfShape } from "../../model/failure.ts";
-import type { Outage } from "../../model/outcome.ts";
+import { type Outage, withLaterMembers } from "../../model/outcome.ts";
 
 /** The requests of one shape in one period. */
 interface ShapeRate {
@@ -45,7 +45,10 @@ function needsQuorum({ shape }: ShapeRate): boolean {
 
 /** The earliest outage of each thing, in the order in which they are first listed. */
 export function earliestOfEach(outages: readonly Outage[]): Outage[] {
-  return [...groupBy(outages, ({ what }) => what).values()].flatMap((same) => same.toSorted(byTime).slice(0, 1));
+  return [...groupBy(outages, ({ what }) => what).values()].flatMap((same) => {
+    const [first, ...later] = same.toSorted(byTime);
+    return first === undefined ? [] : withLaterMembers(first, later);
+  });
 }
 
 export function byTime(a: Outage, b: Outage): number {

@@ -56,11 +56,12 @@ export function failure(
   if (excuse !== null) return waive(excuse.waiver, { ...found, ...excusedSummary(excuse, main) });
   assert(stuck.length > 0, "a liveness failure names what was stuck");
   const outages = stuck.map(
-    ({ what, sinceNs, members, errorClass, untilNs = span?.endNs ?? sinceNs, text = main }) => ({
+    ({ what, sinceNs, members, laterMembers, errorClass, untilNs = span?.endNs ?? sinceNs, text = main }) => ({
       what,
       sinceNs,
       untilNs,
       ...(members && { members }),
+      ...(laterMembers && { laterMembers }),
       ...(errorClass && { errorClass }),
       text,
     }),

@@ -73,6 +73,7 @@ const outage = z.object({
   sinceNs: number,
   untilNs: number,
   members: texts.optional(),
+  laterMembers: z.record(text, number).optional(),
   errorClass: z.enum(ERROR_CLASSES).optional(),
   text,
 });
