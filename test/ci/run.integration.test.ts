@@ -114,13 +114,14 @@ test("what the tier unit leaves out runs in the tier thorough, and if no tier is
   const files = {
     a: `import { runs, slowTest } from "./support/effort.ts";
         test(runs(500) + " cases", () => {});
-        slowTest("slow", () => {});`,
+        slowTest("slow", { skip: false }, (t) => t.diagnostic("its body ran"));`,
     b: PASSES,
   };
   const passed = (word: string) => run(files, [word, "--verbose"]).stdout.match(/(?<=^✔ ).*/gm);
   assert.deepEqual(passed("unit"), ["50 cases", "passes"]);
   assert.deepEqual(passed("thorough"), ["500 cases", "slow"]);
   assert.deepEqual(passed("test"), ["500 cases", "slow", "passes"]);
+  assert.match(run(files, ["thorough", "--verbose"]).stdout, /its body ran/);
 });
 
 test("nightly cases run with --nightly, which selects only their files, and if no tier is named", () => {

@@ -6,7 +6,7 @@
  * `FAULTLINE_SEED=7x20` also multiplies the number of runs by 20, and `new` in place of the number picks a random seed,
  * which a failing test prints.
  */
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 
 const IS_QUICK = process.env["FAULTLINE_TEST_QUICK"] === "1";
 const QUICK_DIVISOR = 10;
@@ -26,6 +26,6 @@ export function runs(count: number): number {
 }
 
 /** Declares a test of the tier `thorough`: one that takes half a second or more, and cannot do with fewer cases. */
-export function slowTest(name: string, body: (context: TestContext) => void | Promise<void>): void {
-  if (!IS_QUICK) test(name, body);
+export function slowTest(...args: Parameters<typeof test>): void {
+  if (!IS_QUICK) test(...args);
 }
