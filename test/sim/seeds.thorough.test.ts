@@ -10,7 +10,7 @@ import type { SeedResult } from "../../src/sim/model.ts";
 import { scenarioOf } from "../../src/sim/scenario.ts";
 import { shrink } from "../../src/sim/shrink.ts";
 import { simulate } from "../../src/sim/simulation.ts";
-import { nightlyCases, sized } from "../support/nightly.ts";
+import { sized } from "../support/nightly.ts";
 
 async function traced(seed: number): Promise<{ readonly result: SeedResult; readonly trace: readonly string[] }> {
   const trace: string[] = [];
@@ -140,8 +140,8 @@ const RAFT_MUTANT_SEEDS = {
   "forget-members": 11,
 };
 
-const [firstMutant, ...otherMutants] = Object.entries(RAFT_MUTANT_SEEDS);
-for (const [name, first] of [firstMutant, ...nightlyCases(...otherMutants)]) {
+// Each breaks a different invariant, so none can be left to the nightly run.
+for (const [name, first] of Object.entries(RAFT_MUTANT_SEEDS)) {
   test(`a server that ${named(name).description} is caught`, async (t) => {
     const { seed, failure } = await caught(named(name), first);
     t.diagnostic(`seed ${seed}: ${failure?.kind}: ${failure?.text}`);

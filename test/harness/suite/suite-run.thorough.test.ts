@@ -8,6 +8,8 @@ import { gunzipSync } from "node:zlib";
 import { ABOUT_RUN } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { argumentsOf } from "../../../src/harness/suite/run-arguments.ts";
+import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import fc from "../../support/fast-check.ts";
 import { doubt } from "../reproduce/failures.ts";
 import { fakeSuiteRunner, type Script, type ScriptedResult, suiteOf } from "./fake-runner.ts";
@@ -302,6 +304,14 @@ test("a search tolerates no check that threw, even behind a doubt that it does t
   const results: readonly ScriptedResult[] = [UNDECIDED, threw, ...Array(9).fill({}), LAST];
   const { outcome } = await fakeSuiteRunner(t).run(await suiteOf(ONE_SEARCH), (_, count) => results[count - 1]);
   assert.deepEqual([outcome.exitCode, outcome.reasons.at(-1)?.cause], [3, "check-threw"]);
+});
+
+test("the runs of a search are given the suite's thresholds", async () => {
+  const suite = await suiteOf(`${ONE_SEARCH}thresholds: [put.steady.p99 < 50ms]\n`);
+  assert.deepEqual(
+    jobsOf(suite, []).map((job) => argumentsOf(job, suite, 1)),
+    [["run", "short", "--target", "ts", "--threshold", "put.steady.p99 < 50ms", "--seed", "1"]],
+  );
 });
 
 test("waiver measured-again stops at two misses in three runs, which a search makes with the same seed", async (t) => {

@@ -19,6 +19,8 @@ import { compareUsers } from "./users.ts";
 
 /** The number of calls in the auth comparison, as a fraction of --requests. */
 const USERS_SHARE = 0.02;
+/** Fewer calls would miss its rare methods, each of which has several callers. */
+const USERS_CALLS_MIN = 600;
 
 const { values } = parseArgs({
   options: {
@@ -63,7 +65,7 @@ const results = await Promise.all(
 const requests = results.reduce((sum, result) => sum + result.requests, 0);
 const seconds = (nodeClock.monotonicMs() - startedMs) / 1000;
 const newest = others.filter(({ release }) => release === "newest");
-const calls = Math.ceil(Number(values.requests) * USERS_SHARE);
+const calls = Math.max(USERS_CALLS_MIN, Math.ceil(Number(values.requests) * USERS_SHARE));
 const differences = results.flatMap(({ difference }) => difference ?? []);
 for (const { binary } of newest) {
   const difference = binary === null ? null : await compareUsers({ seed, calls, binary });
