@@ -3,6 +3,7 @@
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { AccountEntry } from "../model/account.ts";
+import { LOAD_ENDED_REASON } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import type { Timing } from "../model/timings.ts";
@@ -117,8 +118,12 @@ export class DivisionTallies {
     const isOk = outcome.kind === "ok";
     const side = this.#sideTally(this.#sideIndexOf(member, first, index), member, startNs, isOk ? endNs : Infinity);
     const isStalled = this.#stalled.touches(startNs, endNs);
-    for (const tally of [...this.#timingTallies(member, index), side])
-      tally?.ofWorkload(subject).add(outcome.kind, isOk ? "" : outcome.reason, latencyNs, isStalled);
+    const reason = isOk ? "" : outcome.reason;
+    for (const period of [...this.#timingTallies(member, index), side]) {
+      const tally = period?.ofWorkload(subject);
+      if (reason === LOAD_ENDED_REASON) tally?.addUnfinished(latencyNs);
+      else tally?.add(outcome.kind, reason, latencyNs, isStalled);
+    }
     return true;
   }
 

@@ -30,6 +30,7 @@ import {
   readThroughput,
   readUntimedErrors,
   shareOf,
+  unfinishedText,
 } from "./readings.ts";
 import { type MeasureSubject, type Scope, sentOf } from "./scopes.ts";
 import { hasWarmTime } from "./warm-up.ts";
@@ -217,6 +218,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     ...LATENCY,
     label: "max",
     definition: "The latency of the slowest successful request.",
+    whyLowerBound: (scope) => missingEventsText(scope) ?? unfinishedText(scope),
     aggregation: "maximum",
     overRuns: "worst",
   },

@@ -2,12 +2,13 @@
 
 import { assert } from "../../base/assert.ts";
 import { aliasName, joinMetricName, type Metric } from "../model/metric.ts";
-import { listDeadlineMsOf, type Plan } from "../model/plan.ts";
+import type { Plan } from "../model/plan.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
 import { metricFields } from "../model/released.ts";
 import type { Samples } from "../model/samples.ts";
 import { type Measure, measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
+import { timeoutNsOf } from "./timeouts.ts";
 
 /**
  * Every metric of a run under its standard name, each followed by a copy under its older spelling if it has one
@@ -25,17 +26,13 @@ export function metricsOf(samples: Samples, verdict: Staleness): readonly Metric
 export function withTimeouts(
   metrics: readonly Metric[],
   samples: Samples,
-  plan: Pick<Plan, "clients">,
+  plan: Pick<Plan, "clients" | "keys">,
 ): readonly Metric[] {
   const corrected = scopesOf(samples)
     .filter(({ population }) => (population?.timeouts ?? 0) > 0)
-    .flatMap((scope) => metricsIn(scope, deadlineMsOf(scope, plan) * 1e6))
+    .flatMap((scope) => metricsIn(scope, timeoutNsOf(scope, plan)))
     .filter(({ name }) => measureOf(name)?.isLatency);
   return [...new Map([...metrics, ...corrected].map((metric) => [metric.name, metric])).values()];
-}
-
-function deadlineMsOf({ what }: Scope, plan: Pick<Plan, "clients">): number {
-  return what === "list" || what === "list-unpaged" ? listDeadlineMsOf(plan) : plan.clients.deadlineMs;
 }
 
 function metricsIn(scope: Scope, timeoutNs?: number): Metric[] {

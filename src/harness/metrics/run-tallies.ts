@@ -6,7 +6,7 @@ import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry, ShapeTotal } from "../model/account.ts";
 import { isOfLoad } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
-import { CANCELLED_REASON, type LeaseRecord, LOAD_ENDED_REASON } from "../model/history.ts";
+import { CANCELLED_REASON, type LeaseRecord } from "../model/history.ts";
 import { OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase } from "../model/plan.ts";
 import type { Timing } from "../model/timings.ts";
@@ -22,9 +22,6 @@ import { SpanSet } from "./span-set.ts";
 import { type PeriodTally, requestsOf } from "./tally.ts";
 import { TimelineTallies } from "./timeline.ts";
 import { SuccessCounts } from "./warm-up.ts";
-
-/** A request that its client stopped waiting for is no error of the store. */
-const UNAWAITED_REASONS: readonly string[] = [CANCELLED_REASON, LOAD_ENDED_REASON];
 
 /** What the plan says about a run's metrics. */
 export interface SamplesSettings {
@@ -133,7 +130,8 @@ export class RunTallies {
 
   addTiming(timing: Timing): void {
     const { outcome } = timing;
-    if (outcome.kind !== "ok" && UNAWAITED_REASONS.includes(outcome.reason)) return;
+    // A request that `clients.cancel` has cancelled is no error of the store.
+    if (outcome.kind !== "ok" && outcome.reason === CANCELLED_REASON) return;
     const isMeasured = this.named.addTiming(timing);
     this.healthy.addTiming(timing);
     if (!isMeasured || outcome.kind !== "ok") return;

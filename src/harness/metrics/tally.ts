@@ -62,6 +62,7 @@ export class Tally {
   backpressure = 0;
   /** The successes that ended in the interval. The other fields count requests by their scheduled start. */
   completed = 0;
+  #unfinishedNs = 0;
   readonly #latencies = new Latencies();
 
   /** Latencies of successful requests only: a quick error is not a fast response, and a timeout has no latency. */
@@ -88,6 +89,11 @@ export class Tally {
     this.dropped += count;
   }
 
+  /** Notes a request that its client stopped waiting for after `latencyNs`, which is neither a success nor an error. */
+  addUnfinished(latencyNs: number): void {
+    this.#unfinishedNs = Math.max(this.#unfinishedNs, latencyNs);
+  }
+
   merge(other: Tally): void {
     this.ok += other.ok;
     this.failed += other.failed;
@@ -95,6 +101,7 @@ export class Tally {
     this.dropped += other.dropped;
     this.backpressure += other.backpressure;
     this.completed += other.completed;
+    this.addUnfinished(other.#unfinishedNs);
     this.#latencies.merge(other.#latencies);
   }
 
@@ -108,6 +115,7 @@ export class Tally {
       timeouts,
       ...(dropped === 0 ? {} : { dropped }),
       ...(backpressure === 0 ? {} : { backpressure }),
+      ...(this.#unfinishedNs === 0 ? {} : { unfinishedNs: this.#unfinishedNs }),
       perSecond: spanNs > 0 ? this.completed / (spanNs / 1e9) : 0,
       latency: this.#latencies.summary(percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),

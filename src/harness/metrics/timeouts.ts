@@ -3,8 +3,19 @@
  * whose slow requests time out would look fast.
  */
 import { percentileOf } from "../model/metric.ts";
+import { listDeadlineMsOf, type Plan } from "../model/plan.ts";
 import { latenciesOf, rankOf, samplesNeeded } from "./percentiles.ts";
-import type { Population } from "./scopes.ts";
+import type { Population, Scope } from "./scopes.ts";
+import { pagesPerList } from "./workload-rates.ts";
+
+/**
+ * What a timeout counts as when runs are compared: the longest that a success could take. Each page has the whole
+ * deadline, so with less, a list whose first page hangs would be faster than one that completes.
+ */
+export function timeoutNsOf({ what }: Pick<Scope, "what">, plan: Pick<Plan, "clients" | "keys">): number {
+  if (what === "list") return pagesPerList(plan) * listDeadlineMsOf(plan) * 1e6;
+  return (what === "list-unpaged" ? listDeadlineMsOf(plan) : plan.clients.deadlineMs) * 1e6;
+}
 
 /**
  * The latency `measure` ("p99", "mean", "max") in nanoseconds, if each timeout ranks above every success and took

@@ -1,12 +1,13 @@
 /** Tells from a plan alone which lists, lease requests and handovers its workloads send, and about how many. */
 import { sum } from "../../base/sum.ts";
-import type { Phase } from "../model/plan.ts";
+import type { Phase, Plan } from "../model/plan.ts";
 import type { WorkloadSubject } from "../model/timings.ts";
 
 type Rates = Partial<Record<WorkloadSubject, number>>;
 
 interface KubernetesSettings {
   readonly apiServers: number;
+  readonly pageKeys: number;
   readonly listEveryMs?: number;
   readonly keysPerLease: number;
 }
@@ -55,6 +56,12 @@ export function workloadRate(subject: WorkloadSubject, plan: object, phase: Phas
 /** Each API server lists once in a relist storm. */
 export function listsPerStorm(plan: object): number {
   return (plan as PlannedWorkloads).kubernetes?.apiServers ?? 0;
+}
+
+/** The pages of a list if all keys exist. */
+export function pagesPerList(plan: Pick<Plan, "keys">): number {
+  const { count } = plan.keys;
+  return Math.ceil(count / ((plan as PlannedWorkloads).kubernetes?.pageKeys ?? count));
 }
 
 function kubernetesRates({ apiServers, listEveryMs, keysPerLease }: KubernetesSettings, { loop, mix }: Phase): Rates {

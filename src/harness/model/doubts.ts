@@ -141,9 +141,9 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "lower-bound": {
     meaning:
-      "A metric of one side of a fault may be worse than measured: its outage lasted until the heal, or watch events never arrived.",
+      "A metric may be worse than measured: a side's outage lasted until the heal, watch events never arrived, or the slowest list, keepalive or handover was cut short.",
     advice:
-      "For an outage, hold the fault for longer than the limit. For a watch latency, leave out what cancels watches, such as compactions.",
+      "For an outage, hold the fault for longer than the limit. For a watch latency, leave out what cancels watches, such as compactions. Otherwise, lengthen the phase.",
   },
   "too-few-runs": {
     meaning: "A series has too few conclusive runs for its conclusion.",

@@ -45,6 +45,8 @@ export interface RequestSummary {
   readonly dropped?: number;
   /** How many of `failed` and `unknown` were "too many requests". Absent if none, and in runs of earlier versions. */
   readonly backpressure?: number;
+  /** The longest that a list, keepalive or handover had taken when it was cut short. No other field counts those. */
+  readonly unfinishedNs?: number;
   /** Successes per second, by completion time. Releases up to 4da1c54c counted them by their scheduled start. */
   readonly perSecond: number;
   readonly latency: LatencySummary;

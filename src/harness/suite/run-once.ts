@@ -158,7 +158,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(job.entry, { figures, samples }),
     ...(job.entry.comparesPrevious && {
-      serviceLevels: serviceLevelsOf(samples, job.entry.plan.clients.deadlineMs * 1e6),
+      serviceLevels: serviceLevelsOf(samples, job.entry.plan),
     }),
   };
 }

@@ -2,8 +2,9 @@
 
 import { MEASURES } from "../metrics/measures.ts";
 import { type Scope, scopesOf, sentOf } from "../metrics/scopes.ts";
-import { latencyWithTimeouts } from "../metrics/timeouts.ts";
+import { latencyWithTimeouts, timeoutNsOf } from "../metrics/timeouts.ts";
 import { joinMetricName, WHOLE_RUN } from "../model/metric.ts";
+import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 
 /** One metric of a run. It is stored in the suite run's journal, so the field names are part of that format. */
@@ -28,8 +29,8 @@ const SAMPLES_MIN = 20;
 /** The compared percentiles, each with the measure that is its `higherNs`. */
 const PERCENTILES = { p50: "p90", p99: "max" } as const;
 
-/** In each latency, a timeout counts as a request that took `deadlineNs`. */
-export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly ServiceLevel[] {
+/** In each latency, a timeout counts as a request that took its deadline. */
+export function serviceLevelsOf(run: Samples, plan: Pick<Plan, "clients" | "keys">): readonly ServiceLevel[] {
   const { stretches = [] } = run;
   const firstFaultNs = Math.min(...stretches.flatMap(({ faults, startNs }) => (faults.length > 0 ? [startNs] : [])));
   const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
@@ -40,7 +41,7 @@ export function serviceLevelsOf(run: Samples, deadlineNs: number): readonly Serv
   return scopes
     .filter((scope) => isCompared(scope) && hasMargins(scope))
     .flatMap((scope) =>
-      readingsOf(scope, deadlineNs).map(({ measure, ...values }) => ({
+      readingsOf(scope, timeoutNsOf(scope, plan)).map(({ measure, ...values }) => ({
         name: joinMetricName({ ...scope, measure }),
         ...values,
         samples: sentOf(scope.population),

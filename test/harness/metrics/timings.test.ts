@@ -19,6 +19,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { thresholdWarnings } from "../../../src/harness/run/threshold-warnings.ts";
+import { serviceLevelsOf } from "../../../src/harness/suite/service-levels.ts";
 
 const MS = 1e6;
 const SECOND = 1e9;
@@ -38,7 +39,7 @@ faults: [{ name: cut, partition: { isolate: leader }, phase: steady, at: 10s, du
   return parsePlan([text, ...lines].join("\n"), "p", () => 1, BUILT_IN);
 }
 
-const PLAN = planWith(LISTS, LEASES, "locks: { clients: 3 }");
+const PLAN = planWith(LISTS, LEASES, "locks: { clients: 3 }", "keys: { count: 9 }");
 const RUN = {
   ...samplesSettingsOf(PLAN),
   durationNs: 60 * SECOND,
@@ -137,10 +138,39 @@ test("a timing that spans a fault and many epochs counts once, as it does in a w
   assert.equal(recorder.timings.length, 0);
 });
 
-test("a list that timed out is compared as one that took the lists' own deadline", () => {
-  const samples = measured([...timingsOf("list"), ...timingsOf("grant")]);
-  const plan = planWith(LISTS.replace("{", "{ listDeadline: 60s,"));
-  assertTruths(withTimeouts([], samples, plan), { "list.cut.max": 60 * SECOND, "grant.cut.max": 2 * SECOND });
+test("a list that timed out is compared as one that took the lists' own deadline for each page", () => {
+  const samples = measured(["list", "list-unpaged", "grant"].flatMap(timingsOf));
+  const plan = planWith(LISTS.replace("{", "{ listDeadline: 60s,"), "keys: { count: 20 }");
+  assertTruths(withTimeouts([], samples, plan), {
+    "list.cut.max": 180 * SECOND,
+    "list-unpaged.cut.max": 60 * SECOND,
+    "grant.cut.max": 2 * SECOND,
+  });
+});
+
+test("the previous build's lists are compared in healthy time, with their own deadline", () => {
+  const hanging = timed("list", "n1", 100, 5000, { kind: "unknown", reason: DEADLINE_REASON });
+  const plan = planWith(LISTS.replace("{", "{ listDeadline: 5s,"), "keys: { count: 9 }");
+  const levels = serviceLevelsOf(measured([...timingsOf("list"), hanging]), plan);
+  assertTruths(levels, { "list.steady.mean": ((100 * 30 + 5000) / 101) * MS });
+  assert.deepEqual(
+    levels
+      .map(({ name }) => name)
+      .filter((name) => name.endsWith(".errors"))
+      .sort(),
+    ["list.healthy.errors", "list.steady.errors"],
+  );
+});
+
+test("a maximum meets no limit if the slowest list was cut short", () => {
+  const { thresholds } = readThresholds({ ...PLAN, thresholds: ["list.healthy.max < 1s", "list.healthy.p50 < 1s"] });
+  const verdictsAfter = (tookMs: number): string[] => {
+    const unfinished = timed("list", "n1", 60_000 - tookMs, tookMs, { kind: "unknown", reason: LOAD_ENDED_REASON });
+    const samples = measured([...timingsOf("list"), unfinished]);
+    return evaluateRunThresholds(thresholds, samples, NO_READS).map(({ verdict }) => verdict);
+  };
+  assert.deepEqual(verdictsAfter(49), ["met", "met"]);
+  assert.deepEqual(verdictsAfter(51), ["inconclusive", "met"]);
 });
 
 test("timings change no other metric, not even the outage of a member that the mix has left", () => {

@@ -58,7 +58,7 @@ test("sides replace members and the pooled requests, timeouts count, and a side 
     { name: "cut", faults: ["cut"], startNs: 5e9, durationNs: 9e9, elections: 1, places, sides, ...puts(75, 75) },
     { name: "after-cut", faults: [], startNs: 14e9, durationNs: 1e9, ...puts(19, 0) },
   ];
-  const levels = serviceLevelsOf({ stretches } as unknown as Samples, 2e9);
+  const levels = serviceLevelsOf({ stretches } as unknown as Samples, { clients: { deadlineMs: 2000 } });
   assert.deepEqual(
     levels.map(({ name, value, isFaulted }) => [name, value, isFaulted]),
     [
@@ -83,7 +83,9 @@ test("an outage that reaches into a fault counts there, and not in the interval 
     { name: "kill-all", faults: ["kill-all"], startNs: 5e9, durationNs: 1e9, ...puts(0, 20, 4e9) },
     { name: "after-kill-all", faults: [], startNs: 6e9, durationNs: 5e9, ...puts(40, 60, 4e9) },
   ];
-  const names = serviceLevelsOf({ stretches } as unknown as Samples, 2e9).map(({ name }) => name);
+  const names = serviceLevelsOf({ stretches } as unknown as Samples, { clients: { deadlineMs: 2000 } }).map(
+    ({ name }) => name,
+  );
   assert.deepEqual(
     names.filter((name) => name.endsWith(".outage")),
     ["put.kill-all.outage", "put.after-kill-all.outage"],

@@ -35,6 +35,7 @@ const requests = z.object({
   timeouts: number.optional(),
   dropped: number.optional(),
   backpressure: number.optional(),
+  unfinishedNs: number.optional(),
   perSecond: number,
   latency,
   withTimeoutsNs: z.record(text, number).optional(),

@@ -16,6 +16,7 @@ import { RELIST_PAUSE_MS } from "../../../../src/harness/load/kinds/kubernetes/r
 import type { WatchEnd } from "../../../../src/harness/load/watch.ts";
 import { relistSpans } from "../../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { LOAD_ENDED_REASON } from "../../../../src/harness/model/history.ts";
 import { TinyServer } from "../tiny-server.ts";
 
 const LONG_MS = 60_000;
@@ -193,5 +194,21 @@ test("with a list deadline, a new phase does not bring a compaction forward", as
     cancelWatch();
     await runUntil(1, () => true);
     assert.equal(server.compacted > 0, listDeadlineMs === undefined);
+  }
+});
+
+test("a list or a relist that the load ends between two pages is timed as unfinished", async (t) => {
+  for (const settings of [{ listEveryMs: LONG_MS }, { relistAfterMs: 0 }]) {
+    const { context, workload, runUntil, cancelWatch } = await start(t, 7, settings);
+    await runUntil(0, () => true);
+    context.recorder.takeTimings(Number.POSITIVE_INFINITY);
+    cancelWatch();
+    await runUntil(1, () => true);
+    await workload.finish?.();
+    const lists = context.recorder.timings.filter(({ subject }) => subject === "list");
+    assert.deepEqual(
+      lists.map(({ outcome }) => outcome.reason),
+      [LOAD_ENDED_REASON],
+    );
   }
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { GrpcError } from "../../../../src/grpc/status.ts";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { type Backoff, newBackoff } from "../../../../src/harness/load/kinds/kubernetes/backoff.ts";
 import { ListClient, UNDECODED_MAX_BYTES } from "../../../../src/harness/load/kinds/kubernetes/list-client.ts";
 import {
@@ -12,6 +12,7 @@ import {
 } from "../../../../src/harness/load/kinds/kubernetes/list-decoder.ts";
 import { RELIST_PAUSE_MS, type RelistResult, Relists } from "../../../../src/harness/load/kinds/kubernetes/relists.ts";
 import type { WatchEnd } from "../../../../src/harness/load/watch.ts";
+import { isTimeout } from "../../../../src/harness/model/etcd-errors.ts";
 import { RangeResponse, RangeStreamResponse, ResponseHeader } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { KeyValue } from "../../../../src/proto/gen/mvccpb.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
@@ -289,4 +290,37 @@ test("a stream is decoded before it ends, and is paused while too much of it wai
   assert.equal(isPaused, true);
   await nextTurn();
   assert.deepEqual({ decoded, isPaused }, { decoded: 2, isPaused: false });
+});
+
+test("a stream is timed to its end, and as a timeout if the member gives up at the deadline", async () => {
+  const givenUp = new GrpcError(StatusCode.CANCELLED, "context canceled");
+  for (const [endMs, error, timeouts] of [
+    [99, null, 0],
+    [50, givenUp, 0],
+    [99, givenUp, 1],
+  ]) {
+    let nowMs = 0;
+    const stream = (_method, _options, { message, closed }) => ({
+      send: () => message(RangeStreamResponse.encode({ rangeResponse: page(0) })),
+      resume() {},
+      end() {
+        nowMs = endMs;
+        closed(error);
+      },
+    });
+    const tally = { timeouts: 0 };
+    const client = new ListClient({
+      nowNs: () => nowMs * 1e6,
+      listDeadlineMs: 100,
+      keys: { rangeEnd: () => Buffer.from("l") },
+      recorder: { list: async (_arrived, decoded) => (await decoded()).outcome, identity() {} },
+      tally,
+    });
+    const timed = [];
+    await client.stream({ stream }, { from: "k", limit: 0 }, { add: (request) => timed.push(request) });
+    const [{ startNs, endNs, outcome }] = timed;
+    assert.equal(endNs - startNs, endMs * 1e6);
+    assert.equal(tally.timeouts, timeouts);
+    assert.equal(isTimeout(outcome.reason ?? ""), timeouts > 0);
+  }
 });

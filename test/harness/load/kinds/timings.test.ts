@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ListTimer } from "../../../../src/harness/load/kinds/kubernetes/list-timer.ts";
 import { Handovers } from "../../../../src/harness/load/kinds/locks/handovers.ts";
 import { MissedTurns } from "../../../../src/harness/load/missed-turns.ts";
-import { DEADLINE_REASON } from "../../../../src/harness/model/history.ts";
+import { DEADLINE_REASON, LOAD_ENDED_REASON } from "../../../../src/harness/model/history.ts";
 
 const OK = { kind: "ok" };
 const FAILED = { kind: "failed", reason: "no leader" };
@@ -73,7 +73,7 @@ test("a waiter's error counts, and the handover goes on to a client that came la
   assert.deepEqual(timings, ["n2 4-4 no leader", "n3 10-20 no leader", "n4 15-30 ok"]);
 });
 
-test("a cancelled wait counts only if its handover is overdue, and the next phase starts afresh", () => {
+test("a cancelled wait is a timeout only if its handover is overdue, and the next phase starts afresh", () => {
   const { lock, begin, timings } = heldLock();
   lock.abandon(begin(2n, 2), 500);
   const third = begin(3n, 500);
@@ -82,7 +82,7 @@ test("a cancelled wait counts only if its handover is overdue, and the next phas
   lock.abandon(third, 699);
   lock.abandon(fourth, 700);
   lock.end(begin(5n, 800), 810, OK);
-  assert.deepEqual(timings, [`n4 600-700 ${DEADLINE_REASON}`]);
+  assert.deepEqual(timings, [`n3 600-699 ${LOAD_ENDED_REASON}`, `n4 600-700 ${DEADLINE_REASON}`]);
 });
 
 test("a lost connection counts once per interval, and the wait for the first one never", () => {

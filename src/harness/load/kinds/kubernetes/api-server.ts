@@ -138,8 +138,9 @@ export class ApiServer {
     ]);
   }
 
-  /** Resolves when a periodic list that has outlasted its phase has finished. */
-  async idle(): Promise<void> {
+  /** Call it after the last phase, once no relist has a request in flight. It waits for that of a periodic list. */
+  async finish(): Promise<void> {
+    this.#relistTimer.abandon(this.#options.recorder);
     await this.#periodicLists;
   }
 
@@ -268,12 +269,13 @@ export class ApiServer {
   }
 
   async #list(connection: Connection): Promise<void> {
-    const { plan, watcher, signal } = this.#options;
+    const { plan, watcher, signal, recorder } = this.#options;
     // After the load, each further request could take another long deadline.
     const goesOn = (): boolean => (outlastsPhases(plan) ? this.#running : !signal.aborted);
     const paged = new ListTimer();
     const listed = await this.#pages(connection, () => this.#running, paged);
-    if (listed.kind !== "paused") this.#endList("list", paged);
+    if (listed.kind === "paused") paged.abandon(recorder);
+    else this.#endList("list", paged);
     if (listed.kind === "completed" && watcher !== null) await this.#catchUp(watcher, listed.revision);
     if (!goesOn()) return;
     const unpaged = new ListTimer();

@@ -187,7 +187,8 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
       },
       async finish() {
         relists?.endStorm();
-        await Promise.all([...apiServers.map((one) => one.idle()), relists?.idle()]);
+        await relists?.idle();
+        await Promise.all(apiServers.map((one) => one.finish()));
         if (tally.timeouts > 0) onEvent({ atNs: nowNs(), kind: "lists-timed-out", ...tally });
       },
       restartAt: () => {

@@ -3,7 +3,7 @@ import type { ClientCall } from "../../../../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../../../../grpc/status.ts";
 import { RangeRequest } from "../../../../proto/gen/etcdserverpb.ts";
 import type { Recorder } from "../../../history/recorder.ts";
-import type { ListRecord } from "../../../model/history.ts";
+import { DEADLINE_REASON, type ListRecord } from "../../../model/history.ts";
 import type { Keys } from "../../keys.ts";
 import type { Connection } from "../../link.ts";
 import { CancelledInFlight, isUnimplementedCall, outcomeOf, reasonOf } from "../../outcomes.ts";
@@ -19,6 +19,7 @@ import type { ListedKeys, ListedResponse } from "./listed-keys.ts";
 
 /** Flow control holds a stream back while more than this waits to be decoded. */
 export const UNDECODED_MAX_BYTES: number = 16 * 1024 * 1024;
+const TIMED_OUT = { kind: "unknown", reason: DEADLINE_REASON } as const;
 
 /** A read from a key to the end of the run's keys. */
 export type ListQuery = Omit<ListRecord["request"], "to" | "stream">;
@@ -110,7 +111,8 @@ export class ListClient {
     const { member, request, startNs, endNs } = arrived;
     // A member also knows the deadline, and may end the request with an error of its own just before the client does.
     const isOverdue = error?.code === StatusCode.DEADLINE_EXCEEDED || endNs - startNs >= listDeadlineMs * 0.9e6;
-    if (timer !== undefined && error !== null && isOverdue) tally.timeouts++;
+    const hasTimedOut = error !== null && isOverdue;
+    if (timer !== undefined && hasTimedOut) tally.timeouts++;
     if (request.limit === 0 && !request.countOnly && isUnanswered(error)) onUnanswered(member);
     const outcome = await recorder.list(arrived, async () => {
       const decoded = await decoder.end();
@@ -120,7 +122,7 @@ export class ListClient {
       if (result.header !== null) recorder.identity(member, result.header, startNs, nowNs());
       return { outcome: successOf(result, listed), sharedKeys: listed.sharedKeys };
     });
-    timer?.add({ member, startNs, endNs, outcome });
+    timer?.add({ member, startNs, endNs, outcome: hasTimedOut ? TIMED_OUT : outcome });
     if (outcome.kind === "ok") this.newest = Math.max(this.newest, outcome.revision);
     return outcome;
   }

@@ -1,5 +1,6 @@
 /** Times one whole list, which may take many requests. */
 import type { Recorder } from "../../../history/recorder.ts";
+import { LOAD_ENDED_REASON } from "../../../model/history.ts";
 import type { Timing } from "../../../model/timings.ts";
 
 /**
@@ -24,5 +25,11 @@ export class ListTimer {
   end(subject: "list" | "list-unpaged", recorder: Pick<Recorder, "timing">): void {
     if (this.#soFar !== null) recorder.timing({ subject, ...this.#soFar });
     this.#soFar = null;
+  }
+
+  /** Records a list whose remaining pages will not be sent, if one has begun. */
+  abandon(recorder: Pick<Recorder, "timing">): void {
+    this.#soFar &&= { ...this.#soFar, outcome: { kind: "unknown", reason: LOAD_ENDED_REASON } };
+    this.end("list", recorder);
   }
 }

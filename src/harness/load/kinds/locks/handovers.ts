@@ -1,5 +1,5 @@
 /** Times how long one lock or leadership takes to pass from its holder to a client that waits for it. */
-import { DEADLINE_REASON } from "../../../model/history.ts";
+import { DEADLINE_REASON, LOAD_ENDED_REASON } from "../../../model/history.ts";
 import type { Timing } from "../../../model/timings.ts";
 
 /** A client's blocking call, which its lease identifies. */
@@ -49,9 +49,12 @@ export class Handovers {
   /** The client has given up. Waits have no deadline, so a handover that is overdue by now counts as a timeout. */
   abandon(wait: Wait, endNs: number): void {
     const startNs = this.#startOf(wait);
-    if (startNs !== null && endNs - startNs >= this.#deadlineNs)
-      this.end(wait, endNs, { kind: "unknown", reason: DEADLINE_REASON });
-    else this.#remove(wait);
+    if (startNs === null) {
+      this.#remove(wait);
+      return;
+    }
+    const reason = endNs - startNs >= this.#deadlineNs ? DEADLINE_REASON : LOAD_ENDED_REASON;
+    this.end(wait, endNs, { kind: "unknown", reason });
   }
 
   /** A client that came after the release can still be first, if the others cannot reach the store. */
