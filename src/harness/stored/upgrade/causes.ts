@@ -19,7 +19,14 @@ import type { PlannedFault } from "../../model/plan.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { violationsAndCrashes, withFailures, withRules } from "../../policy/identify.ts";
-import { withEvidenceFacts, withExample, withIssues, withPowerLoss, withVerdictFacts, withSeriesFacts } from "./facts.ts";
+import {
+  withEvidenceFacts,
+  withExample,
+  withIssues,
+  withPowerLoss,
+  withSeriesFacts,
+  withVerdictFacts,
+} from "./facts.ts";
 import { typedMetric, withTypedCaveats } from "./qualifiers.ts";
 import { withShownHeadline, withShownSummary, withShownTexts } from "./wording.ts";
 
