@@ -74,10 +74,11 @@ ${FAULTS}
   ok(![0, 2].includes((await faultline("check", folder)).code as number));
 });
 
-test("the fixed examples pass the same faults", async (t) => {
+test("the fixed examples pass the same faults, over mutual TLS", async (t) => {
   const { code, results } = await run(
     t,
     `
+clientTls: mutual
 apps:
   - { name: worker, dir: ${EXAMPLES}, command: [node, worker-fixed.mjs], count: 2, leads: ${LEADS} }, verify: [sh, -c, exit 0] }
   - { name: cache, dir: ${EXAMPLES}, command: [node, cache-fixed.mjs], count: 2, view: ${VIEW} } }

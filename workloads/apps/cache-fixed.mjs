@@ -1,8 +1,12 @@
 // A cache of the keys under orders/, to which each instance also adds. It corrects the bug of cache.mjs.
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd } from "faultline/client";
 
-const etcd = new Etcd({ endpoints: process.env.ETCD_ENDPOINTS.split(",") });
+const pem = (variable) => process.env[variable] && readFileSync(process.env[variable], "utf8");
+const ca = pem("ETCDCTL_CACERT");
+const tls = ca && { ca, cert: pem("ETCDCTL_CERT"), key: pem("ETCDCTL_KEY") };
+const etcd = new Etcd({ endpoints: process.env.ETCD_ENDPOINTS.split(","), tls });
 const prefix = "orders/";
 const log = (event, fields) => console.log(JSON.stringify({ event, ...fields }));
 

@@ -1,8 +1,12 @@
 // A worker that must run only once at a time. It corrects the bug of worker.mjs.
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd } from "faultline/client";
 
-const etcd = new Etcd({ endpoints: process.env.ETCD_ENDPOINTS.split(",") });
+const pem = (variable) => process.env[variable] && readFileSync(process.env[variable], "utf8");
+const ca = pem("ETCDCTL_CACERT");
+const tls = ca && { ca, cert: pem("ETCDCTL_CERT"), key: pem("ETCDCTL_KEY") };
+const etcd = new Etcd({ endpoints: process.env.ETCD_ENDPOINTS.split(","), tls });
 
 for (;;) {
   let session;

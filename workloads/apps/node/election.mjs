@@ -1,11 +1,15 @@
 // A scheduler of which one instance leads at a time. It uses etcd3's election with the default TTL of 60 s.
 // With BUG=on, it relies on the campaign's `error` event, which etcd3 1.1.2 emits only after twice the TTL if the
 // store cannot be reached.
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 
 const hasBug = process.env.BUG === "on";
-const etcd = new Etcd3({ hosts: process.env.ETCD_ENDPOINTS.split(",") });
+const pem = (variable) => process.env[variable] && readFileSync(process.env[variable]);
+const ca = pem("ETCDCTL_CACERT");
+const credentials = ca && { rootCertificate: ca, certChain: pem("ETCDCTL_CERT"), privateKey: pem("ETCDCTL_KEY") };
+const etcd = new Etcd3({ hosts: process.env.ETCD_ENDPOINTS.split(","), credentials });
 const campaign = etcd.election("scheduler").campaign(process.env.FAULTLINE_INSTANCE);
 let expiry;
 

@@ -2,13 +2,17 @@
 // With BUG=on, it registers only once, and stays unlisted after it has lost its lease.
 import { once } from "node:events";
 import { createServer } from "node:http";
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Etcd3 } from "etcd3";
 
 const TTL_SECONDS = 5;
 const hasBug = process.env.BUG === "on";
 const name = process.env.FAULTLINE_INSTANCE;
-const etcd = new Etcd3({ hosts: process.env.ETCD_ENDPOINTS.split(",") });
+const pem = (variable) => process.env[variable] && readFileSync(process.env[variable]);
+const ca = pem("ETCDCTL_CACERT");
+const credentials = ca && { rootCertificate: ca, certChain: pem("ETCDCTL_CERT"), privateKey: pem("ETCDCTL_KEY") };
+const etcd = new Etcd3({ hosts: process.env.ETCD_ENDPOINTS.split(","), credentials });
 
 const server = createServer((_request, response) => response.end(name));
 await once(server.listen(Number(process.env.PORT), "127.0.0.1"), "listening");
