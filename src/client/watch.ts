@@ -206,7 +206,7 @@ export class WatchClient {
     const stream: ClientStream<WatchRequest> = this.#balancer.stream(route, Watch.Watch, {
       message: (response) => {
         if (this.#stream !== stream) return;
-        if (response.created && response.canceled && this.#login?.isStale(response.cancelReason)) {
+        if (response.created && response.canceled && this.#login?.isStale(response.cancelReason, token)) {
           // A stream keeps the token it was opened with, so a new login needs a new stream.
           this.#login.forget(token ?? this.#login.token);
           this.#resume();

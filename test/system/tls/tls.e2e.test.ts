@@ -71,8 +71,13 @@ test("once authentication is enabled under mutual TLS, a client logs in and gets
   t.after(() => client.close());
   await client.auth.addUser({ name: "root", password: "secret" });
   await client.auth.grantRole("root", "root");
+  const watch = (key: string): Promise<number> =>
+    new Promise((created, closed) => client.watch.watch({ key }, { created, events: () => undefined, closed }));
+  await watch("a");
   await client.auth.enable();
   await Promise.all([client.kv.put({ key: "a" }), client.kv.put({ key: "b" })]);
+  // The watch stream was opened without a token, although the client has one by now.
+  await watch("b");
   const [header] = user.token.split(".");
   assert.equal(JSON.parse(Buffer.from(header, "base64url").toString()).alg, "RS256");
 });
