@@ -108,6 +108,9 @@ function whyNoValue(
   { clientTls = false, clients: { users = 0 } }: Plan,
 ): string | null {
   if (placeholder === "cacert" && !tls && clientTls === false) return "has no value: set `tls: true`";
+  // Without `clientTls` these two stay text, which a script may have had before they became placeholders.
+  if (["tls.cert", "tls.key"].includes(placeholder) && clientTls === true)
+    return "has no value: set `clientTls: mutual`";
   if (["user", "password"].includes(placeholder) && users === 0) return "has no value: set `clients.users`";
   if (PLACEHOLDERS.includes(placeholder)) return null;
   const meant =

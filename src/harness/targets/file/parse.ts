@@ -100,7 +100,10 @@ export function commandsOf({
 }
 
 function placeholdersOf(role: RoleDescription): readonly string[] {
-  return placeholdersIn([...commandsOf(role).flatMap(([, line]) => line), ...Object.values(role.environment)]);
+  const always = placeholdersIn([...commandsOf(role).flatMap(([, line]) => line), ...Object.values(role.environment)]);
+  const optional = placeholdersIn(Object.values(role.argumentsFor ?? {}).flatMap((line) => line ?? []));
+  // Optional arguments need their folder and their links, but do not show that a process always listens on a port.
+  return [...always, ...optional.filter((name) => name === "dir" || name.startsWith("link."))];
 }
 
 /** YAML reads a placeholder without quotes as a map with one empty key. */

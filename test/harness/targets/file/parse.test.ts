@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { SHIPPED_TARGETS } from "../../../../src/harness/targets/file/kind.ts";
-import { parseTargetFile, rolesOf } from "../../../../src/harness/targets/file/parse.ts";
+import { parseTargetFile, rolesOf, uses } from "../../../../src/harness/targets/file/parse.ts";
 import { expand } from "../../../../src/harness/targets/file/placeholders.ts";
 
 const withRoles = (...roles: readonly string[]): string =>
@@ -16,6 +16,16 @@ test("the shipped target files are the listed ones, valid, and at most 30 lines 
     assert.equal(parseTargetFile(text, name).name, name);
     assert.ok(text.trimEnd().split("\n").length <= 30, name);
   }
+});
+
+test("the arguments for TLS get their folder and their links, but do not move the metrics", () => {
+  const text = withRoles(
+    'name: db, command: [db, "{client}"]',
+    'name: a, command: [a, "{client}"], argumentsFor: { tls: ["{dir}/tls.conf", "{link.db}", "{metrics}"] }',
+  );
+  const [, role] = parseTargetFile(text, "store").roles;
+  const used = ["dir", "link.db", "metrics"].filter((name) => uses(role, name));
+  assert.deepEqual(used, ["dir", "link.db"]);
 });
 
 test("a role's links, peers and leader follow from its placeholders and its readiness", () => {
