@@ -13,7 +13,7 @@ import { whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
-import { exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
+import { exemptNewlyApplicable, exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import type { RowObservation } from "./result.ts";
 import type { Row } from "./row.ts";
 import { runRows } from "./runner.ts";
@@ -129,7 +129,8 @@ async function withPreviousBuild(
   if (against === undefined || open.size === 0) return result;
   const again = { ...options, rows: options.rows.filter(({ id }) => open.has(id)) };
   const previous = await testTarget(against, again, context);
-  return { ...result, rows: exemptUnchanged(result.rows, previous.rows, against.name) };
+  const rows = exemptUnchanged(result.rows, previous.rows, against.name);
+  return { ...result, rows: exemptNewlyApplicable(rows, previous.inapplicable ?? [], against.name) };
 }
 
 function evidenceOfConcessions(target: BenchTarget, against: BenchTarget | undefined): readonly Evidence[] {

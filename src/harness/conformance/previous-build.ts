@@ -24,6 +24,22 @@ export function exemptUnchanged(
   });
 }
 
+/**
+ * Exempts each unsupported row that the build `name` cannot even be set up for. A wrong row still fails: a store that
+ * admits the wrong callers is worse than one that offers no TLS.
+ */
+export function exemptNewlyApplicable(
+  rows: readonly RowResult[],
+  inapplicable: readonly Pick<RowResult, "id">[],
+  name: string,
+): readonly RowResult[] {
+  return rows.map((row) => {
+    const isNew = inapplicable.some(({ id }) => id === row.id);
+    if (!isNew || row.status !== "unsupported" || row.exemption !== undefined) return row;
+    return { ...row, exemption: { kind: "previous-build", text: `not applicable to ${name}` } };
+  });
+}
+
 /** A harmful response is the worst result, because a client can at least see a refusal or a timeout. */
 function isNoWorse(now: RowResult, before: RowResult): boolean {
   if (isHarmful(before)) return true;

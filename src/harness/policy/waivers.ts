@@ -371,7 +371,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "conformance",
     covers: ["violation", "threshold", "no-result"],
     becomes: "known",
-    needs: "`conformance --against` ran the row on the previous build too, where its result was at least as harmful.",
+    needs:
+      "`conformance --against` ran the row on the previous build too, where its result was at least as harmful. Or the row is unsupported, and not applicable to that build.",
     limit:
       "A crash still fails, and so does a wrong response where there was a refusal or only another wording. Some row must pass.",
   },

@@ -77,7 +77,7 @@ test("a store that checks neither certificates nor tokens fails each kind of row
   assert.deepEqual([code, crashed], [2, ["n1"]]);
 });
 
-test("a file without the arguments keeps its verdict, unless the previous build's file had them", async () => {
+test("a file without the arguments keeps its verdict, unless the user's previous file had them", async () => {
   const plain = targetFile("plain", {});
   const { code, inapplicable, verdicts } = await conformance(plain, "range.key,token.forged");
   assert.equal(code, 0);
@@ -90,6 +90,13 @@ test("a file without the arguments keeps its verdict, unless the previous build'
     JSON.stringify(gated.outcome.reasons),
     /gives up the arguments for JSON Web Tokens.*no selected row applies/,
   );
+});
+
+test("a row that is not applicable to the previous build may be unsupported, but not wrong", async () => {
+  const file = targetFile("first", { tls: ETCD_ARGUMENTS.tls, mutualTls: [] });
+  const { rows } = await conformance(file, "tls.expired,tls.common-name", "--against", targetFile("before", {}));
+  const results = rows.map(({ status, exemption }) => `${status}, ${exemption?.kind ?? "not exempt"}`);
+  assert.deepEqual(results, ["wrong, not exempt", "unsupported, previous-build"]);
 });
 
 test("a store that does not start with its arguments is inconclusive, and keeps its other rows", async () => {

@@ -1,9 +1,12 @@
-/** Tests which releases of Go etcd are excused for a row on certificates or tokens, and for what. */
+/** Tests which targets are excused for a row on certificates or tokens, and for what. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
 import type { Difference } from "../../../src/harness/conformance/result.ts";
+import { whySecuresLess } from "../../../src/harness/conformance/secured.ts";
 import { resultOf, unexplainedExits } from "../../../src/harness/conformance/verdict.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { TARGET_FILE } from "../../../src/harness/targets/file/kind.ts";
 
 const PANIC: Difference = { kind: "exit", method: "KV.Range", reason: "interface conversion: interface {} is nil" };
 const ADMITTED: Difference = { kind: "admitted", method: "KV.Range" };
@@ -23,6 +26,14 @@ test("only the affected releases of Go etcd are excused, whatever version anothe
   assert.deepEqual(excused("tls.revoked", ADMITTED), []);
   assert.deepEqual(excused("tls.split-revoked", { ...ADMITTED, method: "GET /version" }), []);
   assert.deepEqual(excused("token.no-user", { kind: "success", method: "KV.Range", expectedError: "" }), []);
+});
+
+test("a file must keep the arguments of a user's previous file, but need not have those of a shipped one", () => {
+  const target = (name: string) => ({ name, plan: { target: TARGET_FILE.parse(name) }, registry: BUILT_IN });
+  const own = target("workloads/targets/kine.yaml");
+  assert.equal(whySecuresLess(target("grpc-proxy"), own), null);
+  const reason = whySecuresLess(target("workloads/targets/grpc-proxy.yaml"), own);
+  assert.match(`${reason}`, /gives up the arguments for JSON Web Tokens and a revocation list$/);
 });
 
 test("an exit is a crash unless it is the known bug itself", () => {
