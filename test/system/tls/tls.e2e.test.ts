@@ -43,6 +43,16 @@ test("a target file gets the keys through its placeholders", async (t) => {
   await assertSecureRun(place, "--target", target);
 });
 
+test("a target file whose client URL stays http is told so", WITH_GO_ETCD, async (t) => {
+  const place = workspace(t);
+  const target = join(place.folder, "store.json");
+  const text = JSON.stringify({ name: "store", roles: [secureRole(["etcd"])] });
+  writeFileSync(target, text.replaceAll("{scheme}", "http"));
+  const { code, stderr } = await place.run("--target", target).ended;
+  assert.match(stderr, /role server: n1 serves its clients only without TLS; write its client URL as `\{scheme\}/);
+  assert.equal(code, 69);
+});
+
 for (const clientTls of ["mutual", ...nightlyCases(true)] as const)
   test(`with clientTls: ${clientTls}, a client's own endpoints admit whom the members admit`, async (t) => {
     const out = temporaryDirectory(t, () => cluster.stop());

@@ -20,6 +20,8 @@ import type { HttpLocation, Instance, LaunchRole, RoleMember } from "./role.ts";
 import { securityValues } from "./security.ts";
 
 const PROBE_TIMEOUT_MS = 5000;
+/** Short, because it delays the launch of a store that does have TLS. */
+const PLAIN_TIMEOUT_MS = 1000;
 const LEADER_TIMEOUT_MS = 2000;
 
 type Limit = "readyTimeout" | "startTimeout";
@@ -172,8 +174,10 @@ async function waitUntilUp(found: FoundRole, member: RoleMember): Promise<void> 
   const whyNotReady = async (isLogged: boolean): Promise<string | null> => {
     // A client that dials too early backs off, so the port is tried first.
     let reason = await whyNotUp(found, member, isLogged);
-    if (reason === null && probe !== null && !(await probe.servesLinearizable(PROBE_TIMEOUT_MS)))
+    if (reason === null && probe !== null && !(await probe.servesLinearizable(PROBE_TIMEOUT_MS))) {
       reason = "it accepts connections, but serves no linearizable read";
+      await throwIfWithoutTls(found, member, probe);
+    }
     await member.throwIfExited();
     return reason;
   };
@@ -187,6 +191,21 @@ async function waitUntilUp(found: FoundRole, member: RoleMember): Promise<void> 
   } finally {
     probe?.close();
   }
+}
+
+/** A store that is given an http URL ignores its certificate, and no wait would make it ready. */
+async function throwIfWithoutTls(found: FoundRole, member: RoleMember, probe: MemberProbe): Promise<void> {
+  const { protocol, host } = new URL(member.clientEndpoint);
+  if (protocol !== "https:") return;
+  const plain = new MemberProbe(`http://${host}`, new Prng(member.options.seed), { tls: undefined });
+  const servesPlain = await plain.servesLinearizable(PLAIN_TIMEOUT_MS).finally(() => plain.close());
+  // A store may serve both on one port, and have become ready just now.
+  if (!servesPlain || (await probe.servesLinearizable(PROBE_TIMEOUT_MS))) return;
+  throw new LaunchError(
+    `role ${found.name}: ${member.instance.name} serves its clients only without TLS; ` +
+      "write its client URL as `{scheme}://{client}`, and check `argumentsFor.tls`",
+    { areAllUp: true },
+  );
 }
 
 /** Returns null if the process accepts a connection and its `ready` command, if it has one, succeeds. */
