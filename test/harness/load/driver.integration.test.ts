@@ -110,7 +110,8 @@ function replay(operations: readonly OperationRecord[]): Map<string, string> {
 
 test("API servers fall back to Range if RangeStream is unimplemented, with one note per member", async () => {
   const phase = { ...closed, durationMs: 50 };
-  const kubernetes = { apiServers: MEMBERS, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
+  const apiServers = 2 * MEMBERS;
+  const kubernetes = { apiServers, pageKeys: 5, listEveryMs: 5, compactEveryMs: LONG_MS, keysPerLease: 10 };
   const changes = { plan: { ...plan, phases: [phase], kubernetes } };
   await withDriver(async ({ driver, events }) => {
     const complete = (list: ListRecord): boolean => list.request.limit === 0 && !list.request.countOnly;

@@ -144,6 +144,12 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
     const listedKeys = new ListedKeys(context.keys, context.kv, isLarge);
     const turns = new DecodingTurns();
     const tally = { lists: 0, timeouts: 0 };
+    // Every API server of a member finds out for itself what that member lacks.
+    const noted = new Set<string>();
+    const noteOnce = (text: string): void => {
+      if (!noted.has(text)) onEvent({ atNs: nowNs(), kind: "note", text });
+      noted.add(text);
+    };
     const watcherOf = (index: number): Watcher | null => watchers[index % members.length] ?? null;
     // The API servers' connections are not awaited: each server stays idle until it has one.
     const apiServers = Array.from({ length: plan.apiServers }, (_, index) => {
@@ -163,7 +169,7 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
         // Compaction requires the root role.
         link: { ...context, address, scheme, prng: prng.fork(), login: context.operator },
         watcher: watcherOf(index),
-        note: (text) => onEvent({ atNs: nowNs(), kind: "note", text }),
+        note: noteOnce,
         onUnanswered: (name) => {
           if (isLarge && !context.signal.aborted) onEvent({ atNs: nowNs(), kind: "list-unanswered", member: name });
         },

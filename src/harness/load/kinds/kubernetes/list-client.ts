@@ -72,9 +72,9 @@ export class ListClient {
     if (this.#lacksRangeStream) return null;
     const exchange = await this.#exchange(connection, { ...query, stream: true });
     if (!isUnimplementedCall(exchange.error)) return await this.#record(exchange, timer);
-    const { note } = this.#options;
-    if (!this.#lacksRangeStream)
-      note(`${exchange.member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`);
+    this.#options.note(
+      `${exchange.member} does not implement RangeStream (new in etcd 3.7); listing with Range instead`,
+    );
     this.#lacksRangeStream = true;
     return null;
   }
