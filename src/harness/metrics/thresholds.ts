@@ -22,6 +22,7 @@ import type { Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import { isSide, SIDES } from "../model/sides.ts";
 import type { Threshold, ThresholdResult } from "../model/threshold.ts";
+import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { median } from "../stats/median.ts";
 import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
 import { measureOf } from "./measures.ts";
@@ -95,6 +96,8 @@ function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
   const { measure } = parts;
+  const workloadHint = workloadHintFor(parts, known);
+  if (workloadHint !== null) return workloadHint;
   const placeHint = placeHintFor(parts, known);
   if (placeHint !== null) return placeHint;
   const standard = [...known.keys()].filter((one) => one === standardName(one));
@@ -135,6 +138,21 @@ function listText(names: readonly string[]): string {
   const distinct = [...new Set(names)];
   const more = distinct.length > LISTED_MAX ? ` and ${distinct.length - LISTED_MAX} more` : "";
   return distinct.slice(0, LISTED_MAX).join(", ") + more;
+}
+
+const SENDERS: Readonly<Record<WorkloadSubject, string>> = {
+  list: "`kubernetes` with `listEvery` or `relistAfter` (the lists of a mix are `range`)",
+  "list-unpaged": "`kubernetes` with `listEvery`",
+  grant: "`leases`, `locks`, `campaigns`, or `kubernetes` with `update` in a mix",
+  keepalive: "`leases` or `api`",
+  revoke: "`leases` with `replaceEvery`",
+  handover: "`locks` or `campaigns`, with clients that compete",
+};
+
+/** Null unless the subject is spelt correctly, but no workload sends it. A similar name would be another request. */
+function workloadHintFor({ what }: MetricName, known: KnownMetrics): string | null {
+  if (!isWorkloadSubject(what) || [...known.keys()].some((name) => splitMetricName(name)?.what === what)) return null;
+  return `; ${what} needs the workload ${SENDERS[what]}`;
 }
 
 /** Null unless the name's place is what is wrong with it. */

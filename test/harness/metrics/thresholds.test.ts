@@ -91,6 +91,14 @@ test("an unknown interval or subject gets the plan's own as suggestions", () => 
   assert.match(hintOf("insertion.steady.p99"), /^the subjects are .*\bput\b/);
 });
 
+test("a subject that the plan does not send names its workload, and no similar subject", () => {
+  const hintOf = (name: string) => String(parseThreshold(`${name} < 5s`, known)).split("; ")[1];
+  assert.match(hintOf("list.steady.p50"), /^list needs the workload `kubernetes`/);
+  assert.equal(hintOf("revoke@n1.run.max"), "revoke needs the workload `leases` with `replaceEvery`");
+  const withLists = new Map([...known, ["list.steady.p50", "ns"] as const]);
+  assert.match(String(parseThreshold("list.stedy.p50 < 5s", withLists)), /did you mean list\.steady\.p50\?/);
+});
+
 test("a threshold on an absent metric is inconclusive, never a pass", () => {
   const metric = (name: string, value: number): Metric => ({ name, value, unit: "ns", samples: 5, better: "lower" });
   const texts = ["put.steady.p99 < 50ms", "put.steady.p50 < 5ms", "put.steady.longest < 5ms", "put.steady.p50 > 5ms"];
