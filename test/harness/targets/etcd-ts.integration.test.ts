@@ -67,7 +67,9 @@ test("a checkout, the package built from it and one built from its archive name 
   };
   assert.deepEqual(await identify(checkout), clean);
 
-  execFileSync("tar", ["-x", "-C", archive], { input: git("archive", "HEAD") });
+  const tarball = join(temporaryDirectory(t), "sources.tar");
+  git("archive", "--output", tarball, "HEAD");
+  execFileSync("tar", ["-x", "-f", tarball, "-C", archive]);
   execFileSync(process.execPath, [join(archive, stamper)]);
   assert.deepEqual(await identify(archive), clean);
 
