@@ -4,7 +4,7 @@ import { benchmarkHttp, type HttpMeasurement, type HttpResult } from "../../harn
 import { caveatOf } from "../../harness/model/caveats.ts";
 import { formatCount, formatDuration, formatMicros, formatRate } from "../../harness/model/format.ts";
 import { headlineOf, isOfLogs } from "../../harness/model/outcome.ts";
-import type { Plan } from "../../harness/model/plan.ts";
+import { isExternal, type Plan } from "../../harness/model/plan.ts";
 import { hasProxies } from "../../harness/model/proxies.ts";
 import { tlsLabel } from "../../harness/model/security.ts";
 import { VALUE_MAX_BYTES } from "../../harness/plan/schema.ts";
@@ -77,7 +77,8 @@ async function http(options: Options, line: CommandLine<typeof OPTIONS>): Promis
   return await withSeriesContext("stopping, and printing the results so far", async (context) => {
     const result = await benchmarkHttp({ targets, connections, valueBytes, prefix, durationMs, reportsDir }, context);
     const hasPeerProxies = targets.some(({ plan }) => hasProxies(plan));
-    const clientTls = targets[0]?.plan.clientTls;
+    // The option does not change how a running cluster is secured.
+    const clientTls = targets.some(({ plan }) => isExternal(plan.target)) ? false : targets[0]?.plan.clientTls;
     return httpResult(result, { command, connections, valueBytes, hasPeerProxies, clientTls });
   });
 }
