@@ -1,5 +1,6 @@
 /** Lists the metrics that a plan's run can produce, so that thresholds are validated before it starts. */
 
+import { getOrAdd } from "../../base/get-or-add.ts";
 import { groupBy } from "../../base/group-by.ts";
 import { groupDurationMs, phaseGroups } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -132,14 +133,18 @@ function planPlaces({ target, members, topology }: MeasuredPlan): ReadonlySet<st
   return new Set(names.flatMap((member) => placesOf({ target, members, topology }, member)));
 }
 
+/** A plan has thousands of names, and a suite asks for them once for each threshold and tracked metric. */
+const knownByPlan = new WeakMap<MeasuredPlan, ReadonlyMap<string, MetricUnit>>();
+const scheduledByPlan = new WeakMap<MeasuredPlan, ReadonlyMap<string, MetricUnit>>();
+
 /** `planMetrics`, their forms for each member, site and side, and the older spellings: all that a plan can name. */
 export function knownMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  return inAllForms(plannedScopes(plan, true, possibleSchedules(plan)), plan);
+  return getOrAdd(knownByPlan, plan, () => inAllForms(plannedScopes(plan, true, possibleSchedules(plan)), plan));
 }
 
 /** `knownMetrics` without the intervals that a run has only if a trigger fires late, or a condition heals early. */
 export function scheduledMetrics(plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {
-  return inAllForms(plannedScopes(plan, true, []), plan);
+  return getOrAdd(scheduledByPlan, plan, () => inAllForms(plannedScopes(plan, true, []), plan));
 }
 
 function inAllForms(pooled: readonly PlannedScope[], plan: MeasuredPlan): ReadonlyMap<string, MetricUnit> {

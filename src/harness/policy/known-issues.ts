@@ -558,8 +558,12 @@ export function hasChange(version: string, firstReleases: readonly string[]): bo
   return first !== undefined && compareVersions(version, first) >= 0;
 }
 
+/** `localeCompare` would build a collator for each comparison, and a hunt makes thousands for each plan. */
+let collator: Intl.Collator | undefined;
+
 /** Alphas, betas and release candidates come before their release, in that order. */
 export function compareVersions(a: string, b: string): number {
   const sortable = (version: string): string => (/^[\d.]+$/.test(version) ? `${version}-release` : version);
-  return sortable(a).localeCompare(sortable(b), "en", { numeric: true });
+  collator ??= new Intl.Collator("en", { numeric: true });
+  return collator.compare(sortable(a), sortable(b));
 }
