@@ -12,6 +12,7 @@ import { hasOperation } from "../../../../../src/harness/plan/checks.ts";
 import { bytesPerSecond } from "../../../../../src/harness/plan/ranges.ts";
 import { settingsOf } from "../../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
+import { nightlyCases } from "../../../../support/nightly.ts";
 import { buildOf } from "../../../cluster/programs.ts";
 import { hasFault, plansFor, swarmPlansFor } from "./search-spaces.ts";
 
@@ -121,10 +122,10 @@ const BUGS: Readonly<Record<string, Readonly<Record<string, readonly [number, (p
   },
 };
 
-for (const [target, bugs] of Object.entries(BUGS))
+for (const target of ["etcd@3.4.23", ...nightlyCases("etcd@3.7.5")])
   test(`plans for ${target} have the features of its known bugs`, (t) => {
     const plans = plansFor(target, PLANS);
-    const rare = Object.entries(bugs).flatMap(([issue, [least, has]]) => {
+    const rare = Object.entries(BUGS[target]).flatMap(([issue, [least, has]]) => {
       const percent = (100 * plans.filter(has).length) / PLANS;
       t.diagnostic(`${issue}: ${percent.toFixed(1)} %`);
       return percent < least ? [issue] : [];
@@ -149,7 +150,7 @@ test("instrumented plans draw faults and features evenly, and arm each failpoint
   }
 });
 
-for (const target of ["etcd@3.5.4", "etcd@3.7.5"])
+for (const target of [...nightlyCases("etcd@3.5.4"), "etcd@3.7.5"])
   test(`plans for ${target} leave the store time to serve after an outage of all members`, () => {
     const plans = plansFor(target, 200).filter(({ members }) => members > 1);
     const checking = plans.filter(({ flags }) => /initial-?corrupt/i.test(JSON.stringify(flags)));
