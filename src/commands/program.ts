@@ -4,7 +4,6 @@ import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion } from "../harness/host/package.ts";
 import { EnvironmentError, EXIT, type Prerequisite } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
-import { kindOfExitCode } from "../harness/model/outcome.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
 import { HandedOver, OUTER_NETWORK_VARIABLE } from "./shared/handover.ts";
@@ -226,6 +225,7 @@ async function errorPublisher(
   const called = program.commands.find(hasOutputs);
   if (called === undefined) return () => undefined;
   const { outputOptionsIn, publishError } = await import("./shared/outputs.ts");
+  const { kindOfExitCode } = await import("../harness/model/outcome.ts");
   return (exitCode, message, missing) =>
     publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), missing);
 }
