@@ -10,5 +10,5 @@ test("a phase without load has no bottleneck", () => {
     { ...common, name: "puts", mix: { put: 1 } },
   ];
   const runs = phases.map(({ name }) => ({ phase: name, busy: 1 }));
-  deepEqual(saturatedPhases(phases, runs), [{ phase: "puts", busyPercent: 100 }]);
+  deepEqual(saturatedPhases(phases, runs), [{ kind: "generator-saturated", phase: "puts", busyPercent: 100 }]);
 });

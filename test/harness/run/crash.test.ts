@@ -29,7 +29,7 @@ test("a crashed member is recorded with its crash signature, and a killed member
   const runtime = { label: "etcd", launch: async () => ({ cluster, machine: {}, place: "here" }) };
   const logged: string[] = [];
   const journal = new Journal({ log: (text) => logged.push(text), status: () => undefined, end: () => undefined });
-  const plan = { target: { kind: "etcd" } } as Plan;
+  const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
   const { logs } = await launchMembers(runtime as unknown as Runtime, plan, folder, new Prng(1), journal);
   await logs?.finish();
   exit({ member: "n1", code: 2, signal: null, planned: false, crashed: true });
@@ -54,7 +54,7 @@ test("a missing log is a doubt for every process that has started, and for no ot
   };
   const runtime = { launch: async () => ({ cluster }) } as unknown as Runtime;
   const journal = new Journal({ log() {}, status() {}, end() {} });
-  const plan = { target: { kind: "etcd" } } as Plan;
+  const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
   const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
   for (const listener of listeners) listener("n2", 8);
   await logs?.finish();

@@ -17,7 +17,7 @@ function setUp() {
     const record = (what: string) => () => void calls.push(`${what} ${name}`);
     const cluster = { members: [], stop: record("stop"), killAll: record("kill") };
     const via = { launch: () => starting().then(() => ({ cluster })) };
-    return { plan: { seed: 1 }, via, folder: "", cleanUp: record("clean") } as unknown as ClusterTarget;
+    return { plan: { seed: 1, clients: {} }, via, folder: "", cleanUp: record("clean") } as unknown as ClusterTarget;
   };
   return { calls, interruption, force, target };
 }
