@@ -10,7 +10,6 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { settingsOf } from "../../../../src/harness/plan/workloads.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { shrunkText } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
-import { slowTest } from "../../../support/effort.ts";
 import { EXPIRY } from "../failures.ts";
 import { SEARCH, simulateShrinking } from "./simulated.ts";
 
@@ -97,7 +96,7 @@ test("a cut that loses the failure is not kept", async () => {
   assert.deepEqual([shrunk.before, pauses(shrunk.plan)], [{ failed: 1, runs: 1 }, 1]);
 });
 
-slowTest("lanes shorten the search, and two removals that each keep the failure are not both taken", async () => {
+test("lanes shorten the search, and two removals that each keep the failure are not both taken", async () => {
   const isEither = ({ faults }: Plan): number =>
     Number(faults.some(({ fault }) => fault["isolate"] === "follower" || fault["member"] === "leader"));
   const either = await shrunkOn(isEither, { lanesMax: 4 });
@@ -107,7 +106,7 @@ slowTest("lanes shorten the search, and two removals that each keep the failure 
   assert.ok(together.context.clockMs < 0.9 * alone.context.clockMs);
 });
 
-slowTest("a failure in a third of the runs is shrunk, and its rate is reported", async () => {
+test("a failure in a third of the runs is shrunk, and its rate is reported", async () => {
   for (const seed of [1, 2, 3]) {
     const { plan: small, after, stoppedBy } = await shrunkOn((one) => isHurt(one) / 3, { seed, runsMax: 400 });
     assert.deepEqual([isHurt(small), stoppedBy], [1, null]);
@@ -184,7 +183,7 @@ test("a plan that never fails gives null, and one that fails only when its fault
   assert.deepEqual([shrunk.before, shrunk.plan.faults.length], [{ failed: 0, runs: 20 }, 2]);
 });
 
-slowTest("the limits on runs and on time leave room to confirm the best plan so far", async () => {
+test("the limits on runs and on time leave room to confirm the best plan so far", async () => {
   const byRuns = await shrunkOn(isHurt, { runsMax: 20 });
   assert.deepEqual([byRuns.runs, byRuns.stoppedBy], [20, "the limit of 20 runs was reached"]);
   const byTime = await shrunkOn(isHurt, { budgetMs: 9 * 60_000 });
