@@ -11,6 +11,7 @@ import { writeDocumentedFiles } from "../../docs/files.ts";
 import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
 import { SMALL_PLAN } from "../../support/faultline.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 
 const project = mkdtempSync(join(tmpdir(), "faultline-project-"));
 after(() => rmSync(project, { recursive: true, force: true }));
@@ -189,14 +190,16 @@ test("a plugin's target is launched, and a failed launch gives a one-line error"
   );
 });
 
-test("the installed package builds its images and runs the quickstart in containers", (t) => {
+test("the installed package builds its images and runs shipped plans in containers", (t) => {
   if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
     return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
-  // At the plan's own rate, the result would depend on the speed of this machine's cores.
-  assert.match(faultline(0, "run quickstart --rate 300 --runtime docker --seed 1 --out containers"), /VERDICT PASS/);
-  const run = join(project, onlyRun("containers"));
-  assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).outcome.status, "PASS");
-  assert.ok(lstatSync(join(run, "report.html")).size > 0);
+  for (const plan of ["short", ...nightlyCases("quickstart")]) {
+    // At the plan's own rate, the result would depend on the speed of this machine's cores.
+    assert.match(faultline(0, `run ${plan} --rate 300 --runtime docker --seed 1 --out ${plan}-run`), /VERDICT PASS/);
+    const run = join(project, onlyRun(`${plan}-run`));
+    assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).outcome.status, "PASS");
+    assert.ok(lstatSync(join(run, "report.html")).size > 0);
+  }
 });
 
 test("the library's examples pass as the project's own tests", () => {
