@@ -1,5 +1,6 @@
 /** `run --vary` with simulated runs: its schedule, statistics, outcome and report. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Prng } from "../../../src/base/prng.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
@@ -113,6 +114,13 @@ test("the main metrics are the default, and the thresholds' are always shown", (
     "put.run.throughput",
   ]);
   assert.throws(() => chooseMetrics([planWith()], ["put.stedy.p50"]), /did you mean put.steady.p50/);
+});
+
+test("a later phase is shown if it is the first to send a class of requests", () => {
+  const file = "workloads/connection-storm.yaml";
+  const names = chooseMetrics([parsePlan(readFileSync(file, "utf8"), file, () => 1, BUILT_IN)]);
+  const ofLaterPhases = names.filter((name) => /\.(storm|afterwards)\./.test(name));
+  assert.deepEqual(ofLaterPhases, ["connect.storm.p50", "request.storm.cpu"]);
 });
 
 test("Student's interval and Welch's test agree with their closed forms", () => {

@@ -55,14 +55,25 @@ export function chooseMetrics(plans: readonly Plan[], given: readonly string[] =
   return [...new Set([...gated, ...(given.length > 0 ? given.map(standardName) : plans.flatMap(mainMetrics))])];
 }
 
-/** The cost of the first open loop, the throughput of the first closed one, and the outage that faults cause. */
+/**
+ * The cost of the first open loop, the throughput of the first closed one, and the outage that faults cause. A later
+ * open loop adds the classes that it is the first to send, since a setting may affect only those.
+ */
 function mainMetrics(plan: Plan): readonly string[] {
   const known = planMetrics(plan);
   const intervals = [...known.keys()].flatMap((name) => /^request\.(.+)\.errors$/.exec(name)?.[1] ?? []);
   const first = (isOpen: boolean): string | undefined =>
     intervals.find((where) => where !== WHOLE_RUN && known.has(`request.${where}.outage`) === isOpen);
+  const sentIn = (where: string | undefined): readonly OperationClass[] =>
+    OPERATION_CLASSES.filter((name) => known.has(`${name}.${where}.outage`));
+  const ofNewClasses = (where: string, index: number): readonly string[] => {
+    const earlier = intervals.slice(0, index).flatMap(sentIn);
+    const added = sentIn(where).filter((name) => !earlier.includes(name));
+    if (earlier.length === 0 || added.length === 0) return [];
+    return [...mainClasses(plan, added).map((what) => `${what}.${where}.p50`), `request.${where}.cpu`];
+  };
   const ofMainClasses = (where: string | undefined, measures: readonly string[]): readonly string[] => {
-    const sent = OPERATION_CLASSES.filter((name) => known.has(`${name}.${where}.outage`));
+    const sent = sentIn(where);
     const subjects = sent.length === 1 ? ["request"] : mainClasses(plan, sent);
     return subjects.flatMap((what) => measures.map((measure) => `${what}.${where}.${measure}`));
   };
@@ -73,6 +84,7 @@ function mainMetrics(plan: Plan): readonly string[] {
     `request.${first(false)}.throughput`,
     `request.${WHOLE_RUN}.errors`,
     ...(plan.faults.length > 0 ? ofMainClasses(WHOLE_RUN, ["outage"]) : []),
+    ...intervals.flatMap(ofNewClasses),
   ].filter((name) => known.has(name));
 }
 
