@@ -3,7 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Plan } from "../../../src/harness/model/plan.ts";
 import type { Samples } from "../../../src/harness/model/samples.ts";
-import { relistWarnings, unansweredListWarnings } from "../../../src/harness/run/evaluate/list-warnings.ts";
+import {
+  relistWarnings,
+  unansweredListWarnings,
+  withListAdvice,
+} from "../../../src/harness/run/evaluate/list-warnings.ts";
 
 function warnings(unanswered: number): readonly string[] {
   const plan = { keys: { count: 150_000 }, clients: { deadlineMs: 2000 } } as Plan;
@@ -36,6 +40,16 @@ test("timeouts name the setting with a value that is longer and allowed, unless 
   assert.match(warning(300_000, 5), /: lower `keys.count`/);
   assert.equal(warning(60_000, 4), "");
   assert.match(warning(60_000, 1, { started: 7, completed: 6 }), /listDeadline=120s/);
+});
+
+test("a doubt about liveness advises the lists' deadline only if most lists timed out", () => {
+  const advice = (timeouts: number) => {
+    const verdict = { outcome: { reasons: [{ kind: "inconclusive", cause: "unresponsive" }], notes: [] } };
+    const events = [{ atNs: 0, kind: "lists-timed-out", timeouts, lists: 28 }];
+    return withListAdvice(verdict, { clients: { deadlineMs: 3000 } }, events).outcome.reasons[0].advice;
+  };
+  assert.match(advice(25), /listDeadline=60s.*suspect the store/);
+  assert.equal(advice(13), undefined);
 });
 
 test("a relist that outlasts the load asks for a longer phase", () => {

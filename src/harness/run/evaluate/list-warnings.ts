@@ -68,11 +68,17 @@ function wordingFor(plan: Plan, wording: Wording): Wording {
   return ownListDeadlineMsOf(plan) === undefined ? wording : "shown";
 }
 
-/** If timeouts have left the check `lists` nothing, the general advice to add load would make that worse. */
+/**
+ * Replaces the general advice for the doubts that timed-out lists cause. More load would leave the check `lists` even
+ * less, and a store is not suspect for missing a deadline that is too short for its pages.
+ */
 export function withListAdvice(verdict: Verdict, plan: Plan, events: readonly RunEvent[]): Verdict {
-  if (timeoutsIn(events) === undefined) return verdict;
+  const counts = timeoutsIn(events);
+  if (counts === undefined) return verdict;
   const advice = `The lists timed out: ${remedyOf(plan)}.`;
   const outcome = mapEvidence(verdict.outcome, (evidence) => {
+    if (evidence.cause === "unresponsive" && counts.timeouts >= counts.lists / 2)
+      return { ...evidence, advice: `${advice} If requests still fail, suspect the store.` };
     const isEmpty = evidence.cause === "nothing-to-check" && sourceName(evidence, "check") === LISTS.name;
     return isEmpty ? { ...evidence, advice } : evidence;
   });
