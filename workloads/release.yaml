@@ -8,9 +8,16 @@ conformance: true
 upgrades: [upgrade]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
+  # The entries of the suite `pull-request`.
+  - { plan: operations, comparePrevious: true }
+  - { plan: failover, comparePrevious: true }
+  - plan: soak
+    name: short soak
+    duration: 45s
+    set: { thresholds: [], flags.snapshot-count: 1000, faults.0.at: 8s, faults.1.at: 20s, faults.2.at: 32s }
+
   - quickstart
   - { plan: faults, comparePrevious: true }
-  - { plan: failover, comparePrevious: true }
   - { plan: partial-partition, comparePrevious: true }
   # With `members`, a target file that fixes another count skips the entry.
   - { plan: five-members, members: 5, comparePrevious: true }
@@ -19,7 +26,6 @@ plans:
   - api
   - locks
   - lease-churn
-  - { plan: operations, comparePrevious: true }
   - bugs/etcd-15247
   # Some builds, such as `ts@git:`, have no program that restores a backup.
   - { plan: restore, skipIfUnsupported: true }

@@ -33,7 +33,7 @@ import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
 const SHARDS_MAX = 1000;
 
 const OPTIONS = {
-  file: argument("[suite]", "a suite file, or the name of a shipped suite: nightly, release"),
+  file: argument("[suite]", "a suite file, or the name of a shipped suite: nightly, pull-request, release"),
   target: repeatable("<target>", `${TARGET_FORMS}: overrides the suite's targets; repeatable`),
   against: option("<target>", "the previous build, which upgrades start from and comparisons use as baseline"),
   list: toggle("list the entries that would run, and run nothing"),

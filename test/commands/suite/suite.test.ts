@@ -33,7 +33,7 @@ slowTest("every shipped suite loads", async () => {
   const suites = await Promise.all(
     shippedSuites().map(({ name }) => loadSuite(name, name === "release" ? { registry, against: "ts" } : { registry })),
   );
-  assert.deepEqual(suites.map(({ name }) => name).sort(), ["nightly", "release"]);
+  assert.deepEqual(suites.map(({ name }) => name).sort(), ["nightly", "pull-request", "release"]);
 });
 
 test("a suite that cannot run, or would check nothing, is rejected with the position of the error", async () => {
