@@ -143,6 +143,8 @@ export interface SuiteEntry {
   readonly superseded?: readonly SupersededRun[];
   /** Present if the entry has `comparePrevious`, and ran. */
   readonly previous?: PreviousBuild;
+  /** Present for an entry of `compare` that has a result. */
+  readonly comparison?: EntryComparison;
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
   /** The metrics that the suite tracks, at most 30. */
@@ -156,7 +158,7 @@ export interface SuiteEntry {
   readonly unmeasured?: readonly string[];
   /** The suite's list that the plan is in: "plans", "search", "mustFail". */
   readonly part?: string;
-  /** What the plan measured. Absent if the suite tracks none of its metrics. */
+  /** What the plan measured. Absent if the suite neither tracks nor compares any of its metrics. */
   readonly fingerprint?: PlanFingerprint;
   /** The build that was tested. Absent if the run did not start, or had two builds. */
   readonly build?: BuildIdentity;
@@ -196,6 +198,44 @@ export interface PairedMetric {
   readonly value: number;
   readonly previous: number;
   readonly limit: number;
+}
+
+/** What an entry of `compare` measured beside the pinned build, which is the suite's `against`. */
+export interface EntryComparison {
+  readonly pinned: { readonly target: string; readonly build: BuildIdentity };
+  /** One for each limit, so a metric may have two: a percentage and a factor. Empty if no pair was measured. */
+  readonly changes: readonly PairedChange[];
+  /** The command that bisects the two builds, without its `--limit`. Absent if no history is known between them. */
+  readonly bisect?: string;
+}
+
+/** How one metric differs from that of the pinned build. Changes are relative: 0.1 means 10 % more. */
+export interface PairedChange {
+  readonly metric: string;
+  readonly unit: MetricUnit;
+  /** The number of pairs of runs that have the metric. If it is 0, the values and the change mean nothing. */
+  readonly pairs: number;
+  /** The medians of the pinned build's runs and of the target's. */
+  readonly pinnedValue: number;
+  readonly value: number;
+  /** It is estimated within pairs, so it need not match the two medians. */
+  readonly change: number;
+  /** The confidence interval of the change. An end is null if there are too few pairs to bound it. */
+  readonly low: number | null;
+  readonly high: number | null;
+  readonly limit: PairedLimit;
+  readonly status: "PASS" | "FAIL" | "INCONCLUSIVE";
+}
+
+export interface PairedLimit {
+  /** As `--limit` takes it: "put.steady.p99 +10%". */
+  readonly text: string;
+  /** The allowed change. Negative for metrics where lower is worse. */
+  readonly share: number;
+  /** Set for a limit such as "put.steady.p99 3x", which `share` repeats. */
+  readonly factor?: number;
+  /** False for a default limit that may stay undecided in a pass. */
+  readonly required: boolean;
 }
 
 /** Hashes of the settings that decide what a plan measures. */

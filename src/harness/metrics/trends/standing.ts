@@ -160,7 +160,7 @@ function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly Met
 }
 
 /** The runs of the same suite before `current`, oldest first. A shard counts only once it is merged. */
-function earlierSuiteRuns(current: SeriesRun, history: readonly SuiteRun[]): readonly SeriesRun[] {
+export function earlierSuiteRuns(current: SeriesRun, history: readonly SuiteRun[]): readonly SeriesRun[] {
   return history
     .filter((one) => one.suite === current.suite && one.startedAt < current.startedAt && (one.shard?.of ?? 1) === 1)
     .sort((a, b) => Date.parse(a.startedAt) - Date.parse(b.startedAt));

@@ -1,7 +1,7 @@
 /** The format of a line of the suite history. */
 import { z } from "zod";
 import { CHANGE_KINDS } from "../../model/fit.ts";
-import type { SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
+import type { EntryComparison, SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
 import { VALUE_QUALIFIER } from "./qualifiers.ts";
 import { BUILD, COMPARISON, EVIDENCE, OUTCOME, SHOWN_HEADLINE, UNIT } from "./shared.ts";
@@ -35,6 +35,29 @@ const otherRuns = z.array(
 );
 const pairedMetric = z.object({ name: text, value: number, previous: number, limit: number });
 
+/** A change of -100 % has no logarithm. */
+const share = z.number().gt(-1);
+const pairedChange = z.object({
+  metric: text,
+  unit: UNIT,
+  pairs: number,
+  pinnedValue: number,
+  value: number,
+  change: share,
+  low: share.nullable(),
+  high: share.nullable(),
+  limit: z.object({ text, share, factor: number.optional(), required: z.boolean() }),
+  status: z.enum(["PASS", "FAIL", "INCONCLUSIVE"]),
+});
+
+export const ENTRY_COMPARISON: Format<EntryComparison> = format(
+  z.object({
+    pinned: z.object({ target: text, build: BUILD }),
+    changes: z.array(pairedChange),
+    bisect: text.optional(),
+  }),
+);
+
 const entry = z.object({
   plan: text,
   target: text,
@@ -52,6 +75,7 @@ const entry = z.object({
   times: number.optional(),
   superseded: otherRuns.optional(),
   previous: z.object({ target: text, runs: otherRuns, pairs: z.array(z.array(pairedMetric)) }).optional(),
+  comparison: ENTRY_COMPARISON.optional(),
   broken: texts,
   figures: z.array(SUITE_METRIC),
   noisyFigures: z.array(SUITE_METRIC).optional(),

@@ -1,0 +1,101 @@
+/**
+ * Follows the limits of a suite's comparisons from one suite run to the next. A limit that failed is open until it
+ * passes or the user accepts the change. Both builds share a host, so a change of host does not matter here.
+ */
+import { isSameSource } from "../../model/build.ts";
+import { standardName } from "../../model/metric.ts";
+import type { EntryComparison, PairedChange, PairedLimit, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { earlierSuiteRuns, type SeriesRun } from "./standing.ts";
+import { Successions } from "./successions.ts";
+
+/** The result of one limit in one suite run. */
+export interface LimitPoint {
+  readonly suiteRun: SeriesRun;
+  readonly run: SuiteEntry;
+  readonly comparison: EntryComparison;
+  readonly change: PairedChange;
+}
+
+/** A regression against the pinned build that is neither fixed nor accepted. */
+export interface OpenLimit {
+  /** The entry in the current suite run. */
+  readonly run: SuiteEntry;
+  /** Its result for the limit, which is a failure or undecided. Null if it did not measure the metric. */
+  readonly current: PairedChange | null;
+  /** The last pass before `firstBad`. Null if there was none, so that only the pinned build is known to be good. */
+  readonly lastGood: LimitPoint | null;
+  readonly firstBad: LimitPoint;
+  readonly lastBad: LimitPoint;
+}
+
+interface LimitState {
+  readonly lastGood: LimitPoint | null;
+  readonly bad: Pick<OpenLimit, "firstBad" | "lastBad"> | null;
+}
+
+/** Whether two comparisons have one pinned build, even if it was compiled again or has another path. */
+export function isSamePin(a: EntryComparison, b: EntryComparison): boolean {
+  return isSameSource(a.pinned.build, b.pinned.build);
+}
+
+/** Whether the change `share` is worse than `than`, in the direction of `limit`. */
+export function isWorse(share: number, than: number, limit: PairedLimit): boolean {
+  return limit.share > 0 ? share > than : share < than;
+}
+
+/** The open limits of the entries of `current`, largest first. `history` holds every suite run of its directory. */
+export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
+  // An entry that was timed on a shared node decides nothing.
+  const compared = current.runs.filter((run) => run.part === "compare" && run.noisyFigures === undefined);
+  if (compared.length === 0) return [];
+  const suiteRuns = [...earlierSuiteRuns(current, history), current];
+  const successions = new Successions(suiteRuns);
+  const open = compared.flatMap((run) => {
+    const targets = successions.targetsOver(suiteRuns, { suite: current.suite, plan: run.plan, target: run.target });
+    const comparisons = suiteRuns.flatMap((suiteRun, index) => {
+      const entry = suiteRun.runs.find(({ plan, target }) => plan === run.plan && target === targets[index]);
+      return entry?.comparison === undefined ? [] : [{ suiteRun, run: entry, comparison: entry.comparison }];
+    });
+    return [...replay(comparisons)].flatMap(([key, { lastGood, bad }]) => {
+      const measured = run.comparison?.changes.find((change) => keyOf(change) === key && change.pairs > 0);
+      return bad === null ? [] : [{ run, current: measured ?? null, lastGood, ...bad }];
+    });
+  });
+  const size = ({ lastBad }: OpenLimit): number => Math.abs(Math.log1p(lastBad.change.change));
+  return open.sort((a, b) => size(b) - size(a));
+}
+
+/** The state of each limit after one entry's comparisons, which are oldest first. */
+function replay(comparisons: readonly Omit<LimitPoint, "change">[]): ReadonlyMap<string, LimitState> {
+  const latest = comparisons.at(-1);
+  let states = new Map<string, LimitState>();
+  for (const one of comparisons) {
+    const { changes } = one.comparison;
+    // Moving the pin accepts every change, and moving it back takes that back.
+    if (latest === undefined || !isSamePin(one.comparison, latest.comparison) || changes.length === 0) continue;
+    // A limit that the suite no longer has is dropped here.
+    const before = states;
+    states = new Map(changes.map((change) => [keyOf(change), next({ ...one, change }, before.get(keyOf(change)))]));
+  }
+  return states;
+}
+
+function next(point: LimitPoint, state: LimitState = { lastGood: null, bad: null }): LimitState {
+  const { status, limit } = point.change;
+  if (status === "PASS") return { lastGood: point, bad: null };
+  const { lastGood, bad } = withAcceptance(state, limit);
+  if (status === "INCONCLUSIVE") return { lastGood, bad };
+  return { lastGood, bad: { firstBad: bad?.firstBad ?? point, lastBad: point } };
+}
+
+/** A limit that was raised beyond the last failure accepts that build, whatever the next comparison can decide. */
+function withAcceptance(state: LimitState, limit: PairedLimit): LimitState {
+  if (state.bad === null) return state;
+  const { lastBad } = state.bad;
+  return isWorse(limit.share, lastBad.change.change, limit) ? { lastGood: lastBad, bad: null } : state;
+}
+
+/** A metric can have a percentage and a factor, which are decided separately. */
+function keyOf({ metric, limit }: PairedChange): string {
+  return `${standardName(metric)} ${limit.factor === undefined ? "%" : "x"}`;
+}
