@@ -14,6 +14,12 @@ export interface Violation {
   readonly shape?: string | undefined;
 }
 
+/** The `check` of a conformance row that fails. Its `rule` is the row's ID, and its `class` one of `ROW_CLASSES`. */
+export const ROW_CHECK = "row";
+export const ROW_CLASSES = ["wrong", "unsupported", "hang"] as const;
+/** The checks of the conformance test. No registry lists their rules. */
+export const CONFORMANCE_CHECKS: readonly string[] = [ROW_CHECK, "differential"];
+
 /** `unavailable` is any failure of the liveness check. The others are faults that waited in vain for the cluster. */
 export const LIVENESS_CAUSES = ["restart-timeout", "membership-timeout", "unavailable"] as const;
 export type LivenessCause = (typeof LIVENESS_CAUSES)[number];

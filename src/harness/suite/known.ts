@@ -1,6 +1,7 @@
 /** Waives the failures of a run or a hunt that the suite's `known` list names. */
 
 import {
+  CONFORMANCE_CHECKS,
   type Failure,
   failureText,
   severestKind,
@@ -60,6 +61,8 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
     return [...findings, ...classWarnings(entries, found, registry)];
   }
+  if (attempt.part === "conformance")
+    return attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
@@ -93,14 +96,14 @@ function coversFailure(entry: KnownFailure, failure: Failure, registry: Registry
 }
 
 /**
- * What an entry covers in a hunt, which keeps only the sites of crashes. The crashes of a plan's run are not matched
- * with these patterns.
+ * What an entry covers in a hunt or the conformance test, which keep only the sites of crashes.
+ * The crashes of a plan's run are not matched with these patterns.
  */
 function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePattern[] {
   const { check, crash, class: classes = [undefined] } = entry;
   if (check === null) return crash === null ? [] : [{ crash: siteOf(crash) }];
   if (entry.stuck !== undefined) return entry.stuck.map(stuckOfLabel).map(unavailable);
-  const declared = rulesOfCheck(check, registry);
+  const declared = CONFORMANCE_CHECKS.includes(check) ? entry.rules : rulesOfCheck(check, registry);
   const rules = declared.length === 0 ? [undefined] : rulesCovered(entry, declared);
   const violations = rules.flatMap((rule) =>
     classes.map((name) => ({ check, rule, class: name === "" ? null : name })),

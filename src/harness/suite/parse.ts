@@ -166,11 +166,11 @@ interface LocatedEntry {
   readonly targets: readonly string[];
 }
 
-const CONFORMANCE: Omit<LocatedEntry, "targets"> = {
-  part: "conformance",
-  path: ["conformance"],
-  entry: { plan: "", name: "conformance" },
-};
+function conformanceEntries({ conformance }: SuiteSettings, targets: readonly string[]): readonly LocatedEntry[] {
+  if (conformance === false) return [];
+  const entry = { plan: "", name: "conformance", ...(conformance !== true && { conformance }) };
+  return [{ part: "conformance", path: ["conformance"], entry, targets }];
+}
 
 /** All entries, including the self-checks, in the order of `PARTS`. */
 function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
@@ -186,7 +186,7 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
   return [
     ...check("before"),
     ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
-    ...(data.conformance ? [{ ...CONFORMANCE, targets: targets ?? data.targets }] : []),
+    ...conformanceEntries(data, targets ?? data.targets),
     ...LISTS.flatMap((part) =>
       data[part].map((entry, i) => ({
         part,
@@ -222,7 +222,8 @@ async function planOf(
   const optional = entry.optional === true ? { isOptional: true as const } : {};
   const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
   const unsupported = entry.skipIfUnsupported === true ? { skipsIfUnsupported: true as const } : {};
-  const switches = { ...bugs, ...faults, ...optional, ...previous, ...unsupported };
+  const conformance = entry.conformance === undefined ? {} : { conformance: entry.conformance };
+  const switches = { ...conformance, ...bugs, ...faults, ...optional, ...previous, ...unsupported };
   const found = await find({ part, argument, scale, set, targets, against, ...switches });
   return typeof found === "string"
     ? found

@@ -11,7 +11,7 @@ import { validationErrorsOf } from "../plan/issues.ts";
 import { jsonSchemaOf } from "../plan/json-schema.ts";
 import { withoutExtensions } from "../plan/plan.ts";
 import type { PlanText } from "../plan/text.ts";
-import type { KnownFailure, Part, Retention } from "./suite.ts";
+import type { ConformanceSettings, KnownFailure, Part, Retention } from "./suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
 type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "hunts" | "search">;
@@ -39,6 +39,8 @@ export interface EntrySettings {
   readonly limits?: readonly string[];
   readonly keepFaults?: boolean | undefined;
   readonly includeKnownBugs?: boolean | undefined;
+  /** Only in the entry that the suite's key of this name stands for. */
+  readonly conformance?: ConformanceSettings;
 }
 
 /** The settings of a suite file, with defaults applied. */
@@ -50,7 +52,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly against?: string | undefined;
   readonly reference?: string | undefined;
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
-  readonly conformance: boolean;
+  readonly conformance: boolean | ConformanceSettings;
   readonly thresholds: readonly string[];
   readonly metrics?: readonly string[] | undefined;
   /** The older spelling of `metrics`. */
@@ -232,14 +234,22 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 const known = z.strictObject({
   target: target.describe("A target of the suite, or `etcd@*` for every build of Go etcd."),
   plan: z.string().describe("The name of the suite's entry that fails."),
-  check: z.string().describe("The check that reports the violation, or `liveness`.").nullable().default(null),
+  check: z
+    .string()
+    .describe("The check that reports the violation, or `liveness`. For `conformance`: `row` or `differential`.")
+    .nullable()
+    .default(null),
   rule: z
     .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
-    .describe("The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`.")
+    .describe(
+      "The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`. For `conformance`: the rows or differences.",
+    )
     .default([]),
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
-    .describe("The classes of anomaly, such as `stale read`. Default: all.")
+    .describe(
+      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. Default: all.",
+    )
     .optional(),
   stuck: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
@@ -294,6 +304,14 @@ const mustFail = z.strictObject({
   target: target.describe("The server with the bug.").default("mutant:read-locally"),
 });
 
+const conformance = z.strictObject({
+  gateway: z.boolean().describe("Also sends the rows through the JSON gateway.").default(false),
+  differential: z
+    .boolean()
+    .describe("With `against`, also sends the same random requests to both builds, and compares the responses.")
+    .default(false),
+});
+
 const folderCount = z.int().min(1).max(FOLDERS_MAX).optional();
 const keep = z
   .strictObject({
@@ -343,7 +361,7 @@ const suiteSchema = z
       .describe("A self-check on a server with a deliberate bug, which must be detected. `null` disables it.")
       .default(mustFail.parse({})),
     conformance: z
-      .boolean()
+      .union([z.boolean(), conformance])
       .describe("Runs `faultline conformance` on each target. With `against`, a row fails only if it has become worse.")
       .default(false),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),

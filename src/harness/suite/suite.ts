@@ -87,6 +87,8 @@ export interface SuitePlan {
   readonly limits: readonly string[];
   /** For a comparison: whether the delays that cover its phase apply. */
   readonly keepFaults?: true;
+  /** For the conformance test: what it does beside the rows over gRPC. Absent if the suite only says `true`. */
+  readonly conformance?: ConformanceSettings;
   /** For a hunt: whether to use the features that trigger the target's known bugs. */
   readonly includeKnownBugs?: true;
   /** For an entry of `plans`: whether it fails if it is grossly worse than on the previous build. */
@@ -97,6 +99,11 @@ export interface SuitePlan {
   readonly skipsIfUnsupported?: true;
   /** The names of the metrics that the history tracks. */
   readonly metrics: readonly string[];
+}
+
+export interface ConformanceSettings {
+  readonly gateway: boolean;
+  readonly differential: boolean;
 }
 
 /** Whether the entry needs the previous build. */

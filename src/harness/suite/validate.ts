@@ -4,14 +4,16 @@ import { nearest as nearestWord } from "../../base/nearest.ts";
 import { readLimits } from "../bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
+import { ROWS } from "../conformance/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import { canReplace } from "../metrics/trends/successions.ts";
+import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES } from "../model/failure.ts";
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
-import { plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
+import { type KnownFailure, plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
@@ -48,7 +50,7 @@ export function validateSuite(
       data,
       all.filter(({ part }) => part === "plans"),
     ),
-    ...knownErrors(all, suite, overrides.targets !== null),
+    ...knownErrors(tests, suite, overrides.targets !== null),
     ...acceptedErrors(all, suite, overrides.targets !== null),
   ];
 }
@@ -127,21 +129,43 @@ function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: 
       return [{ path: ["known", i, "class"], message: "applies only to the violations of a `check`" }];
     if (stuck !== undefined && check !== LIVENESS)
       return [{ path: ["known", i, "stuck"], message: "applies only to `check: liveness`" }];
+    const ofTarget =
+      otherTargets || target === ANY_GO_ETCD
+        ? []
+        : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets);
+    if (entry.part === "conformance") return [...ofTarget, ...conformanceErrors({ check, rules, class: classes }, i)];
     const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
     // A plan whose store may serve nothing at all would test nothing.
     if (check === LIVENESS && !checks.includes(check) && stuck === undefined)
       return [{ path: ["known", i, "check"], message: "for a plan, `liveness` needs `stuck`, such as `stuck: put`" }];
     const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
     return [
-      ...(otherTargets || target === ANY_GO_ETCD
-        ? []
-        : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets)),
+      ...ofTarget,
       ...(check === null || check === LIVENESS
         ? []
         : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
       ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
     ];
   });
+}
+
+function conformanceErrors(
+  { check, rules, class: classes = [] }: Pick<KnownFailure, "check" | "rules" | "class">,
+  i: number,
+): readonly ValidationError[] {
+  if (check === null) return rules.flatMap((rule) => notOneOf(["known", i, "rule"], "rule of a crash", rule, []));
+  if (!CONFORMANCE_CHECKS.includes(check))
+    return [{ path: ["known", i, "check"], message: `for conformance, expected ${CONFORMANCE_CHECKS.join(" or ")}` }];
+  if (rules.length === 0)
+    return [{ path: ["known", i], message: `\`check: ${check}\` needs \`rule\`, or it would accept every failure` }];
+  if (check !== ROW_CHECK) return [];
+  const ids = ROWS.map(({ id }) => id);
+  return [
+    ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], "row", rule, ids)),
+    ...classes.flatMap((name) =>
+      notOneOf(["known", i, "class"], `class of a row (${ROW_CLASSES.join(", ")})`, name, ROW_CLASSES),
+    ),
+  ];
 }
 
 /** The classes in a plan's known failures that no check reports. They are no errors, since releases accepted them. */
