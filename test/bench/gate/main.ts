@@ -1,0 +1,152 @@
+/**
+ * Measures how much of etcd-ts a suite runs, and how many random one-line mutations it stops. docs/results/gate.md
+ * describes the steps and their options.
+ *
+ *   npm run bench:gate -- reach
+ *   npm run bench:gate -- draw --seed N
+ *   npm run bench:gate -- rate --seed N
+ */
+import { writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { Interrupt, stoppedBy } from "../../../src/commands/shared/interrupt.ts";
+import { contextFile, drawFile, extendDraw, labelledMutations } from "./draw.ts";
+import { type Entry, entriesOf, resultText, subsumes } from "./entries.ts";
+import { placeOf } from "./mutation.ts";
+import { rateTables } from "./rate-report.ts";
+import { measureReach, type Reach, storedReach } from "./reach.ts";
+import { reachTables, unreachedList } from "./reach-report.ts";
+import { search, stopOf } from "./search.ts";
+import { ServerSource } from "./server-source.ts";
+import { SourceCoverage } from "./source-coverage.ts";
+import { regionsOf } from "./syntax.ts";
+import { StoredTrials } from "./trials.ts";
+import { WorkFolder } from "./work-folder.ts";
+
+interface ChosenSuite {
+  readonly name: string;
+  /** The name, and the entries that the options leave out. */
+  readonly title: string;
+  readonly entries: readonly Entry[];
+}
+
+const ROOT = join(import.meta.dirname, "..", "..", "..", "..");
+const OPTIONS = {
+  work: { type: "string", default: join(ROOT, ".build", "gate") },
+  from: { type: "string", default: ROOT },
+  suite: { type: "string", multiple: true, default: ["pull-request", "release"] },
+  only: { type: "string", multiple: true, default: [] },
+  skip: { type: "string", multiple: true, default: [] },
+  seed: { type: "string", default: "" },
+  count: { type: "string", default: "40" },
+} as const;
+
+const interrupt = new Interrupt(() => console.error("stopping: the same command resumes"));
+
+async function main(): Promise<void> {
+  const { values, positionals } = parseArgs({ allowPositionals: true, options: OPTIONS });
+  const step = positionals.join(" ");
+  if (!["reach", "draw", "rate"].includes(step)) throw new Error("expected one step: reach, draw or rate");
+  const seed = step === "reach" ? 0 : positiveInteger("--seed", values.seed);
+  const count = positiveInteger("--count", values.count);
+  const work = new WorkFolder(values.work);
+  const commit = work.freeze(resolve(values.from));
+  console.error(`measuring the build of ${commit} that is frozen in ${work.path}`);
+  if (step === "draw") return await draw(work, commit, seed, count);
+  const suites = await chooseSuites(work, values.suite, values.only, values.skip);
+  await (step === "reach" ? reach(work, suites) : rate(work, suites, seed));
+}
+
+function positiveInteger(option: string, text: string): number {
+  if (!/^[1-9]\d{0,14}$/.test(text)) throw new Error(`${option}: expected a positive integer`);
+  return Number(text);
+}
+
+async function chooseSuites(
+  work: WorkFolder,
+  names: readonly string[],
+  only: readonly string[],
+  skip: readonly string[],
+): Promise<readonly ChosenSuite[]> {
+  const lists = await Promise.all(names.map((name) => entriesOf(work, name)));
+  const known = new Set(lists.flat().map(({ name }) => name));
+  const unknown = [...only, ...skip].find((name) => !known.has(name));
+  if (unknown !== undefined) throw new Error(`there is no entry "${unknown}" (${[...known].join(", ")})`);
+  const isChosen = ({ name }: Entry): boolean => (only.length === 0 || only.includes(name)) && !skip.includes(name);
+  return names.map((name, i) => {
+    const omitted = lists[i].filter((entry) => !isChosen(entry)).map((entry) => entry.name);
+    const title = `suite ${name}${omitted.length === 0 ? "" : `, without ${omitted.join(", ")}`}`;
+    return { name, title, entries: lists[i].filter(isChosen) };
+  });
+}
+
+async function measureMissingReach(work: WorkFolder, suites: readonly ChosenSuite[]): Promise<void> {
+  const all = suites.flatMap(({ entries }) => entries);
+  for (const entry of all) {
+    if (storedReach(work, entry) !== null) continue;
+    // If the stricter form of a shared entry passes, both do.
+    const stricter = all.find((other) => other.comparesPrevious && subsumes(other, entry));
+    const { result } = await measureReach(work, stricter ?? entry, interrupt);
+    console.error(`reach of ${entry.name}: ${resultText(result)}`);
+  }
+}
+
+async function reach(work: WorkFolder, suites: readonly ChosenSuite[]): Promise<void> {
+  await measureMissingReach(work, suites);
+  const regions = await withSource(work, async (source) => source.collect(regionsOf));
+  const sourceCoverage = new SourceCoverage(work.plain);
+  for (const { name, title, entries } of suites) {
+    const reaches = entries.map((entry) => {
+      const { result, coverage } = storedReach(work, entry) as Reach;
+      return { name: entry.name, result, regions: new Set(regions.filter(sourceCoverage.reached(coverage).region)) };
+    });
+    const list = join(work.path, `unreached-${basename(name)}.txt`);
+    writeFileSync(list, unreachedList(regions, reaches));
+    console.log(`\nReach of ${title}\n\n${reachTables(regions, reaches)}\n\nUnreached code: ${list}`);
+  }
+}
+
+async function draw(work: WorkFolder, commit: string, seed: number, count: number): Promise<void> {
+  await withSource(work, async (source) => {
+    for await (const mutation of extendDraw(work, source, { commit, seed, count }, interrupt.signal))
+      console.error(`mutation ${mutation.id}: ${placeOf(mutation)} ${mutation.label ?? "starts"}`);
+  });
+  console.log(`Read the mutations in ${join(work.path, contextFile(seed))}`);
+  console.log(`Give each a label (observable or unobservable) and a reason in ${join(work.path, drawFile(seed))}`);
+}
+
+async function rate(work: WorkFolder, suites: readonly ChosenSuite[], seed: number): Promise<void> {
+  const mutations = labelledMutations(work, seed);
+  await measureMissingReach(work, suites);
+  const trials = new StoredTrials(work, interrupt);
+  const lists = suites.map(({ entries }) => entries);
+  const findings = await search(lists, mutations, trials);
+  for (const { title, entries } of suites) {
+    const fates = mutations.map((mutation) => ({
+      mutation,
+      stop: stopOf(findings, entries, mutation),
+      isReached: entries.some((entry) => trials.reaches(entry, mutation)),
+    }));
+    console.log(`\nRate of ${title}\n\n${rateTables(fates)}`);
+    for (const { name } of entries.filter((entry) => trials.unusable.has(entry)))
+      console.log(`warning: ${name} does not pass without a mutation, so it stops none`);
+  }
+}
+
+async function withSource<Result>(work: WorkFolder, use: (source: ServerSource) => Promise<Result>): Promise<Result> {
+  const source = new ServerSource(work.plain);
+  try {
+    return await use(source);
+  } finally {
+    source.close();
+  }
+}
+
+try {
+  await main();
+} catch (error) {
+  if (interrupt.by === null) console.error(`bench:gate: ${(error as Error).message}`);
+  process.exitCode = interrupt.by === null ? 1 : stoppedBy(interrupt.by);
+} finally {
+  interrupt.close();
+}
