@@ -1,4 +1,4 @@
-/** Finds the thresholds that a plan's run will be unable to decide. */
+/** Finds the thresholds that a plan's run will be unable to decide, and the metrics that it cannot supply. */
 
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
@@ -9,7 +9,6 @@ import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
-import type { Threshold } from "../model/threshold.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
 import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
@@ -22,17 +21,42 @@ const SUGGESTED_MAX_SECONDS = 3600;
 /** The measures that can stand in for a percentile, from the most demanding one down. */
 const FALLBACKS = ["p99", "p95", "p90", "p50", "max"];
 
-/** One line for each such threshold, with a remedy. */
-export function thresholdWarnings(plan: Plan, registry: Registry): readonly string[] {
-  return readThresholds(plan).thresholds.flatMap((threshold) => warningOf(threshold, plan, registry) ?? []);
+/** Why a run will have no value of a metric. */
+interface Lack {
+  readonly isCertain: boolean;
+  /** The cause, and a remedy if there is one. */
+  readonly reason: string;
 }
 
-function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry): string | null {
+/** Writes a setting as the user would give it. */
+type SettingText = (name: "duration" | "rate", value: string) => string;
+
+/** One line for each such threshold, with a remedy. */
+export function thresholdWarnings(plan: Plan, registry: Registry): readonly string[] {
+  return readThresholds(plan).thresholds.flatMap(({ text, figure }) => {
+    const lack = lackOf(figure, plan, registry, (name, value) => `--${name} ${value}`);
+    return lack === null
+      ? []
+      : `${text} is ${lack.isCertain ? "always" : "likely to be"} INCONCLUSIVE, because ${lack.reason}`;
+  });
+}
+
+/** One line for each such metric among those that a suite's entry tracks, with a remedy. */
+export function trackedMetricWarnings(metrics: readonly string[], plan: Plan, registry: Registry): readonly string[] {
+  return metrics.flatMap((metric) => {
+    const lack = lackOf(metric, plan, registry, (name, value) => `\`${name}: ${value}\``);
+    return lack === null
+      ? []
+      : `the tracked metric ${metric} is ${lack.isCertain ? "never" : "unlikely to be"} measured, because ${lack.reason}`;
+  });
+}
+
+function lackOf(figure: string, plan: Plan, registry: Registry, setting: SettingText): Lack | null {
   const metric = splitMetricName(standardName(figure));
   if (metric === null) return null;
   const role = roleOf(plan.target);
   if (metric.what === "cluster" && role !== undefined && !hasStatusLeader(role))
-    return `${text} is always INCONCLUSIVE, because ${role.name} has no leader`;
+    return { isCertain: true, reason: `${role.name} has no leader` };
 
   const disruptions = plannedDisruptions(plan, registry);
   const intervals = expectedIntervals(metric.where, plan, disruptions);
@@ -40,7 +64,10 @@ function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry):
   if (intervals.length === 0 && metric.where === HEALTHY) {
     const recovery = formatRoughDuration(disruptions.recoveryNs);
     const instead = joinMetricName({ ...metric, where: WHOLE_RUN });
-    return `${text} is always INCONCLUSIVE, because the faults and ${recovery} of recovery after each leave no healthy time: start them later, or use ${instead}`;
+    return {
+      isCertain: true,
+      reason: `the faults and ${recovery} of recovery after each leave no healthy time: start them later, or use ${instead}`,
+    };
   }
 
   if (measureOf(figure)?.isLatency !== true) return null;
@@ -48,10 +75,16 @@ function warningOf({ text, figure }: Threshold, plan: Plan, registry: Registry):
   const needed = samplesNeeded(metric.measure);
   if (Math.round(expected) >= needed) return null;
   const shortage = `it needs ${plural(needed, "sample")} and gets about ${formatCount(Math.round(expected))}`;
-  return `${text} is likely to be INCONCLUSIVE, because ${shortage}: ${samplesRemedy(metric, expected, plan, disruptions)}`;
+  return { isCertain: false, reason: `${shortage}: ${samplesRemedy(metric, expected, plan, disruptions, setting)}` };
 }
 
-function samplesRemedy(metric: MetricName, expected: number, plan: Plan, disruptions: PlannedDisruptions): string {
+function samplesRemedy(
+  metric: MetricName,
+  expected: number,
+  plan: Plan,
+  disruptions: PlannedDisruptions,
+  setting: SettingText,
+): string {
   if (metric.what.startsWith("watch") && plan.clients.watchersPerMember === 0)
     return "add --set clients.watchersPerMember=1";
   if (expected === 0) return `send such requests in the interval ${metric.where}`;
@@ -68,8 +101,8 @@ function samplesRemedy(metric: MetricName, expected: number, plan: Plan, disrupt
   const isOfMix = !isWorkloadSubject(metric.what);
   const otherwise = isOfMix ? "give such requests more of the `mix`" : "let the workload send more of them";
   const options = [
-    ...(isLongEnough ? [`--duration ${seconds}s`] : []),
-    ...(!isOfMix || rate > RATE_MAX ? [] : [`--rate ${rate}`]),
+    ...(isLongEnough ? [setting("duration", `${seconds}s`)] : []),
+    ...(!isOfMix || rate > RATE_MAX ? [] : [setting("rate", String(rate))]),
   ];
   return [
     options.length === 0 ? otherwise : `run the plan with ${options.join(" or ")}`,

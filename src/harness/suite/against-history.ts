@@ -28,6 +28,7 @@ import { methodChangeText } from "../report/text/method.ts";
 import {
   acceptanceText,
   doubtText,
+  inheritanceText,
   levelStartOf,
   levelText,
   onsetText,
@@ -64,7 +65,7 @@ export function historyEvidence(
   return [
     ...regressions,
     ...thresholds,
-    ...farValueWarning(tracked),
+    ...suspicionWarning(tracked),
     ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
     ...methodChangeWarnings(tracked),
@@ -106,21 +107,24 @@ export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[]
   return notes.flatMap(({ replacedTargets = [] }) => replacedTargets);
 }
 
-/** One warning for all values that have moved far from their baselines, because a noisy host moves many. */
-function farValueWarning(tracked: readonly SeriesStanding[]): readonly Evidence[] {
-  const values = tracked
-    .flatMap(({ series, farValue }) => (farValue === null ? [] : [{ series, farValue }]))
-    .sort((a, b) => regressionSize(b.farValue) - regressionSize(a.farValue))
-    .map(({ series, farValue }) => {
-      const levels = `${levelText(farValue, "before")} to ${levelText(farValue, "after")}`;
-      return `${seriesSubject(series)}: ${levels} (${formatChange(farValue.after / farValue.before)})`;
-    });
-  const [largest, ...others] = values;
+/** One warning for all far values and probable steps, because a noisy host moves many metrics. */
+function suspicionWarning(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const [largest, ...others] = tracked
+    .flatMap(({ series, suspicion }) => (suspicion === null ? [] : [{ series, ...suspicion }]))
+    .sort((a, b) => regressionSize(b) - regressionSize(a));
   if (largest === undefined) return [];
-  const summary = `Far from its baseline, but not confirmed as a regression yet: ${largest}`;
-  const warning = { subject: "unconfirmed values", kind: "warning" } as const;
-  if (others.length === 0) return [{ ...warning, summary }];
-  return [{ ...warning, summary: `${summary}, and ${plural(others.length, "other metric")}`, details: others }];
+  const describe = (one: typeof largest): string => {
+    const levels = `${levelText(one, "before")} to ${levelText(one, "after")}`;
+    const since = one.kind === "step" ? ` since ${dateOf(one.first.suiteRun)}` : "";
+    return `${seriesSubject(one.series)}: ${levels} (${formatChange(one.after / one.before)})${since}`;
+  };
+  const finding = largest.kind === "far" ? "Far from its baseline" : "A probable step";
+  const more = others.length === 0 ? "" : `, and ${plural(others.length, "other metric")}`;
+  const summary = `${finding}, but not confirmed as a regression yet: ${describe(largest)}${more}`;
+  // A step may never be confirmed, and would then warn for ever.
+  const acceptance = largest.kind === "step" ? [acceptanceText(largest.series, largest.first.suiteRun)] : [];
+  const details = [...acceptance, ...others.map(describe)];
+  return [{ subject: "unconfirmed values", kind: "warning", summary, ...(details.length > 0 && { details }) }];
 }
 
 /**
@@ -201,7 +205,7 @@ function regressionEvidence(
     ...rephrased(
       size,
       (text, wording) =>
-        `${opening(wording)} in ${series.metric} of ${runSubject(measured)}: ${text} since ${day}, ${onsetText(regression)}${doubt}`,
+        `${opening(wording)} in ${series.metric} of ${runSubject(measured)}: ${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression)}${doubtText(regression, wording)}`,
     ),
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),

@@ -15,6 +15,7 @@ import {
   BRIEF_ROWS,
   baselineBlocks,
   baselineRows,
+  coarseSeriesText,
   shownStandings,
 } from "../report/text/baselines.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
@@ -111,6 +112,7 @@ function metricSections(rows: readonly BaselineRow[]): readonly ResultSection[] 
   return [
     { verbose: false, blocks: brief },
     { only: ["terminal"], verbose: true, blocks: baselineBlocks(rows, rows.length) },
+    { blocks: [coarseSeriesText(rows)] },
     {
       title: "More metrics",
       only: ["markdown"],

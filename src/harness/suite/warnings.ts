@@ -3,15 +3,17 @@ import { sum } from "../../base/sum.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import { changesText, unfitText } from "../model/fit.ts";
 import { plural } from "../model/format.ts";
-import { loadDurationMs } from "../model/plan.ts";
+import { loadDurationMs, type Plan } from "../model/plan.ts";
 import { withTarget } from "../plan/overrides.ts";
 import { readTarget } from "../plan/target.ts";
 import { whyImpossible } from "../run/launch/possible.ts";
 import { planWarnings } from "../run/plan-warnings.ts";
+import { trackedMetricWarnings } from "../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
 import { mostlySkipped } from "./outcome.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
 import { type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
+import { trackedMetrics } from "./thresholds.ts";
 import { unknownClassWarnings } from "./validate.ts";
 
 /** The parts that run their plans as written. A hunt and a comparison derive their own. */
@@ -68,12 +70,16 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
   const targets = entry.comparesPrevious && against !== null ? [...entry.targets, against] : entry.targets;
   const added = entry.thresholds.filter((text) => !refersToBaseline(text));
   const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
+  const warningsOf = (plan: Plan): readonly string[] => [
+    ...planWarnings(plan, registry),
+    ...trackedMetricWarnings(trackedMetrics(entry), plan, registry),
+  ];
   const ofTargets = (AS_WRITTEN.includes(part) ? targets : []).flatMap((text) => {
     // An upgrade starts on the previous build.
-    if (part === "upgrades") return planWarnings(gated, registry);
+    if (part === "upgrades") return warningsOf(gated);
     const plan = withTarget(gated, readTarget(text, registry.targets, "suite"), registry);
     const refusal = whyImpossible({ plan, registry });
-    return refusal === null ? planWarnings(plan, registry) : [`it cannot run on ${text}: ${refusal}`];
+    return refusal === null ? warningsOf(plan) : [`it cannot run on ${text}: ${refusal}`];
   });
   return [...fitted, ...new Set(ofTargets), ...unknownClassWarnings(known, name)];
 }

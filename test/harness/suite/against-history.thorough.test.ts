@@ -18,6 +18,7 @@ import { trackedValues } from "../../../src/harness/suite/metrics.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
 import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
 import type { Suite, SuitePlan } from "../../../src/harness/suite/suite.ts";
+import { suiteWarnings } from "../../../src/harness/suite/warnings.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "./fake-runner.ts";
 
 const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
@@ -153,12 +154,16 @@ test("a step after four nights fails once enough nights have followed it", async
   assert.match(results[10]?.headline ?? "", /\(1\.86 ms to 2\.93 ms\) since 2026-01-05/);
 });
 
-test("a far value is a warning on its first night only, and several share one", async (t) => {
+test("a far value is a warning until the metric comes back, and several share one", async (t) => {
   const warningsOf = ({ outcome }: DecidedSuiteRun) => outcome.notes.filter(({ summary }) => /^Far from/.test(summary));
-  const results = await runEach(fakeSuiteRunner(t), FAILING, [...GOOD, 2, 5.5, 9, null, 9]);
+  const results = await runEach(fakeSuiteRunner(t), FAILING, [...GOOD, 2, 5.5, 9, null, 130, 5]);
   assert.deepEqual(
     results.flatMap((result, night) => warningsOf(result).map(() => [night, result.exitCode])),
-    [[8, 0]],
+    [
+      [8, 0],
+      [9, 0],
+      [10, 0],
+    ],
   );
   assert.match(
     terminalText(suiteRunResult(results[8] as DecidedSuiteRun, "")).replace(/\s+/g, " "),
@@ -192,6 +197,63 @@ test("a host with a baseline from before another host's regression uses its own 
   await runEach(fake, FAILING, [5, 5, 5, ...GOOD, 25, 25, 25]);
   moveHost(fake, { cpu: "another CPU" }, (i) => i >= 3);
   assert.deepEqual(exitCodes(await runEach(fake, FAILING, [5])), [0]);
+});
+
+/** A regression that another kind of host has confirmed. This one is twice as fast, and has a baseline of its own. */
+async function confirmedElsewhere(fake: FakeSuiteRunner): Promise<void> {
+  await runEach(fake, FAILING, [2.5, 2.6, 2.4, 2.5]);
+  const { cpu } = readSuiteHistory(fake.reports).suiteRuns[0].machine;
+  moveHost(fake, { cpu: "set aside" });
+  assert.equal((await runEach(fake, FAILING, [5, 5, 5, 5, 25, 25, 25])).at(-1)?.exitCode, 1);
+  moveHost(fake, { cpu: "another CPU" });
+  moveHost(fake, { cpu }, (i) => i < 4);
+}
+
+test("a regression of one kind of host fails on another, unless that is back at its own baseline", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await confirmedElsewhere(fake);
+  const results = await runEach(fake, FAILING, [null, 12, 2.5, 5, 2.5, 2.5, 2.5, 12]);
+  assert.deepEqual(exitCodes(results), [1, 1, 0, 1, 0, 0, 0, 0], "three good values close it");
+  assert.match(results[1]?.headline ?? "", /on another kind of host \(another CPU, .* own baseline of 2\.50 ms/);
+  moveHost(fake, { cpu: "a third CPU" }, (i) => i < 4 || i > 10);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [7])), [0], "and so they do for a new kind of host");
+});
+
+test("an acceptance, or a fix on the host that confirmed it, closes an inherited regression", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await confirmedElsewhere(fake);
+  const [failed] = (await runEach(fake, FAILING, [12])) as [DecidedSuiteRun];
+  assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(failed)}`, [12])), [0]);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [null, 5])), [1, 1]);
+  moveHost(fake, { cpu: "another CPU" }, (i) => i === 14);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [null])), [0]);
+});
+
+test("a probable step warns, and stays out of the baseline, until it is accepted", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const warningOf = ({ outcome }: DecidedSuiteRun) =>
+    outcome.notes.find(({ subject }) => subject === "unconfirmed values");
+  const results = await runEach(fake, FAILING, [5, 5.5, 4.6, 5.3, 4.7, 6.9, 6.6, 7.2, 6.5, 7.1, 6.8]);
+  const last = results.at(-1) as DecidedSuiteRun;
+  assert.ok(results.slice(-3).every((one) => one.exitCode === 0 && warningOf(one) !== undefined));
+  assert.match(warningOf(last)?.summary ?? "", /^A probable step, .*5\.00 ms to 6\.85 ms \(\+37 %\) since 2026-01-06/);
+  assert.match(terminalText(suiteRunResult(last, fake.reports)), / 6\.80 ms +5\.00 ms +\+36 %/);
+  const page = readFileSync(join(fake.reports, "index.html"), "utf8");
+  assert.match(page, /No open regression, but .*cannot detect a change of 20 %.*pair the build/);
+  const entry = /\{.*\}/.exec(warningOf(last)?.details?.[0] ?? "")?.[0];
+  assert.deepEqual((await runEach(fake, `${FAILING}accepted: [${entry}]\n`, [6.9])).map(warningOf), [undefined]);
+});
+
+test("a tracked percentile that the load cannot supply gets a warning, whose remedy ends it", async () => {
+  const warningsAt = async (rate: string | undefined, tracking: string) => {
+    const text = HEAD.replace("[steady]", `[{ plan: steady, ${rate}, duration: 10s, ${tracking} }]`);
+    return suiteWarnings(await loadSuite("-", { registry: BUILT_IN }, text));
+  };
+  for (const tracking of ["metrics: [put.steady.p99]", "thresholds: [put.steady.p99 < baseline + 10%]"]) {
+    const [warning = ""] = await warningsAt("rate: 50", tracking);
+    assert.match(warning, /^steady: the tracked metric put\.steady\.p99 is unlikely to be measured, .* 1,000 samples/);
+    assert.deepEqual(await warningsAt(/rate: \d+/.exec(warning)?.[0], tracking), []);
+  }
 });
 
 test("a drift names its first and latest build, and is accepted at its present level", async (t) => {

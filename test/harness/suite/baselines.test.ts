@@ -31,7 +31,8 @@ async function shownAfter(t: TestContext, nights: readonly (readonly object[])[]
 test("a passing suite run shows a metric beside a baseline that leaves out its own value", async (t) => {
   const { result, text, page } = await shownAfter(t, [4, 5, 6, 8].map(p99));
   assert.equal(result.outcome.status, "PASS");
-  assert.match(text, /^put\.steady\.p99 of steady on ts +8\.00 ms +5\.00 ms +\+60 %$/m);
+  assert.match(text, /^put\.steady\.p99 of steady on ts +8\.00 ms +5\.00 ms +\+60 % +[\d.]+ times$/m);
+  assert.match(text, /^The series cannot detect a change of 20 % so far\./m);
   assert.ok(resultMarkdown(result).includes("| put.steady.p99 of steady on ts | 8.00 ms | 5.00 ms | +60 % |"));
   assert.ok(page.includes("|put.steady.p99 of steady on ts|8.00 ms|5.00 ms|+60 %|"), page);
   assert.doesNotMatch(terminalText(result, { quiet: true }), /baseline/);
@@ -44,7 +45,7 @@ test("a first value has no baseline, and a metric that was not measured keeps it
 
 slowTest("a regression is shown against the baseline from before it", async (t) => {
   const { text } = await shownAfter(t, [5, 5, 5, 5, 5.2, 5.2, 5.2, 40, 40, 40].map(p99));
-  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times$/m);
+  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +\+1\d %$/m);
 });
 
 test("a metric that stays at zero has not changed", async (t) => {

@@ -34,7 +34,7 @@ test("the host and the reference build are measured before and after a suite run
   );
   assert.equal(hostNoiseText(usual), "");
   fake.machine = { cpu: 1_200_000 };
-  assert.match(hostNoiseText(await runWith(1_000)), /^cpu \+20 % compared with earlier suite runs$/);
+  assert.match(hostNoiseText(await runWith(1_000)), /^cpu 20 % slower than in earlier suite runs$/);
 });
 
 test("a host that changes during a suite run is reported even without a history", async (t) => {
@@ -44,7 +44,7 @@ test("a host that changes during a suite run is reported even without a history"
     fake.machine = { cpu: 1_500_000 };
     return {};
   });
-  assert.equal(hostNoiseText(suiteRun), "cpu +50 % from the start of the suite to its end");
+  assert.equal(hostNoiseText(suiteRun), "cpu 50 % slower at the end of the suite than at its start");
 });
 
 test("the final reference run is not estimated from a longer plan of the same name", async (t) => {

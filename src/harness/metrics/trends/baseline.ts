@@ -3,7 +3,7 @@
  * definition of a regression. It is sequential, so the result for one suite run never changes with later ones.
  */
 import { median, theilSenSlope } from "../../stats/median.ts";
-import { costsOf, type Point, STEP_RUNS, stepScore } from "./step.ts";
+import { costsOf, type Point, STEP_RUNS, stepScore, stepSizeNeeded } from "./step.ts";
 
 /**
  * Maximum baseline size. The baseline is the first values at a level, not a sliding window, which would absorb a
@@ -42,6 +42,10 @@ const STEP_CAUTION = 2.2;
 const FAR: Test = { ...FAST, runs: 1, caution: STEP_CAUTION };
 /** Smallest distance that counts as far: 15%. */
 const FAR_MIN = Math.log(1.15);
+/** A step of this size and t statistic is probable. It confirms nothing either, so it may be wrong more often. */
+const PROBABLE = { size: Math.log(1.1), score: 7 } as const;
+/** A step counts as detectable if it is confirmed within this many values, in about four series of five. */
+export const DETECTION_RUNS = 10;
 /** Smallest change that is reported: 5%, on the logarithmic scale. */
 const SIZE_MIN = Math.log(1.05);
 /**
@@ -83,18 +87,23 @@ export interface ConfirmedRegression {
 /** A confirmed change to a better level: a lasting improvement, or the fix of a regression. */
 type Improvement = Pick<ConfirmedRegression, "since" | "before" | "after">;
 
-/** A value that is far worse than the baseline, which is `before`. Both are in the metric's unit. */
-export interface FarValue {
-  readonly before: number;
-  readonly after: number;
+/** A change for the worse that is not confirmed: a value far from the baseline, or else a probable step. */
+export interface Suspicion extends Pick<ConfirmedRegression, "since" | "before" | "after"> {
+  readonly kind: "far" | "step";
 }
 
 /** Consecutive values that began with a far one, and have neither come back nor confirmed a regression. */
 interface Excursion {
-  readonly first: Point;
+  readonly since: number;
   readonly baseline: number;
-  /** The highest cost that ends it. */
-  readonly endsAt: number;
+  /** The distance from which a value is far. One within half of it has come back. */
+  readonly limit: number;
+}
+
+interface ProbableStep {
+  readonly since: number;
+  readonly baseline: number;
+  readonly size: number;
 }
 
 interface Level {
@@ -133,6 +142,7 @@ export class BaselineTracker {
   #latest: Point[] = [];
   #episode: Episode | null = null;
   #excursion: Excursion | null = null;
+  #probable: ProbableStep | null = null;
   /** The levels of the prefixes of `#first`, by their length. Each is used by several tests and values. */
   #levels: Level[] = [];
 
@@ -140,10 +150,29 @@ export class BaselineTracker {
     this.#sign = better === "lower" ? 1 : -1;
   }
 
-  /** The values of the baseline, oldest first. Far values join it only when the metric comes back. */
+  /** The values of the baseline, oldest first. Suspected values join it only when the metric comes back. */
   get baseline(): readonly number[] {
-    const end = this.#excursion?.first.index ?? this.#added;
+    const end = this.#suspectedSince();
     return this.#first.filter(({ index }) => index < end).map(({ cost }) => this.#valueOf(cost));
+  }
+
+  /** The index of the baseline's first value. */
+  get baselineStart(): number {
+    return this.#first[0]?.index ?? this.#added;
+  }
+
+  /** The smallest detectable step, as a ratio to the baseline. Null while the baseline is too short for any. */
+  get detectable(): number | null {
+    const since = this.#suspectedSince();
+    // Suspected values that were not confirmed in time count as noise in the tests of later ones.
+    const level = this.#levelBefore(this.#added - since < DETECTION_RUNS ? since : this.#added);
+    return level === null ? null : this.#valueOf(detectableSize(level));
+  }
+
+  /** The worst value at which a regression by this ratio would count as fixed. Null without a baseline. */
+  fixedAt(ratio: number): number | null {
+    const level = this.#levelBefore(this.#suspectedSince());
+    return level === null ? null : this.#valueOf(fixedCost(level, Math.abs(Math.log(ratio))));
   }
 
   /** The open regression; null if none is confirmed or the latest value is back at the baseline. */
@@ -160,11 +189,20 @@ export class BaselineTracker {
     };
   }
 
-  /** The latest value if it is far from the baseline and unconfirmed. Null for those that follow it at that level. */
-  get farValue(): FarValue | null {
-    if (this.#excursion?.first.index !== this.#added - 1) return null;
-    const { baseline, first } = this.#excursion;
-    return { before: this.#valueOf(baseline), after: this.#valueOf(first.cost) };
+  /** Null if the latest values are at the baseline, or have confirmed a regression. */
+  get suspicion(): Suspicion | null {
+    const suspected = this.#probable ?? this.#excursion;
+    if (suspected === null) return null;
+    const { since, baseline } = suspected;
+    const costs = costsOf(this.#latest.filter(({ index }) => index >= since));
+    const latest = costs.at(-1) as number;
+    const isFar = this.#excursion !== null && latest - this.#excursion.baseline > this.#excursion.limit;
+    return {
+      kind: isFar ? "far" : "step",
+      since,
+      before: this.#valueOf(baseline),
+      after: this.#valueOf(isFar || this.#probable === null ? latest : median(costs)),
+    };
   }
 
   /** Discards the baseline, so that the next value begins a new one. This accepts a regression. */
@@ -177,11 +215,18 @@ export class BaselineTracker {
     const point = { index: this.#added++, cost: this.#sign * Math.log(value) };
     if (this.#episode !== null) return this.#follow(this.#episode, point);
     this.#keep(point);
+    if (this.#probable === null || this.#isGone(this.#probable)) this.#probable = this.#probableStep();
     return this.#test();
   }
 
+  #suspectedSince(): number {
+    return Math.min(this.#excursion?.since ?? this.#added, this.#probable?.since ?? this.#added);
+  }
+
   #keep(point: Point): void {
-    if (this.#excursion === null || point.cost <= this.#excursion.endsAt) this.#excursion = this.#excursionFrom(point);
+    const excursion = this.#excursion;
+    if (excursion === null || point.cost - excursion.baseline <= excursion.limit / 2)
+      this.#excursion = this.#excursionFrom(point);
     if (this.#first.length < BASELINE_MAX) this.#first.push(point);
     this.#latest.push(point);
     if (this.#latest.length > LATEST_MAX) this.#latest.shift();
@@ -193,8 +238,35 @@ export class BaselineTracker {
     const limit = Math.max(FAR_MIN, limitOf(level, FAR));
     if (first.cost - level.median <= limit) return null;
     // A level that the baseline has shown repeatedly is a second mode of the metric, and no news.
-    if (countNear(level, first.cost) > 1) return null;
-    return { first, baseline: level.median, endsAt: level.median + limit / 2 };
+    if (first.cost - level.median < MODE_SIZE_MAX && countNear(level, first.cost) > 1) return null;
+    return { since: first.index, baseline: level.median, limit };
+  }
+
+  /** Tries every value that is still known as the start of a step, so that it finds one within the baseline too. */
+  #probableStep(): ProbableStep | null {
+    const oldest = (this.#latest[0] as Point).index;
+    const known = [...this.#first.filter(({ index }) => index < oldest), ...this.#latest];
+    const lowest = Math.min(...costsOf(known.slice(-CONFIRMING_RUNS)));
+    let best: (ProbableStep & { readonly score: number }) | null = null;
+    for (let start = 0; start + CONFIRMING_RUNS <= known.length; start++) {
+      const first = known[start] as Point;
+      const level = this.#levelBefore(first.index);
+      if (level === null) continue;
+      const distance = Math.min(lowest, first.cost) - level.median;
+      if (distance < Math.max(PROBABLE.size / 2, level.deviation)) continue;
+      const costs = costsOf(known.slice(start));
+      const size = median(costs) - level.median;
+      if (size < PROBABLE.size || distance < size / 2) continue;
+      const { deviation } = levelOf([...level.costs, ...costs.map((cost) => cost - size)]);
+      const score = size / (deviation * Math.sqrt(1 / level.costs.length + 1 / costs.length));
+      if (score > (best?.score ?? PROBABLE.score)) best = { since: first.index, baseline: level.median, size, score };
+    }
+    return best;
+  }
+
+  /** A step that is only probable is close to the noise, so it takes two good values in a row to end it. */
+  #isGone({ baseline, size }: ProbableStep): boolean {
+    return this.#latest.slice(-2).every(({ cost }) => cost - baseline < size / 2);
   }
 
   #test(): Improvement | null {
@@ -227,7 +299,7 @@ export class BaselineTracker {
       const level = this.#levelBefore(first.index);
       if (level === null) continue;
       const { length } = level.costs;
-      const sizeMin = Math.max(SIZE_MIN, STEP_CAUTION / length ** 1.5);
+      const sizeMin = stepSizeMin(length);
       // This spares most series the test, which sorts their values.
       if (Math.min(lowest, first.cost) - level.median < sizeMin / 2) continue;
       const points = this.#latest.slice(start);
@@ -287,10 +359,11 @@ export class BaselineTracker {
     const onset = shift.since ?? onsetOf(this.#latest.slice(-ONSET_RUNS), midpoint);
     const since = driftRuns === null ? onset : (points[1] as Point).index;
     this.#excursion = null;
+    this.#probable = null;
     this.#first = this.#first.filter(({ index }) => index < since);
     this.#latest = [];
     this.#levels = [];
-    const fixedAt = level.median + Math.min(size / 2, limitOf(level, SLOW));
+    const fixedAt = fixedCost(level, size);
     this.#episode = { since, driftRuns, baseline: level.median, fixedAt, worse, fixed: [] };
   }
 
@@ -319,6 +392,7 @@ export class BaselineTracker {
     this.#first = [...points];
     this.#latest = [...points];
     this.#excursion = null;
+    this.#probable = null;
     this.#episode = null;
     this.#levels = [];
   }
@@ -347,6 +421,28 @@ function levelOf(costs: readonly number[]): Level {
  */
 function limitOf({ deviation, costs: { length } }: Level, { deviations, caution }: Test): number {
   return Math.max(SIZE_MIN, deviations * deviation * (1 + 12 / length), caution / length ** 1.5);
+}
+
+function stepSizeMin(baselineLength: number): number {
+  return Math.max(SIZE_MIN, STEP_CAUTION / baselineLength ** 1.5);
+}
+
+/** The highest cost at which a regression of this size counts as fixed. */
+function fixedCost(level: Level, size: number): number {
+  return level.median + Math.min(size / 2, limitOf(level, SLOW));
+}
+
+/**
+ * The smallest step that the slow test or the test for a step is likely to confirm within `DETECTION_RUNS`. Each needs
+ * a margin above its limit, because the later values scatter. A simulation in the tests calibrates the margins.
+ */
+function detectableSize(level: Level): number {
+  const { length } = level.costs;
+  // A short baseline tends to understate the noise of the values that follow it.
+  const deviation = level.deviation * (1 + 8 / length ** 2);
+  const bySlowTest = limitOf(level, SLOW) + (0.8 + 16 / length) * deviation;
+  const byStepTest = Math.max(stepSizeMin(length), stepSizeNeeded(deviation, length, DETECTION_RUNS)) + deviation;
+  return Math.min(bySlowTest, byStepTest);
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 import { median } from "../../stats/median.ts";
 import { type Method, methodKey } from "../method.ts";
 import { meetsThreshold } from "../thresholds.ts";
-import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, type FarValue } from "./baseline.ts";
+import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, type Suspicion } from "./baseline.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
 import { Successions, type TargetChange } from "./successions.ts";
@@ -63,6 +63,8 @@ export interface Regression {
   readonly host: HostChange | null;
   /** What separates this suite run from the series in which the regression is open; null if it is its own. */
   readonly inheritedAcross: "host" | "plan" | "method" | null;
+  /** If it is inherited, the present series' own baseline from before it, to which that is not back. Else null. */
+  readonly ownBaseline: number | null;
 }
 
 /** A plan that is not the one with which its metrics were last measured. */
@@ -86,10 +88,14 @@ interface MethodChange {
 interface Standing {
   /** The baseline's values from earlier suite runs, oldest first. */
   readonly baseline: readonly number[];
+  /** The suite run of the first of them. */
+  readonly baselineFrom: SeriesRun | null;
+  /** The smallest step that the series can detect from now on, as a ratio. Null while it is too short for any. */
+  readonly detectable: number | null;
   /** The open regression, taking into account this suite run's value if it has one. */
   readonly regression: Regression | null;
-  /** This suite run's value, if it is the first in a row to be far from the baseline, and unconfirmed. */
-  readonly farValue: (FarValue & Pick<Regression, "first">) | null;
+  /** An unconfirmed change for the worse, which began with the value `first`. */
+  readonly suspicion: (Suspicion & Pick<Regression, "first">) | null;
 }
 
 /** Number of suite runs on each side of a regression's start over which the host's probes are compared. */
@@ -141,11 +147,12 @@ export function standingsOf(
       const restartsMs = ofTarget.filter((one) => acceptanceCovers(one, series)).map(({ since }) => Date.parse(since));
       const measured: Method = (point ?? points.at(-1))?.measured ?? {};
       const conditions = { suiteRun: current, version, measured };
-      const { baseline, regression, farValue } = standingAcross(points, point, conditions, restartsMs);
+      const standing = standingAcross(points, point, conditions, restartsMs);
+      const { baseline, regression } = standing;
       const methodChange = methodChangeOf(points, measured);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
       const planChange = planChangeOf(points, version);
-      return { run, series, baseline, regression, farValue, isChecked, methodChange, planChange, targetChange };
+      return { ...standing, run, series, isChecked, methodChange, planChange, targetChange };
     });
   });
 }
@@ -181,8 +188,8 @@ function methodChangeOf(earlier: readonly MetricPoint[], after: Method): MethodC
 
 /**
  * The standing in the series of the present conditions. That series inherits a regression that is open on another kind
- * of host, or with another plan or method, if it cannot detect it for lack of a baseline from before it. It inherits
- * none that went unreported, as under an earlier release, because no later value of that series could close it.
+ * of host, or with another plan or method, unless it is back at its own baseline from before it. It inherits none that
+ * went unreported, as under an earlier release, because no later value of that series could close it.
  */
 function standingAcross(
   earlier: readonly MetricPoint[],
@@ -194,25 +201,65 @@ function standingAcross(
   const groups = comparableGroups(earlier);
   const own = groups.get(conditionsOf(conditions)) ?? [];
   const others = [...groups.values()].filter((group) => group !== own);
+  const ownSoFar = point === undefined ? own : [...own, point];
   const open: Regression[] = [];
   const fixesMs: number[] = [];
   for (const points of others) {
     const { regression } = replay(points, undefined, current, restartsMs);
     if (regression === null || !points.slice(points.indexOf(regression.first)).some(reportsRegression)) continue;
-    const { startedAt } = regression.first.suiteRun;
-    if (own.filter((one) => one.suiteRun.startedAt < startedAt).length >= BASELINE_MIN) continue;
-    const fix = fixOf(regression, point === undefined ? own : [...own, point]);
+    if (others.some((series) => series !== points && echoOf(regression, series, restartsMs)?.state === "fixed"))
+      continue;
+    const echo = echoOf(regression, ownSoFar, restartsMs);
+    if (echo !== null) {
+      if (echo.state === "open") open.push({ ...regression, ownBaseline: echo.baseline });
+      continue;
+    }
+    const fix = fixOf(regression, ownSoFar);
     // The series began at the regressed level. With that as its baseline, a relapse would pass.
     if (fix !== null) fixesMs.push(Date.parse(fix.suiteRun.startedAt));
     else if (others.every((series) => fixOf(regression, series) === null)) open.push(regression);
   }
   const standing = replay(own, point, current, [...restartsMs, ...fixesMs]);
-  const [inherited] = open;
+  const inherited = open.find(({ ownBaseline }) => ownBaseline !== null) ?? open[0];
   if (standing.regression !== null || inherited === undefined) return standing;
   const { first } = inherited;
   const onSameHost = first.version.id === version.id ? "method" : "plan";
   const inheritedAcross = hostKind(first.suiteRun.machine) === hostKind(current.machine) ? onSameHost : "host";
-  return { ...standing, regression: { ...inherited, inheritedAcross } };
+  const suspicion = inherited.ownBaseline === null ? standing.suspicion : null;
+  return { ...standing, suspicion, regression: { ...inherited, inheritedAcross } };
+}
+
+/** What one series shows of a regression that another has confirmed. */
+interface Echo {
+  /** Its own baseline from before the regression. */
+  readonly baseline: number;
+  /** `back` clears only this series. `fixed` means that it had the regression too, and has recovered for good. */
+  readonly state: "open" | "back" | "fixed";
+}
+
+/** Null if `series` has no baseline from before the regression, which may have begun right after its `last` value. */
+function echoOf(regression: Regression, series: readonly MetricPoint[], restartsMs: readonly number[]): Echo | null {
+  const { last, first, latest, before, after } = regression;
+  const { better } = first.measured;
+  const points = distinct(series);
+  const earlier = points.filter(({ suiteRun }) => suiteRun.startedAt <= last.suiteRun.startedAt);
+  const tracker = trackerAt(last.suiteRun, earlier, better, restartsMs);
+  const fixedAt = tracker.fixedAt(after / before);
+  if (fixedAt === null) return null;
+  const baseline = median(tracker.baseline);
+  const isBack = ({ measured }: MetricPoint): boolean => reaches(flooredValue(measured), fixedAt, better);
+  const later = points.filter(({ suiteRun }) => suiteRun.startedAt > first.suiteRun.startedAt);
+  // The confirming series may never run again. If nothing closed it here, every later outlier would fail the suite.
+  const closedAt = later.findIndex(({ suiteRun }, start) => {
+    const good = later.slice(start, start + CONFIRMING_RUNS).filter(isBack);
+    return suiteRun.startedAt > latest.suiteRun.startedAt && good.length === CONFIRMING_RUNS;
+  });
+  if (closedAt >= 0) return { baseline, state: later.slice(0, closedAt).every(isBack) ? "back" : "fixed" };
+  return { baseline, state: later.slice(-1).some(isBack) ? "back" : "open" };
+}
+
+function reaches(value: number, limit: number, better: SuiteMetric["better"]): boolean {
+  return better === "lower" ? value <= limit : value >= limit;
 }
 
 /** Whether the suite run of a value reported a regression in its metric, as a failure or under a waiver. */
@@ -233,15 +280,14 @@ function fixOf({ latest, after, fixedAt }: Regression, series: readonly MetricPo
     ({ suiteRun }) => suiteRun.startedAt > startedAt && hostKind(suiteRun.machine) === hostKind(machine),
   );
   const values = later.map(({ measured }) => flooredValue(measured));
-  const reaches = (value: number, limit: number): boolean =>
-    latest.measured.better === "lower" ? value <= limit : value >= limit;
+  const { better } = latest.measured;
   for (let start = 1; start + CONFIRMING_RUNS <= values.length; start++) {
     const first = values.slice(0, Math.min(start, BASELINE_MIN));
     // Fewer values than a baseline may be outliers, so each of them must still show the regression.
-    if (first.length < BASELINE_MIN && first.some((value) => reaches(value, fixedAt))) continue;
+    if (first.length < BASELINE_MIN && first.some((value) => reaches(value, fixedAt, better))) continue;
     const improvedAt = median(first) * (fixedAt / after);
     const confirming = values.slice(start, start + CONFIRMING_RUNS);
-    if (confirming.every((value) => reaches(value, fixedAt) && reaches(value, improvedAt)))
+    if (confirming.every((value) => reaches(value, fixedAt, better) && reaches(value, improvedAt, better)))
       return later[start] as MetricPoint;
   }
   return null;
@@ -261,26 +307,19 @@ function replay(
 ): Standing {
   const points = distinct(earlier);
   const measured = (own ?? points[0])?.measured;
-  if (measured === undefined) return { baseline: [], regression: null, farValue: null };
-  const tracker = new BaselineTracker(measured.better);
-  let restarts = restartsMs;
-  const reach = ({ startedAt }: SeriesRun): void => {
-    const later = restarts.filter((sinceMs) => sinceMs > Date.parse(startedAt));
-    if (later.length < restarts.length) tracker.restart();
-    restarts = later;
-  };
-  for (const point of points) {
-    reach(point.suiteRun);
-    tracker.add(flooredValue(point.measured));
-  }
-  reach(suiteRun);
+  if (measured === undefined)
+    return { baseline: [], baselineFrom: null, detectable: null, regression: null, suspicion: null };
+  const tracker = trackerAt(suiteRun, points, measured.better, restartsMs);
   const { baseline } = tracker;
+  const baselineFrom = points[tracker.baselineStart]?.suiteRun ?? null;
   if (own !== undefined) {
     points.push(own);
     tracker.add(flooredValue(own.measured));
   }
-  const farValue = own === undefined || tracker.farValue === null ? null : { ...tracker.farValue, first: own };
-  if (tracker.regression === null) return { baseline, regression: null, farValue };
+  const suspected = tracker.suspicion;
+  const suspicion = suspected === null ? null : { ...suspected, first: points[suspected.since] as MetricPoint };
+  const known = { baseline, baselineFrom, detectable: tracker.detectable, suspicion };
+  if (tracker.regression === null) return { ...known, regression: null };
   const { since, before, after, fixedAt, driftRuns } = tracker.regression;
   const hosts = (from: number, to: number): SeriesRun["machine"][] =>
     points.slice(Math.max(0, from), to).map((one) => one.suiteRun.machine);
@@ -292,10 +331,42 @@ function replay(
   const latest = points.at(-1) as MetricPoint;
   const driftedTo = driftRuns === null ? null : latest;
   return {
-    baseline,
-    farValue,
-    regression: { last, first, latest, driftedTo, before, after, fixedAt, host, inheritedAcross: null },
+    ...known,
+    regression: {
+      last,
+      first,
+      latest,
+      driftedTo,
+      before,
+      after,
+      fixedAt,
+      host,
+      inheritedAcross: null,
+      ownBaseline: null,
+    },
   };
+}
+
+/** The tracker of a series as `suiteRun` finds it, after the values `points`. */
+function trackerAt(
+  suiteRun: SeriesRun,
+  points: readonly MetricPoint[],
+  better: SuiteMetric["better"],
+  restartsMs: readonly number[],
+): BaselineTracker {
+  const tracker = new BaselineTracker(better);
+  let restarts = restartsMs;
+  const reach = ({ startedAt }: SeriesRun): void => {
+    const later = restarts.filter((sinceMs) => sinceMs > Date.parse(startedAt));
+    if (later.length < restarts.length) tracker.restart();
+    restarts = later;
+  };
+  for (const point of points) {
+    reach(point.suiteRun);
+    tracker.add(flooredValue(point.measured));
+  }
+  reach(suiteRun);
+  return tracker;
 }
 
 /** The result of a threshold that refers to the baseline, in the metric's unit. */

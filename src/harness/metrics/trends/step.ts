@@ -52,7 +52,17 @@ export function stepScore(before: readonly Point[], after: readonly Point[]): nu
 
   const deviation = Math.max(DEVIATION_MIN, Math.sqrt(squares / (kept.length - 2)));
   const score = (mean(later) - mean(earlier)) / (deviation * Math.sqrt(1 / before.length + 1 / after.length));
-  return score > Math.min(SCORE.max, SCORE.base + SCORE.perDeviation * deviation) ? score : null;
+  return score > scoreNeeded(deviation) ? score : null;
+}
+
+/** The size of a step that just reaches the score which confirms it, with these numbers of values on its sides. */
+export function stepSizeNeeded(measuredDeviation: number, before: number, after: number): number {
+  const deviation = Math.max(DEVIATION_MIN, measuredDeviation);
+  return scoreNeeded(deviation) * deviation * Math.sqrt(1 / before + 1 / after);
+}
+
+function scoreNeeded(deviation: number): number {
+  return Math.min(SCORE.max, SCORE.base + SCORE.perDeviation * deviation);
 }
 
 export function costsOf(points: readonly Point[]): number[] {

@@ -4,7 +4,7 @@ import type { Trend, TrendChange } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { regressionSize } from "../text/regression.ts";
+import { regressionSize, speedText } from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of changes that are shown expanded; the rest, up to CHANGES_MAX, are collapsed. */
@@ -63,7 +63,8 @@ function titleOf({ target, step }: Located): string {
 }
 
 function causeOf({ versions, host }: TrendChange): string {
-  if (host?.isCause === true) return `host speed changed: its ${host.probe} probe changed too`;
+  if (host?.isCause === true)
+    return `host speed changed: its ${host.probe} probe got ${host.ratio > 1 ? "slower" : "faster"}`;
   return versions === null ? "no version change" : `between ${versions.before} and ${versions.after}`;
 }
 
@@ -107,5 +108,5 @@ export function stateNote({ state }: TrendChange): string {
 /** A note for a host change that is under half the metric's, and so explains only part of it. */
 function hostNote({ host }: TrendChange): Html | null {
   if (host === null || host.isCause) return null;
-  return html` <span class="soft">(host ${host.probe} probe ${formatChange(host.ratio)})</span>`;
+  return html` <span class="soft">(host ${host.probe} probe ${speedText(host.ratio)})</span>`;
 }

@@ -13,6 +13,7 @@ import { metricWords } from "../text/metric-change.ts";
 import {
   acceptanceEntry,
   doubtText,
+  inheritanceText,
   levelStartOf,
   levelText,
   onsetText,
@@ -83,7 +84,7 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
       : "was not measured, so an earlier regression stays open";
   return {
     sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${finding}: ${change}`,
-    proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${doubt}.`,
+    proof: html`<code>${standardName(series.metric)}</code> got worse on ${dayOf(first.suiteRun)}, ${onsetText(regression)}${inheritanceText(regression)}${doubt}.`,
     next: [
       { text: `${regressionAdvice(regression)} To repeat only the latest run:`, command: run.command },
       {

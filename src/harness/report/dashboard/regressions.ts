@@ -8,7 +8,16 @@ import { standardName } from "../../model/metric.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { dataTable, type Row } from "../document/table.ts";
-import { acceptanceText, doubtText, levelStartOf, levelText, onsetText, regressionSize } from "../text/regression.ts";
+import { coarseSeriesText } from "../text/baselines.ts";
+import {
+  acceptanceText,
+  doubtText,
+  inheritanceText,
+  levelStartOf,
+  levelText,
+  onsetText,
+  regressionSize,
+} from "../text/regression.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of regressions that are shown expanded; the rest, up to `LISTED_MAX`, are collapsed. */
@@ -64,9 +73,15 @@ export function regressionsCard(standing: SuiteStanding, chartOf: ChartOf): Html
   const { open, metrics, unchecked } = standing;
   if (metrics === 0) return null;
   const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host.</span>`;
-  if (open.length === 0)
-    return html`<p class="no-regression">${unchecked === metrics ? null : html`<b>No open regression.</b> `}${unchecked === 0 ? null : caveat}</p>
+  if (open.length === 0) {
+    const coarse = coarseSeriesText(standing.all);
+    const finding =
+      coarse === null
+        ? html`<b>No open regression.</b> `
+        : html`<b>No open regression, but a large one could go unnoticed.</b> ${coarse} `;
+    return html`<p class="no-regression">${unchecked === metrics ? null : finding}${unchecked === 0 ? null : caveat}</p>
 `;
+  }
   const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, chartOf);
   const listed = open.slice(0, LISTED_MAX);
   const rest = listed.slice(EXPANDED);
@@ -87,7 +102,7 @@ function regressionsTable(open: readonly OpenRegression[], chartOf: ChartOf): Ht
   for (const one of open) {
     const { run, series, regression } = one;
     const doubt = doubtText(regression);
-    const heading = `Since ${dayOf(regression.first.suiteRun)}, ${onsetText(regression)}${doubt}`;
+    const heading = `Since ${dayOf(regression.first.suiteRun)}, ${onsetText(regression)}${inheritanceText(regression)}${doubt}`;
     const [name, chart] = [html`<code>${standardName(series.metric)}</code>`, chartOf(one)];
     const row = [
       html`${chart === null ? name : html`<a href="#${chart}">${name}</a>`} ${runSubject(run)}`,

@@ -1,10 +1,11 @@
 /** Formats the dates, durations and results of suite runs for the dashboard. */
 
-import { formatChange, isLarge } from "../../model/format.ts";
+import { isLarge } from "../../model/format.ts";
 import { kindOfExitCode, statusOf } from "../../model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { statusBadge } from "../document/badge.ts";
 import type { Html } from "../document/html.ts";
+import { speedText } from "../text/regression.ts";
 
 /** The characters that a shortened label keeps at each end. */
 const LABEL_END = 8;
@@ -64,10 +65,10 @@ export function countsOf({ runs }: SuiteRun): string {
   return [...counts].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
 }
 
-/** The host probes that differ by over 10% from earlier suite runs, such as "sync +12 %"; empty if there are none. */
+/** The host probes that differ by over 10% from earlier suite runs, such as "sync 12 % slower"; empty if there are none. */
 function hostNoise({ machine }: SuiteRun): string {
   return machine.probes
-    .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : []))
+    .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${speedText(ratio)}`] : []))
     .join(", ");
 }
 
@@ -76,11 +77,11 @@ export function hostNoiseText(suiteRun: SuiteRun): string {
   const noise = hostNoise(suiteRun);
   const changed = suiteRun.machine.probes.flatMap(({ name, beforeNs, afterNs }) => {
     const ratio = afterNs / beforeNs;
-    return isLarge(ratio) ? [`${name} ${formatChange(ratio)}`] : [];
+    return isLarge(ratio) ? [`${name} ${speedText(ratio)}`] : [];
   });
   return [
-    ...(noise === "" ? [] : [`${noise} compared with earlier suite runs`]),
-    ...(changed.length === 0 ? [] : [`${changed.join(", ")} from the start of the suite to its end`]),
+    ...(noise === "" ? [] : [`${noise} than in earlier suite runs`]),
+    ...(changed.length === 0 ? [] : [`${changed.join(", ")} at the end of the suite than at its start`]),
   ].join("; ");
 }
 

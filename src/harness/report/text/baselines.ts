@@ -1,6 +1,7 @@
 /** A suite run's metrics beside their baselines, as a table for the terminal, Markdown and the trend dashboard. */
 
 import { groupBy } from "../../../base/group-by.ts";
+import { DETECTION_RUNS } from "../../metrics/trends/baseline.ts";
 import { findMetric, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
 import { floorOf } from "../../metrics/trends/trends.ts";
 import { formatChange, formatCount, formatMetric } from "../../model/format.ts";
@@ -12,6 +13,9 @@ import { MARK } from "./indicative.ts";
 /** The rows that leave room for the verdict on a terminal's last screen. */
 export const BRIEF_ROWS = 10;
 
+/** A series that cannot detect a change of this size is too coarse to rely on. */
+const COARSE_PERCENT = 20;
+
 /** One metric of one plan on one target. */
 export interface BaselineRow {
   readonly name: string;
@@ -19,6 +23,7 @@ export interface BaselineRow {
   readonly measured: SuiteMetric | undefined;
   /** In the metric's unit. Null if the series has no earlier value. */
   readonly baseline: number | null;
+  readonly detectable: SeriesStanding["detectable"];
   readonly isIndicative: boolean;
   readonly hasRegressed: boolean;
 }
@@ -37,17 +42,36 @@ export function baselineRows(standings: readonly SeriesStanding[]): readonly Bas
   return [...groupBy(standings, ({ series }) => `${series.plan} ${series.metric}`).values()].flat().map(rowOf);
 }
 
-function rowOf({ run, series, baseline, regression }: SeriesStanding): BaselineRow {
+/** The level with which a series' latest value is compared, in the metric's unit. Null without an earlier value. */
+export function baselineLevel({ baseline, regression, suspicion }: SeriesStanding): number | null {
+  return regressedFrom(regression) ?? suspicion?.before ?? (baseline.length === 0 ? null : median(baseline));
+}
+
+/** An inherited regression's `before` is the baseline of another series. */
+function regressedFrom(regression: SeriesStanding["regression"]): number | null {
+  if (regression === null) return null;
+  return regression.inheritedAcross === null ? regression.before : regression.ownBaseline;
+}
+
+/** Says how many series are too coarse to rely on, and what to do. Null if none is. */
+export function coarseSeriesText(series: readonly Pick<SeriesStanding, "detectable">[]): string | null {
+  const coarse = series.filter(({ detectable }) => 100 * Math.abs((detectable ?? 1) - 1) > COARSE_PERCENT).length;
+  if (coarse === 0) return null;
+  const which = series.length === 1 ? "The series" : `${formatCount(coarse)} of ${formatCount(series.length)} series`;
+  return `${which} cannot detect a change of ${COARSE_PERCENT} % so far. For smaller ones, pair the build with a pinned one: use an entry under "compare", and --against.`;
+}
+
+function rowOf(standing: SeriesStanding): BaselineRow {
+  const { run, series, regression, detectable } = standing;
   const measured = findMetric(run.noisyFigures ?? run.figures, series.metric);
   const isNoisy = run.noisyFigures !== undefined;
-  // An inherited regression has the baseline of another series.
-  const own = regression?.inheritedAcross === null ? regression : null;
   return {
     name: seriesSubject(series),
     measured,
-    baseline: own?.before ?? (baseline.length === 0 ? null : median(baseline)),
+    baseline: baselineLevel(standing),
+    detectable,
     isIndicative: measured !== undefined && (isNoisy || measured.caveat !== undefined),
-    hasRegressed: own !== null,
+    hasRegressed: regressedFrom(regression) !== null,
   };
 }
 
@@ -57,14 +81,29 @@ export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): r
   const isCut = rows.length > rowsMax;
   const shown = isCut ? rows.toSorted(byImportance).slice(0, rowsMax) : rows;
   const which = rows.some((row) => ratioOf(row) !== null) ? "that moved most" : "that are listed first";
+  const canDetect = shown.some(({ detectable }) => detectable !== null);
   const notes = [
     isCut ? `These are the ${rowsMax} of ${formatCount(rows.length)} metrics ${which}.` : "",
     shown.some(({ isIndicative }) => isIndicative)
       ? `${MARK} marks a value that the load generator or the host may have distorted.`
       : "",
+    canDetect
+      ? `"detects" is the smallest lasting change that ${DETECTION_RUNS} suite runs are likely to confirm.`
+      : "",
   ];
-  const columns = [{ title: "metric", kind: "name" } as const, "value", "baseline", "change"];
-  return [{ columns, rows: shown.map(cellsOf) }, ...notes.filter((note) => note !== "")];
+  const columns = [
+    { title: "metric", kind: "name" } as const,
+    "value",
+    "baseline",
+    "change",
+    ...(canDetect ? ["detects"] : []),
+  ];
+  const cells = shown.map((row) => (canDetect ? [...cellsOf(row), detectableText(row)] : cellsOf(row)));
+  return [{ columns, rows: cells }, ...notes.filter((note) => note !== "")];
+}
+
+function detectableText({ detectable }: BaselineRow): string {
+  return detectable === null ? "none yet" : formatChange(detectable, 0);
 }
 
 function byImportance(a: BaselineRow, b: BaselineRow): number {

@@ -39,15 +39,38 @@ export function onsetText({ last, first, driftedTo }: Regression): string {
 }
 
 /** Why it is uncertain that the build under test has this regression. Returns "" if it is certain. */
-export function doubtText({ first, host, inheritedAcross }: Regression): string {
+export function doubtText(
+  { first, host, inheritedAcross, ownBaseline }: Regression,
+  wording: Wording = "shown",
+): string {
+  if (inheritedAcross === null || ownBaseline !== null) {
+    if (host?.isCause !== true) return "";
+    const change = wording === "stored" ? formatChange(host.ratio) : speedText(host.ratio);
+    return `; the host's ${host.probe} probe changed too, ${change}`;
+  }
   const foundOn = hostKind(first.suiteRun.machine);
   if (inheritedAcross === "plan")
     return "; it was open when the plan changed, and the present plan has no baseline from before the regression";
   if (inheritedAcross === "method")
     return "; it was open when the method of measurement changed, and the present one has no baseline from before the regression";
-  if (inheritedAcross === "host")
-    return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
-  return host?.isCause === true ? `; the host's ${host.probe} probe changed too, ${formatChange(host.ratio)}` : "";
+  return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
+}
+
+/** Where an inherited regression was confirmed, if the present series has a baseline from before it. Otherwise "". */
+export function inheritanceText({ first, inheritedAcross, ownBaseline }: Regression): string {
+  if (ownBaseline === null) return "";
+  const where =
+    inheritedAcross === "host"
+      ? `on another kind of host (${hostKind(first.suiteRun.machine)})`
+      : `with another ${inheritedAcross === "plan" ? "version of the plan" : "method of measurement"}`;
+  const baseline = formatMetric({ ...first.measured, value: ownBaseline });
+  return `; it was confirmed ${where}, and this one is not back at its own baseline of ${baseline}`;
+}
+
+/** Describes the ratio of two times for the same work: "12 % slower", "92 % faster" or "4.00 times slower". */
+export function speedText(ratio: number): string {
+  const factor = Math.max(ratio, 1 / ratio);
+  return `${formatChange(factor).replace("+", "")} ${ratio > 1 ? "slower" : "faster"}`;
 }
 
 /** How to find the cause of a regression. */

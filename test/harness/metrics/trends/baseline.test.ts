@@ -1,7 +1,11 @@
 /** False alarms and detection rates of the regression test, on seeded histories with the noise of a shared host. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BaselineTracker, type ConfirmedRegression } from "../../../../src/harness/metrics/trends/baseline.ts";
+import {
+  BaselineTracker,
+  type ConfirmedRegression,
+  DETECTION_RUNS,
+} from "../../../../src/harness/metrics/trends/baseline.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
 import { noisyHistory, series } from "./noise.ts";
@@ -23,12 +27,17 @@ function alarms(values: readonly number[]): number[] {
   return reported(values).flatMap((one, i) => (one === null ? [] : [i]));
 }
 
-function farValues(values: readonly number[]): number[] {
+/** What is said after each value: "far", "step", "regression" or nothing. */
+function findings(values: readonly number[]): (string | null)[] {
   const tracker = new BaselineTracker("lower");
-  return values.flatMap((value, i) => {
+  return values.map((value) => {
     tracker.add(value);
-    return tracker.farValue === null ? [] : [i];
+    return tracker.regression === null ? (tracker.suspicion?.kind ?? null) : "regression";
   });
+}
+
+function farValues(values: readonly number[]): number[] {
+  return findings(values).flatMap((finding, i) => (finding === "far" ? [i] : []));
 }
 
 const SPREADS = Array.from({ length: 90 }, (_, i) => [0.01, 0.02, 0.03, 0.05, 0.1, 0.15, 0.25][i % 7] as number);
@@ -123,25 +132,72 @@ test("a real step after four nights is reported from the eleventh on, with its s
   assert.deepEqual([since, Math.round(before), Math.round(after)], [4, 1864, 2932]);
 });
 
-test("far values stay out of the baseline until the metric comes back, and only the first is announced", () => {
+test("far values stay out of the baseline until the metric comes back, and each is announced", () => {
   const tracker = new BaselineTracker("lower");
-  const seen = levels([4, 100], [3, 160], [1, 100], [1, 112]).map((value) => {
+  const seen = levels([4, 100], [3, 160], [2, 100], [1, 112]).map((value) => {
     tracker.add(value);
-    return [tracker.baseline.length, Math.round(tracker.farValue?.after ?? 0)].join(" ");
+    return [tracker.baseline.length, Math.round(tracker.suspicion?.after ?? 0)].join(" ");
   });
-  assert.deepEqual(seen, ["1 0", "2 0", "3 0", "4 0", "4 160", "4 0", "4 0", "8 0", "9 0"]);
+  assert.deepEqual(seen, ["1 0", "2 0", "3 0", "4 0", "4 160", "4 160", "4 160", "4 160", "9 0", "10 0"]);
+  assert.deepEqual(farValues(levels([6, 100], [1, 1700], [1, 2600])), [6, 7]);
 });
 
 test("a level that the baseline has shown twice is not far, but a worse one is", () => {
   const bimodal = levels([20, 100], [1, 160], [1, 100], [1, 160], [1, 100], [1, 160], [1, 100], [1, 300]);
   assert.deepEqual(farValues(bimodal), [20, 22, 26]);
+  assert.deepEqual(farValues(bimodal.map((value) => (value > 100 ? 1700 : value))), [20, 22, 24, 26]);
 });
 
-nightlyTest("over 90 unchanged series, fewer than 30 % of the first month's suite runs have a far value", (t) => {
+nightlyTest("over 90 unchanged series, fewer than 30 % of the first month's suite runs have a new far value", (t) => {
   const histories = Array.from({ length: 20 }, (_, seed) => noisyHistory(1000 + seed, 30, SPREADS));
-  const share = histories.flatMap((history) => [...new Set(history.flatMap(farValues))]).length / (20 * 30);
-  t.diagnostic(`${share} of the suite runs`);
-  assert.ok(share < 0.3, String(share));
+  const newFar = (values: readonly number[]) => farValues(values).filter((night, i, all) => all[i - 1] !== night - 1);
+  const share = histories.flatMap((history) => [...new Set(history.flatMap(newFar))]).length / (20 * 30);
+  const all = histories.flat().flatMap(findings);
+  const [far, step] = ["far", "step"].map((kind) => all.filter((finding) => finding === kind).length / all.length);
+  t.diagnostic(`${share} of the suite runs; ${far} of the values are far, and ${step} in a probable step`);
+  assert.ok(share < 0.3 && far + step < 0.025, `${share}, ${far}, ${step}`);
+});
+
+slowTest("a step that is too noisy to confirm warns for as long as it lasts", (t) => {
+  for (const [good, ratio, spread] of [
+    [5, 1.2, 0.05],
+    [10, 1.4, 0.1],
+  ] as const) {
+    const steps = [
+      [good, ratio],
+      [good + 60, 1 / ratio],
+    ] as const;
+    const all = Array.from({ length: 100 }, (_, seed) => findings(series(9000 + seed, good + 65, spread, steps)));
+    const shares = [6, 30, 60, 65].map((night) => all.filter((one) => one[good + night - 1] !== null).length / 100);
+    const text = `${ratio} times after ${good} values: ${shares.join(", ")} on nights 6, 30, 60, and 5 after the fix`;
+    t.diagnostic(text);
+    assert.ok(Math.min(...shares.slice(0, 3)) >= 0.8 && shares[3] < 0.1, text);
+  }
+});
+
+slowTest("a step of the size that a series calls detectable is usually confirmed, and one of half that is not", (t) => {
+  for (const good of [3, 5, 10, 30])
+    for (const spread of [0.02, 0.05, 0.1]) {
+      const [whole, half] = [1, 0.5].map((part) => {
+        const isConfirmed = (_: unknown, seed: number): boolean => {
+          const [noise] = noisyHistory(80_000 + seed, good + DETECTION_RUNS, [spread]) as [number[]];
+          const better = seed % 2 === 0 ? "lower" : "higher";
+          const values = noise.map((value) => (better === "lower" ? value : 1 / value));
+          const tracker = new BaselineTracker(better);
+          for (const value of values.slice(0, good)) tracker.add(value);
+          const ratio = (tracker.detectable as number) ** part;
+          return values.slice(good).some((value) => {
+            tracker.add(value * ratio);
+            return tracker.regression !== null;
+          });
+        };
+        return Array.from({ length: 200 }, isConfirmed).filter(Boolean).length / 200;
+      });
+      const text = `after ${good} values at a spread of ${spread}: ${whole}, and ${half} at half the size`;
+      t.diagnostic(text);
+      // Three values say little about their noise.
+      assert.ok(whole >= (good === 3 ? 0.5 : 0.7) && half < 0.4, text);
+    }
 });
 
 test("a slow drift is found, since the baseline does not follow it", () => {

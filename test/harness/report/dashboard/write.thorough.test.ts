@@ -211,19 +211,25 @@ test("a change point names the versions around it, or the host if its probes cha
   const page = MONTH_PAGE;
   const changes = page.slice(page.indexOf('id="changes"'), page.indexOf('id="suite-runs"'));
   assert.match(changes, /: ts, between etcd-ts 3\.7\.\d+ \(node v20\.19\.0\) and etcd-ts 3\.7\.\d+ /);
-  assert.match(changes, /host speed changed: its cpu probe changed too/);
+  assert.match(changes, /host speed changed: its cpu probe got slower/);
 });
 
 test("a suite run is marked noisy if a host probe was over 10% slower or faster", () => {
   const [suiteRun] = MONTH;
   assert.ok(suiteRun !== undefined);
-  const marked = (ratio: number | null): boolean => {
+  const marked = (ratio: number | null): string | undefined => {
     const probes = [{ name: "sync", beforeNs: 1e6, afterNs: 1e6, ratio }];
-    return /speed changed: [^.]*sync [+-]1\d %/.test(
+    return /speed changed: [^.]*sync (\d+ % \w+)/.exec(
       indexOf([{ ...suiteRun, machine: { ...suiteRun.machine, probes } }]),
-    );
+    )?.[1];
   };
-  assert.deepEqual([1.12, 0.88, 1.08, 0.93, null].map(marked), [true, true, false, false, false]);
+  assert.deepEqual([1.12, 0.88, 1.08, 0.93, null].map(marked), [
+    "12 % slower",
+    "14 % faster",
+    undefined,
+    undefined,
+    undefined,
+  ]);
 });
 
 test("run reports are linked only if they still exist", () => {
@@ -282,7 +288,7 @@ test("a first suite run says that its failure is new, and is marked if the host 
   const probes = [{ name: "cpu", beforeNs: 10, afterNs: 15, ratio: null }];
   const page = indexOf([{ ...first, machine: { ...first.machine, probes } }]);
   assert.match(page, /<h1>writes on ts: .*New failure; it has never passed/s);
-  assert.match(page, /class="off" title="host speed changed: cpu \+50 %/);
+  assert.match(page, /class="off" title="host speed changed: cpu 50 % slower/);
   const [plot] = plotsOf(page);
   assert.deepEqual(plot?.kind === "lines" && [plot.dots, plot.halos?.points.length], [true, 3]);
 });
