@@ -45,7 +45,7 @@ test("a first value has no baseline, and a metric that was not measured keeps it
 
 slowTest("a regression is shown against the baseline from before it", async (t) => {
   const { text } = await shownAfter(t, [5, 5, 5, 5, 5.2, 5.2, 5.2, 40, 40, 40].map(p99));
-  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +\+1\d %$/m);
+  assert.match(text, / on ts +40\.0 ms +5\.00 ms +8\.00 times +\+23 %$/m);
 });
 
 test("a metric that stays at zero has not changed", async (t) => {

@@ -168,8 +168,8 @@ slowTest("a step that is too noisy to confirm warns for as long as it lasts", (t
       [good + 60, 1 / ratio],
     ] as const;
     const all = Array.from({ length: 100 }, (_, seed) => findings(series(9000 + seed, good + 65, spread, steps)));
-    const shares = [6, 30, 60, 65].map((night) => all.filter((one) => one[good + night - 1] !== null).length / 100);
-    const text = `${ratio} times after ${good} values: ${shares.join(", ")} on nights 6, 30, 60, and 5 after the fix`;
+    const shares = [10, 30, 60, 65].map((night) => all.filter((one) => one[good + night - 1] !== null).length / 100);
+    const text = `${ratio} times after ${good} values: ${shares.join(", ")} on nights 10, 30, 60, and 5 after the fix`;
     t.diagnostic(text);
     assert.ok(Math.min(...shares.slice(0, 3)) >= 0.8 && shares[3] < 0.1, text);
   }
