@@ -3,12 +3,13 @@ name: release
 description: Conformance, fault tests, a short soak and a hunt on a build, which must also upgrade from the last release (--against) and be no worse than it.
 budget: 60m
 targets: [ts]
+# The entries of the suite `pull-request`. They run first, and no --budget leaves them out.
+core: [conformance, operations, failover, short soak]
 
 conformance: true
 upgrades: [upgrade]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
-  # The entries of the suite `pull-request`.
   - { plan: operations, comparePrevious: true }
   - { plan: failover, comparePrevious: true }
   - plan: soak
@@ -60,6 +61,15 @@ hunts:
 # Uses the rest of the budget.
 search:
   - { plan: faults, name: faults again }
+# Old bugs come back. Add a plan only once it has passed on etcd-ts.
+bugs: [
+    etcd-11456, etcd-12292, etcd-13144, etcd-13172, etcd-13435, etcd-13676, etcd-13766, etcd-14322, etcd-14370,
+    etcd-14571, etcd-14685, etcd-15220, etcd-15271, etcd-15619, etcd-17529, etcd-17780, etcd-18055, etcd-18089,
+    etcd-18667, etcd-18810, etcd-19179, etcd-19710, etcd-20051, etcd-20221, etcd-20271, etcd-20387, etcd-20418,
+    etcd-20426, etcd-20693, etcd-20716, etcd-20874, etcd-21736, etcd-21873, etcd-21966, etcd-22376,
+    etcd-22376-members, etcd-auth-snapshot, etcd-empty-hash, etcd-late-commit, etcd-lost-snapshot, etcd-permissions,
+    etcd-refused-url
+  ]
 
 # Each applies to the plans that can measure it. They are wide, so that only a broken store misses them.
 thresholds:

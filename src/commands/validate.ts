@@ -136,7 +136,8 @@ async function validateSuite(file: string, text: string, written: object, option
     refusesImpossible: true,
   };
   const suite = await loadSuite(file, overrides, text);
-  const { name, entries } = suite;
+  const { name } = suite;
+  const entries = suite.entries.filter(({ isBugPlan }) => !isBugPlan);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
   const plans = entries.flatMap((entry) => {
     const { name, part, plan, registry, thresholds, limits } = entry;

@@ -41,6 +41,8 @@ phases:
   - { name: steady, open: { ratePerSecond: 60 }, duration: 1s, mix: { put: 1, get-linearizable: 1 } }
 checks: [linearizable]
 `;
+/** A file of this name stands in for the shipped suite, which takes minutes. */
+const TINY_GATE = { "pull-request": "{ name: tiny, budget: 5m, mustFail: null, plans: [plan.yaml] }" };
 const UNREACHABLE_THRESHOLD = "thresholds: [put.steady.outage < 1us]\n";
 
 const blocks = ["docs/guide/ci.md", "docs/guide/reproduce.md"].flatMap(
@@ -139,12 +141,26 @@ test("actionlint accepts our workflows, the documented ones, and their use of th
 });
 
 test("the GitHub gate fails with the command's exit code, an annotation and a summary", { skip }, () => {
-  const folder = project("gate", { "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
+  const folder = project("gate", { ...TINY_GATE, "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
   const { failures, log, outputs, summary } = runWorkflow(recipe(/^name: gate\n/), folder);
   assert.deepEqual([failures, outputs], [[1], "exit-code=1\n"], log);
-  assert.match(log, /^::error title=faultline threshold put\.steady\.outage < 1us::Threshold missed/m);
-  assert.match(summary, /^### ❌ FAIL: Threshold missed/);
+  assert.match(log, /^::error title=faultline plan\.yaml on etcd=\.\/bin\/etcd::.*put\.steady\.outage < 1us: missed/m);
+  assert.match(summary, /^### ❌ FAIL: plan.*: missed in 3 of 3 runs/);
   assert.match(readFileSync(join(folder, "reports/junit.xml"), "utf8"), /<failure /);
+});
+
+test("the lines that a failed gate prints make it pass with --known", () => {
+  const suite = TINY_GATE["pull-request"].replace("plan.yaml", "bugs/etcd-15619");
+  const folder = project("known", { "pull-request": suite, "known.yaml": "" });
+  const args = "suite pull-request --target mutant:remove-unknown --seed 1 --known known.yaml";
+  const workflow = JSON.stringify({ jobs: { job: { steps: [{ uses: USES_ACTION, with: { args } }] } } });
+  const failed = runWorkflow(workflow, folder);
+  assert.deepEqual(failed.failures, [2], failed.log);
+  const lines = failed.log.match(/^ +- \{ target: .*$/gm) ?? assert.fail(failed.log);
+  for (const line of lines) assert.ok(failed.summary.includes(line.trim()), failed.summary);
+  writeFileSync(join(folder, "known.yaml"), lines.join("\n"));
+  const accepted = runWorkflow(workflow, folder);
+  assert.deepEqual(accepted.failures, [], accepted.log);
 });
 
 test("the action groups quoted words, and lets no shell see them", { skip }, () => {
@@ -211,7 +227,11 @@ nightlyTest(
     skip,
   },
   () => {
-    const folder = project("installed", { "plan.yaml": PLAN, ".gitignore": "bin\nreports\n.faultline\n*.tgz\n" });
+    const folder = project("installed", {
+      ...TINY_GATE,
+      "plan.yaml": PLAN,
+      ".gitignore": "bin\nreports\n.faultline\n*.tgz\n",
+    });
     // Without scripts: prepack would remove the build that is running this test.
     const tarball = runOrFail(`npm pack --silent --ignore-scripts --pack-destination "${folder}"`, ".").trim();
     const variables = { FAULTLINE_PACKAGE: `./${tarball}`, npm_config_audit: "false" };

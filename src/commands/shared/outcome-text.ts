@@ -97,7 +97,9 @@ function footerLines({ terminal, command }: ResultDocument, { next, report }: He
   return [
     ...next.flatMap((step, i) => [
       ...hanging((i === 0 ? "next" : "").padEnd(nameWidth), step.text, width),
-      ...(step.command === undefined || isListed(step.command) ? [] : [`${" ".repeat(nameWidth)}  ${step.command}`]),
+      ...(step.command === undefined || isListed(step.command)
+        ? []
+        : step.command.split("\n").map((line) => `${" ".repeat(nameWidth)}  ${line}`)),
     ]),
     ...places.map(([name, value]) => name.padEnd(nameWidth) + styled(value).text),
   ];

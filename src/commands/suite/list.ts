@@ -1,7 +1,9 @@
 /** `faultline suite --list`: what a suite would run. */
+import { sum } from "../../base/sum.ts";
+import { plural } from "../../harness/model/format.ts";
 import { redact } from "../../harness/secrets/known.ts";
-import { expectedMs } from "../../harness/suite/schedule.ts";
-import type { Part, Suite } from "../../harness/suite/suite.ts";
+import { expectedMs, jobsOf } from "../../harness/suite/schedule.ts";
+import { ALL_BUG_PLANS, isRequired, type Part, type Suite } from "../../harness/suite/suite.ts";
 import type { Printout } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";
 
@@ -21,22 +23,33 @@ const TIME_COLUMN = 2;
 /** One row for each entry, with the time that the schedule reserves for one of its runs. */
 export function suiteListing(suite: Suite, warnings: readonly string[]): Printout {
   const { name, budgetMs, against, only } = suite;
-  const entries = suite.entries.map((entry) => ({
-    name: entry.name,
-    part: entry.part,
-    targets: entry.targets,
-    optional: entry.isOptional === true,
-    ...(entry.comparesPrevious && { comparePrevious: true }),
-    expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
-    ...(entry.changes && { changes: entry.changes }),
-    ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
-  }));
+  const entries = suite.entries
+    .filter(({ isBugPlan }) => !isBugPlan)
+    .map((entry) => ({
+      name: entry.name,
+      part: entry.part,
+      targets: entry.targets,
+      optional: !isRequired(entry),
+      ...(entry.comparesPrevious && { comparePrevious: true }),
+      expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
+      ...(entry.changes && { changes: entry.changes }),
+      ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
+    }));
   const rows = entries.map((entry) => [
     entry.name,
     `${PART_LABELS[entry.part]}${entry.comparePrevious ? ", on both builds" : ""}${entry.optional ? ", optional" : ""}${entry.changes && entry.skipped === undefined ? ", fitted" : ""}`,
     entry.skipped === undefined ? timeText(entry.expectedMs) : "skipped",
     entry.targets.join(", "),
   ]);
+  const bugJobs = jobsOf(suite, []).filter(({ entry }) => entry.isBugPlan);
+  const bugs = [...new Set(bugJobs.map(({ entry }) => entry.name))];
+  if (bugs.length > 0)
+    rows.push([
+      ALL_BUG_PLANS,
+      `search, ${plural(bugs.length, "plan")}`,
+      timeText(sum(bugJobs.map(({ entry }) => expectedMs(entry, []))) / bugJobs.length),
+      [...new Set(bugJobs.map(({ target }) => target))].join(", "),
+    ]);
   const title = only === undefined ? `suite ${name}` : `a part of suite ${name}`;
   const lines = [
     `${title}, with a budget of ${timeText(budgetMs)}${against === null ? "" : `, against ${against}`}`,
@@ -46,7 +59,10 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
     ...warnings.map((warning) => `warning: ${warning}`),
     "--only ENTRY runs chosen entries, without the self-checks.",
   ];
-  return { text: redact(lines.join("\n")), json: redact({ suite: name, budgetMs, against, only, entries, warnings }) };
+  return {
+    text: redact(lines.join("\n")),
+    json: redact({ suite: name, budgetMs, against, only, entries, bugs, warnings }),
+  };
 }
 
 function timeText(ms: number): string {

@@ -42,6 +42,7 @@ const OPTIONS = {
   seed: seedOption("the seed from which the seeds of all runs are derived (default: random)"),
   shard: option("<i/n>", "run as shard i of n: all shards run `search`, and shard 1 also runs the rest", readShard),
   thresholds: option("<file>", "a file of thresholds, in addition to the suite's"),
+  known: repeatable("<file>", "a file of known failures, in addition to the suite's; repeatable"),
   label: LABEL,
   out: outOption("directory for the suite run's folder and the history"),
   new: toggle("start over instead of resuming an interrupted suite run"),

@@ -67,6 +67,7 @@ export type WaiverName =
   | "changed-conditions"
   | "retried-run"
   | "optional-entry"
+  | "bug-plan"
   | "unfit-entry"
   | "noisy-node";
 

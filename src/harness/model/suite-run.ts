@@ -135,6 +135,10 @@ export interface SuiteEntry {
   readonly changes?: readonly PlanChange[];
   /** Set if the entry was skipped because the target would leave nothing of what it tests. */
   readonly isUnfit?: true;
+  /** Set if it comes from the suite's `bugs`. */
+  readonly isBugPlan?: true;
+  /** The narrowest entries for `known` that would accept its failures. Absent if there are none. */
+  readonly acceptedBy?: readonly AcceptingEntry[];
   /** The `issues` of the evidence that the headline quotes. */
   readonly issues?: readonly string[];
   /** Number of runs that this entry covers: repeats of a plan, or runs of a search with the same result. Default: 1. */
@@ -272,4 +276,15 @@ export interface SuiteMetric {
   /** These two are as in `Metric`. */
   readonly qualifiers?: readonly ValueQualifier[];
   readonly caveat?: string;
+}
+
+/** An entry of `known` for a single failure, as a suite file has it. */
+export interface AcceptingEntry {
+  readonly target: string;
+  readonly plan: string;
+  readonly check?: string;
+  readonly rule?: string;
+  readonly class?: string;
+  readonly stuck?: string;
+  readonly crash?: string;
 }

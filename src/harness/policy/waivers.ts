@@ -227,9 +227,9 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation", "crash", "liveness"],
     becomes: "known",
     needs:
-      "A run of a hunt shows the trigger and a symptom of one of Go etcd's frequent bugs, on a release that has that bug.",
+      "A run of a hunt shows the trigger and a symptom of one of Go etcd's frequent bugs, on a release that has that bug. Or one of a suite's `bugs` shows those of any catalogued bug that both the build and the previous one have.",
     limit:
-      "It covers only the symptoms that the catalogue lists for the bug. It applies neither to a build from source nor with `--include-known-bugs`.",
+      "It covers only the symptoms that the catalogue lists for the bug. In a hunt, it applies neither to a build from source nor with `--include-known-bugs`.",
   },
   "after-known-crash": {
     shown: "what a known crash left unchecked",
@@ -238,7 +238,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
     needs: "A member crashed, and so could be neither faulted nor checked.",
     limit:
-      "Every crash of the run must be listed under `known`. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
+      "Every crash of the run must be known. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
   },
 
   "unlucky-seeds": {
@@ -343,8 +343,18 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     scope: "series",
     covers: ["no-result"],
     becomes: "warning",
-    needs: "An entry of a suite has `optional: true`, and did not fit into the budget.",
+    needs:
+      "An entry of a suite did not fit into the budget. It has `optional: true`, or it is outside the suite's `core`, and a smaller `--budget` made the suite name it at the start.",
     limit: "Once it has run, its result counts in full. Each target needs an entry that is not optional.",
+  },
+  "bug-plan": {
+    shown: "an inconclusive run of an old bug's plan",
+    scope: "series",
+    covers: [...TOO_LITTLE_PROVEN, "host-stall", "generator-behind"],
+    becomes: "warning",
+    needs:
+      "The plan is one of a suite's `bugs`. These are tuned for another build, and the suite would pass without running them.",
+    limit: "The run does not count as passed. A failure, a failed launch and a store that did not serve still count.",
   },
   "unfit-entry": {
     shown: "an entry that tests what the target does not have",
@@ -352,7 +362,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["no-result"],
     becomes: "warning",
     needs:
-      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it has `skipIfUnsupported`, and the build cannot take one of its faults.",
+      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it has `skipIfUnsupported`, and the build cannot take one of its faults. Or it is one of the suite's `bugs`, and its run was refused.",
     limit: "The entry is skipped, and never counts as passed. At most half of a target's entries may be skipped.",
   },
 

@@ -3,6 +3,7 @@
 import type { BuildIdentity } from "../model/build.ts";
 import type { DoubtCause } from "../model/doubts.ts";
 import type { Failure } from "../model/failure.ts";
+import type { KnownBug } from "../model/known-bug.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import type { TrialProblem } from "../reproduce/trials/problems.ts";
@@ -37,6 +38,8 @@ export interface Attempt {
   readonly rules: Readonly<Record<string, readonly string[]>>;
   /** The failures of a plan's run. Absent for other parts, and in journals of earlier releases. */
   readonly failures?: readonly Failure[];
+  /** For a bug plan: the bugs of Go etcd to which its failures were traced. */
+  readonly knownBugs?: readonly Pick<KnownBug, "bug" | "symptoms">[];
   /** The signature of each crash, or null for a crash without one. */
   readonly crashes: readonly (string | null)[];
   /** The causes of doubt that the crashes do not explain. Absent without a crash, and in earlier releases. */

@@ -207,7 +207,7 @@ class SuiteShard {
       ...suite.pluginArguments.filter((word) => word === "--trust"),
     ];
     const args = argumentsOf(
-      { ...job, entry: { ...entry, argument: portablePath(entry.argument) }, target: portableTarget(job.target) },
+      { ...job, entry: { ...job.entry, argument: portablePath(entry.argument) }, target: portableTarget(job.target) },
       { against: suite.against && portableTarget(suite.against), label: suite.label, pluginArguments },
       seed,
     );

@@ -14,6 +14,7 @@ import { amended, inWording, type Wording, worded } from "../model/wording.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
 import { commandAtCommit } from "../targets/source/tested.ts";
+import { acceptedByField, acceptingEntries } from "./accepting.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
 import { medianMetrics } from "./metrics.ts";
@@ -23,7 +24,7 @@ import { previousBuildOf, previousEvidence, previousRemark } from "./previous-ev
 import { replacementOf } from "./replaced-builds.ts";
 import { argumentsOf, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
-import type { Suite } from "./suite.ts";
+import { isRequired, type Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 
 interface SuiteRunFacts {
@@ -51,6 +52,8 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
   return listedJobs(facts.suite, facts.attempts).flatMap((job) => {
     // The reference runs measure the host, not a target.
     if (job.part === "before" || job.part === "after") return [];
+    // No suite run is expected to get through all bug plans, unless `--only` has chosen them.
+    if (job.entry.isBugPlan && job.entry.isOptional && job.ended.length === 0) return [];
     const whyUnfit = job.entry.whyUnfit ?? whyUnsupported(job);
     if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
     if (job.ended.length === 0) return [skipped(job, facts)];
@@ -85,7 +88,8 @@ export function mergeSimilarEntries(lines: readonly SuiteEntry[]): readonly Suit
     const [times, tookMs] = [sum(({ times = 1 }) => times), sum(({ tookMs = 0 }) => tookMs)];
     const ofRuns = [shown, ...same.filter((line) => line !== shown)].map(({ evidence = [] }) => evidence);
     const evidence = shown.evidence === undefined ? {} : { evidence: mergeRuns(ofRuns) };
-    return { ...shown, ...evidence, figures: medianMetrics(same), times, tookMs };
+    const accepting = acceptedByField(same.flatMap(({ acceptedBy = [] }) => acceptedBy));
+    return { ...shown, ...evidence, ...accepting, figures: medianMetrics(same), times, tookMs };
   });
 }
 
@@ -133,7 +137,10 @@ function measuredEntry(
       ? one.missed.length === 0
       : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
   );
-  const line = entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts);
+  const line = {
+    ...entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts),
+    ...acceptedByField(ended.flatMap((one) => acceptingEntries(one, facts.suite.known, job.entry.registry))),
+  };
   return job.part === "search" && isTolerable(evidence) ? { ...line, isTolerable: true } : line;
 }
 
@@ -192,6 +199,7 @@ function entryOf(
     plan,
     target,
     part,
+    ...(entry.isBugPlan && { isBugPlan: true }),
     ...fingerprintField(job),
     ...(job.entry.changes && { changes: job.entry.changes }),
     ...(isReplaceable(target) ? { isReplaceable: true } : {}),
@@ -229,11 +237,12 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
   const seed = seedOf(suiteSeed, job, shard);
   const headline = `Not run: ${whyNotRun}`;
   const doubt: Evidence = { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: headline };
-  const isWaived = job.entry.isOptional === true && whyNotRun === OUT_OF_TIME;
+  const isWaived = !isRequired(job.entry) && whyNotRun === OUT_OF_TIME;
   return {
     plan: job.entry.name,
     target: job.target,
     part: job.part,
+    ...(job.entry.isBugPlan && { isBugPlan: true }),
     ...fingerprintField(job),
     ...(job.entry.changes && { changes: job.entry.changes }),
     version: null,
@@ -249,9 +258,14 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
   };
 }
 
-/** Only a run finds out whether this machine has the program that restores a build's backups. */
+/**
+ * Only a run finds out whether this machine has the program that restores a build's backups, or the privileges for a
+ * bug plan's faults.
+ */
 function whyUnsupported({ entry, ended }: Job): string | undefined {
   const [first] = ended;
+  if (entry.isBugPlan && first?.exitCode === EXIT.usage)
+    return first.evidence.find(({ kind }) => kind === "usage")?.summary;
   if (!entry.skipsIfUnsupported || first?.exitCode !== EXIT.environment) return undefined;
   return first.evidence.find(({ missing }) => missing === "restore-program")?.summary;
 }

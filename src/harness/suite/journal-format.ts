@@ -66,6 +66,7 @@ const attempt = z.object({
   broken: texts,
   rules: z.record(text, texts).optional(),
   failures: z.array(FAILURE).optional(),
+  knownBugs: z.array(z.object({ bug: text, symptoms: z.array(FAILURE) })).optional(),
   crashes: z.array(text.nullable()).optional(),
   doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
   causes: z.record(text, z.union([cause, z.array(cause)])).optional(),

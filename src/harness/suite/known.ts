@@ -72,9 +72,14 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
       const named = entries.filter(({ stuck }) => stuck !== undefined);
       return matchFinding(evidence, named, registry);
     }
-    const isUnrelated = attempt.doubtsBesideCrashes?.some((cause) => cause === evidence.cause);
-    return ofCrashes.length > 0 && !isUnrelated ? waive("after-known-crash", evidence) : evidence;
+    return ofCrashes.length > 0 ? afterKnownCrashes(evidence, attempt) : evidence;
   });
+}
+
+/** Waives a doubt that the run's crashes explain. All of them must be known. */
+export function afterKnownCrashes(evidence: Evidence, { doubtsBesideCrashes }: Attempt): Evidence {
+  const isUnrelated = doubtsBesideCrashes?.some((cause) => cause === evidence.cause);
+  return isUnrelated ? evidence : waive("after-known-crash", evidence);
 }
 
 /** A finding or an outage is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */
@@ -89,7 +94,7 @@ function matchFinding(finding: Evidence, entries: readonly KnownFailure[], regis
 }
 
 /** Whether the entry names the failure, whichever rule that may be of. */
-function coversFailure(entry: KnownFailure, failure: Failure, registry: Registry): boolean {
+export function coversFailure(entry: KnownFailure, failure: Failure, registry: Registry): boolean {
   const patterns = patternsOf(entry, registry);
   const possible = failure.kind === "violation" ? perRule(failure, rulesOfCheck(failure.check, registry)) : [failure];
   return possible.every((candidate) => matchesAny(candidate, patterns));

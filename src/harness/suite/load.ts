@@ -29,8 +29,10 @@ import {
   readInputFile,
   readThresholdFile,
 } from "../run/plan-file.ts";
+import { withBudget } from "./budget.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
 import { withFittedEntries } from "./fitted-entries.ts";
+import { withKnownFile } from "./known-file.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
 import { SELF_CHECKS, type Suite, type TargetFit, usesPrevious } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
@@ -51,6 +53,8 @@ export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust">, Pick<S
   readonly budget?: number;
   /** A file with more thresholds. */
   readonly thresholds?: string;
+  /** Files with more known failures. */
+  readonly known?: readonly string[];
   readonly label?: string;
   /** The flags that give a child process the same `registry` and `trust`. */
   readonly pluginArguments?: readonly string[];
@@ -75,8 +79,10 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     trust: options.trust === true,
   });
   if (options.isAgainstUnknown !== true) refuseConcessions(parsed, options);
-  const suite = { ...parsed, budgetMs: budget ?? parsed.budgetMs, label, runtime: options.runtime, pluginArguments };
-  return thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
+  let suite: Suite = { ...parsed, label, runtime: options.runtime, pluginArguments };
+  for (const known of options.known ?? []) suite = await withKnownFile(suite, known, kinds, target !== null);
+  const fitted = thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
+  return withBudget(fitted, budget ?? fitted.budgetMs);
 }
 
 /** The user has named the file together with the targets, so a threshold that fitting leaves to none is an error. */
@@ -146,6 +152,12 @@ async function loadOn(
   options: LoadSuiteOptions,
 ): Promise<{ readonly written: LoadedPlan; readonly fit: TargetFit }> {
   const { registry, runtime, refusesImpossible = false } = options;
+  // A plan that was changed to fit would no longer provoke its bug.
+  if (request.isBugPlan) {
+    const written = await load(target, request, options, whyImpossible);
+    accessOf(written, { runtime });
+    return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit: null } };
+  }
   const sides = sidesOf(target, request, options);
   const targets = sides.map((text) => readTarget(text, registry.targets, "suite"));
   const isFittable = request.argument !== "" && !SELF_CHECKS.includes(request.part) && targets.some(isFileTarget);

@@ -36,7 +36,7 @@ export function decideSuiteRun(
 ): DecidedSuiteRun {
   const { runs } = suiteRun;
   const ofRuns = runs.flatMap((run) => evidenceOfEntry(run, runs));
-  const required = runs.filter((run) => run.outcome !== "skipped" || run.exitCode !== EXIT.pass);
+  const required = runs.filter((run) => !run.isBugPlan && (run.outcome !== "skipped" || run.exitCode !== EXIT.pass));
   const outcome = decideOutcome(
     [...expected, ...required.map(runSubject)],
     [...evidence, ...ofRuns, ...partialEvidence(suiteRun), ...unfitEvidence(suiteRun), ...noiseWarning(runs)],
@@ -94,7 +94,7 @@ function unfitEvidence({ runs, shard }: UndecidedSuiteRun): readonly Evidence[] 
   // An optional entry that had no time has tested nothing either, so it cannot make up for a skipped one.
   const isOutOfTime = (run: SuiteEntry): boolean =>
     run.outcome === "skipped" && run.exitCode === EXIT.pass && run.isUnfit !== true;
-  const counted = runs.filter((run) => run.part !== "mustFail" && !isOutOfTime(run));
+  const counted = runs.filter((run) => run.part !== "mustFail" && !run.isBugPlan && !isOutOfTime(run));
   return mostlySkipped(counted).map(({ target, text }) => ({
     subject: `coverage of ${target}`,
     kind: "inconclusive",
@@ -133,12 +133,17 @@ function evidenceOfEntry(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly
     details: [`repeat: ${command}`],
     ...(tookMs === undefined ? {} : { durationMs: tookMs }),
   };
-  const evidence = run.isTolerable === true ? searchEvidence(run, runs) : recordedEvidence(run);
-  const all = evidenceOfPart(part, outcomeOfEntry(evidence));
+  const all = evidenceOfPart(part, outcomeOfEntry(waivedEvidence(run, runs)));
   if (run.outcome === "passed") return all;
   // Only an entry that passed is shown as a pass. Otherwise its duration moves to its first remaining evidence.
   const [first, ...rest] = all.filter(isNotable);
   return first === undefined ? [] : [{ ...first, durationMs: tookMs ?? 0 }, ...rest];
+}
+
+/** An entry's evidence under the waivers of the search. */
+function waivedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly Evidence[] {
+  if (run.isBugPlan) return recordedEvidence(run).map((evidence) => waive("bug-plan", evidence, run.times));
+  return run.isTolerable === true ? searchEvidence(run, runs) : recordedEvidence(run);
 }
 
 /** An entry's evidence. If it has none, as in earlier releases and most skipped entries, its exit code decides. */

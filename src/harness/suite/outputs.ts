@@ -24,6 +24,7 @@ import { suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
+import { acceptingSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
@@ -49,7 +50,7 @@ export function suiteRunResult(
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
     evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
-    next: stepsAfter(suiteRun, standings, reportsDir),
+    next: [...stepsAfter(suiteRun, standings, reportsDir), ...acceptingSteps(runs)],
     opens: join(reportsDir, DASHBOARD_FILE),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,

@@ -10,6 +10,7 @@ import type { Registry } from "../registry.ts";
 import { secretsIn } from "../secrets/find.ts";
 import { addSecrets } from "../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
+import { bugPlanName } from "./bug-plans.ts";
 import { ANY_GO_ETCD } from "./known.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
@@ -20,7 +21,15 @@ import { validateSuite } from "./validate.ts";
 /** One plan of a suite, with the options that `faultline run` will get for it. */
 export type PlanRequest = Pick<
   SuitePlan,
-  "part" | "argument" | "scale" | "set" | "targets" | "keepFaults" | "comparesPrevious" | "skipsIfUnsupported"
+  | "part"
+  | "argument"
+  | "scale"
+  | "set"
+  | "targets"
+  | "keepFaults"
+  | "comparesPrevious"
+  | "skipsIfUnsupported"
+  | "isBugPlan"
 > &
   Pick<Suite, "against">;
 
@@ -73,6 +82,7 @@ export async function parseSuite(
     if (typeof found === "string") missing.push({ path, message: found });
     else listed.push(found);
   }
+  listed.push(...(await bugPlansOf(data.bugs, overrides.targets ?? data.targets, find)));
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
   const entries = withSuiteMetrics(listed, listedMetrics(data).names);
@@ -96,11 +106,54 @@ export async function parseSuite(
     ...extended.errors.map(({ index, message }) => ({ path: ["thresholds", index], message })),
   ];
   if (errors.length > 0) throw written.toError(errors);
-  return { ...extended.suite, known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)) };
+  return {
+    ...extended.suite,
+    entries: withCoreFirst(extended.suite.entries, data.core),
+    known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)),
+  };
+}
+
+function withCoreFirst(entries: readonly SuitePlan[], core: readonly string[]): readonly SuitePlan[] {
+  const first = entries.filter(({ part }) => part === "before" || part === "mustFail");
+  const rest = entries.filter((entry) => !first.includes(entry));
+  const isCore = ({ part, name }: SuitePlan): boolean => part !== "after" && core.includes(name);
+  return [
+    ...first,
+    ...rest.filter(isCore).map((entry) => ({ ...entry, isCore: true as const })),
+    ...rest.filter((entry) => !isCore(entry)),
+  ];
+}
+
+/** An entry for each of the plans, with those of the targets that can run it. */
+async function bugPlansOf(
+  plans: readonly string[],
+  targets: readonly string[],
+  find: PlanFinder,
+): Promise<readonly SuitePlan[]> {
+  const entries: SuitePlan[] = [];
+  for (const name of plans.map(bugPlanName)) {
+    const request = { part: "search", argument: name, scale: {}, set: [], isBugPlan: true } as const;
+    const found = await Promise.all(targets.map((target) => find({ ...request, targets: [target], against: null })));
+    const loaded = found.find((one) => typeof one !== "string");
+    if (loaded === undefined) continue;
+    entries.push({
+      ...request,
+      name,
+      plan: loaded.plan,
+      registry: loaded.registry,
+      targets: targets.filter((_, i) => typeof found[i] !== "string"),
+      isOptional: true,
+      fingerprints: {},
+      thresholds: [],
+      limits: [],
+      metrics: [],
+    });
+  }
+  return entries;
 }
 
 /** Replaces an entry for any Go etcd with one for each that the suite runs. */
-function forEachTarget(
+export function forEachTarget(
   known: KnownFailure,
   entries: readonly SuitePlan[],
   kinds: Registry["targets"],
@@ -149,9 +202,20 @@ function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly Validat
     ...check(data.reference, "reference"),
     ...check(data.mustFail?.target, "mustFail", "target"),
     ...LISTS.flatMap((part) => data[part].flatMap(({ targets }, i) => checkAll(targets, part, i))),
-    ...data.known.flatMap(({ target }, i) => (target === ANY_GO_ETCD ? [] : check(target, "known", i, "target"))),
+    ...knownTargetErrors(data.known, kinds),
     ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
   ];
+}
+
+export function knownTargetErrors(
+  known: readonly Pick<KnownFailure, "target">[],
+  kinds: TargetSpecs,
+): readonly ValidationError[] {
+  return known.flatMap(({ target }, i) =>
+    target === ANY_GO_ETCD || parseTarget(target, kinds) !== null
+      ? []
+      : [{ path: ["known", i, "target"], message: whyNotTarget(target, kinds) }],
+  );
 }
 
 function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {

@@ -1,7 +1,7 @@
 /** Reduces a suite to the entries that the user has chosen. */
 import { suggestion } from "../plan/advice.ts";
 import { PlanError } from "../plan/error.ts";
-import { SELF_CHECKS, type Suite } from "./suite.ts";
+import { ALL_BUG_PLANS, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
 
 /**
  * The reports directory of partial runs, inside that of the whole ones. There they enter no baseline of the suite, do
@@ -12,12 +12,16 @@ export const PARTIAL_FOLDER = "partial";
 /** The named entries without the self-checks. None is optional any more. Throws `PlanError` for an unknown name. */
 export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const listed = suite.entries.filter(({ part }) => !SELF_CHECKS.includes(part));
-  const all = [...new Set(listed.map(({ name }) => name))];
+  const groupOf = ({ name, isBugPlan }: SuitePlan): string => (isBugPlan ? ALL_BUG_PLANS : name);
+  const groups = [...new Set(listed.map(groupOf))];
+  const all = [...new Set([...groups, ...listed.map(({ name }) => name)])];
   const unknown = names.find((name) => !all.includes(name));
   if (unknown !== undefined)
     throw new PlanError(
-      `--only: the suite ${suite.name} has no entry "${unknown}" (${all.join(", ")})${suggestion(unknown, all)}`,
+      `--only: the suite ${suite.name} has no entry "${unknown}" (${groups.join(", ")})${suggestion(unknown, all)}`,
     );
-  const entries = listed.filter(({ name }) => names.includes(name)).map(({ isOptional: _, ...entry }) => entry);
+  const entries = listed
+    .filter((entry) => names.includes(entry.name) || names.includes(groupOf(entry)))
+    .map(({ isOptional: _optional, isBeyondBudget: _beyondBudget, ...entry }) => entry);
   return { ...suite, entries, only: all.filter((name) => names.includes(name)) };
 }

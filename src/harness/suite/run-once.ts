@@ -153,6 +153,9 @@ function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunR
     broken: violated.map(({ check }) => check),
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     failures: failuresOf(verdict),
+    ...(job.entry.isBugPlan && {
+      knownBugs: (verdict.knownBugs ?? []).map(({ bug, symptoms }) => ({ bug, symptoms })),
+    }),
     ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),

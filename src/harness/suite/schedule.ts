@@ -2,15 +2,17 @@
 
 import { assert } from "../../base/assert.ts";
 import { parseDurationMs } from "../../base/duration.ts";
+import { sum } from "../../base/sum.ts";
 import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
 import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { bugPlanFor } from "./bug-plans.ts";
 import { compareWithPrevious } from "./previous-build.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
-import type { Part, PlanSettings, Suite, SuitePlan } from "./suite.ts";
+import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
@@ -22,6 +24,10 @@ export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 const SELF_CHECK_RUNS_MAX = 3;
 /** A search on a target is abandoned after this many runs without a verdict. */
 const WITHOUT_VERDICT_MAX = 3;
+/** The runs of bug plans that follow each other run of the search. Most take about ten seconds. */
+const BUG_PLANS_PER_TURN = 8;
+/** How much longer than estimated a plan may take on a slow runner, with a retry now and then. */
+const SLOW_RUNNER_FACTOR = 1.25;
 
 /** A plan on one target, with its runs so far. */
 export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
@@ -42,9 +48,10 @@ export function jobsOf(suite: Suite, attempts: readonly Attempt[]): readonly Job
 }
 
 /** Like `jobsOf`, including the jobs that never run because they do not fit their target. */
-export function listedJobs({ entries }: Suite, attempts: readonly Attempt[]): readonly Job[] {
-  return entries.flatMap((entry) =>
-    entry.targets.map((target) => {
+export function listedJobs({ entries, against }: Suite, attempts: readonly Attempt[]): readonly Job[] {
+  return entries.flatMap((listed) =>
+    listed.targets.map((target) => {
+      const entry = listed.isBugPlan ? bugPlanFor({ entry: listed, target, against, attempts }) : listed;
       const { part, name } = entry;
       const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
       const own = ofEntry.filter((one) => one.target === target && !one.isPrevious);
@@ -62,18 +69,35 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   // An optional entry that starts without time for the previous build would make the suite inconclusive.
-  const neededMs = ({ entry, ended }: Job): number =>
-    entry.isOptional && ended.length === 0 ? plannedMs(entry, attempts) : expectedMs(entry, attempts);
+  const neededMs = ({ entry, ended }: Job): number => {
+    if (isRequired(entry) || ended.length > 0) return expectedMs(entry, attempts);
+    return (entry.isOptional ? plannedMs : cautiousMs)(entry, attempts);
+  };
   const possible = all.filter((job) => job.part !== "after" && neededMs(job) <= leftMs - lastMs);
-  const required = possible.filter(({ entry }) => !entry.isOptional);
-  // A search needs one run for a result, so optional entries must not take the time for that.
-  const next = firstOpen(required) ?? required.find(({ ended }) => ended.length === 0) ?? firstOpen(possible);
+  const required = possible.filter(({ entry }) => isRequired(entry));
+  const next =
+    firstOpen(required) ??
+    // A search needs one run for a result, so optional entries must not take the time for that.
+    required.find(({ ended }) => ended.length === 0) ??
+    // What only a smaller budget has put off goes before what is always optional.
+    firstOpen(possible.filter(({ entry }) => !entry.isOptional)) ??
+    firstOpen(possible);
   if (next !== undefined) return needsPrevious(next) ? onPrevious(next, suite) : next;
-  const searched = possible.filter(
-    ({ part, ended }) => part === "search" && ended.filter(hasNoVerdict).length < WITHOUT_VERDICT_MAX,
-  );
-  const fewest = Math.min(...searched.map(({ ended }) => ended.length));
-  return searched.find(({ ended }) => ended.length === fewest) ?? (lastMs <= leftMs ? last : undefined) ?? null;
+  return nextSearch(all, possible) ?? (lastMs <= leftMs ? last : undefined) ?? null;
+}
+
+/** The bug plans take turns with the rest of the search. Without that, each of them runs only once. */
+function nextSearch(all: readonly Job[], possible: readonly Job[]): Job | undefined {
+  const bugPlans = all.filter(({ entry }) => entry.isBugPlan);
+  const searches = all.filter(({ part, entry }) => part === "search" && !entry.isBugPlan);
+  const leastRun = (jobs: readonly Job[], withoutVerdictMax: number): Job | undefined =>
+    jobs
+      .filter((job) => possible.includes(job) && job.ended.filter(hasNoVerdict).length < withoutVerdictMax)
+      .toSorted((a, b) => a.ended.length - b.ended.length)[0];
+  const [bugPlan, search] = [leastRun(bugPlans, 1), leastRun(searches, WITHOUT_VERDICT_MAX)];
+  if (search === undefined) return bugPlan?.ended.length === 0 ? bugPlan : undefined;
+  const runsOf = (jobs: readonly Job[]): number => sum(jobs.map(({ ended }) => ended.length));
+  return runsOf(bugPlans) < BUG_PLANS_PER_TURN * runsOf(searches) ? (bugPlan ?? search) : search;
 }
 
 /** The previous build runs right after the target, so that both see similar host conditions. */
@@ -104,7 +128,7 @@ export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftM
   if (jobsOf(suite, attempts).some(({ part }) => part === "search")) return leftMs;
   const open = jobsOf(suite, attempts).filter(needsRun);
   const needsMs = open.reduce(
-    (sum, { entry, ended }) => sum + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
+    (total, { entry, ended }) => total + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
     0,
   );
   return Math.min(leftMs, needsMs);
@@ -113,6 +137,11 @@ export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftM
 /** The estimated duration of an entry on one target, including one run on the previous build. */
 export function plannedMs(entry: PlanSettings, attempts: readonly Attempt[]): number {
   return expectedMs(entry, attempts) * (entry.comparesPrevious ? 2 : 1);
+}
+
+/** Like `plannedMs`, on a slow runner. A comparison or a hunt keeps its own budget there too. */
+export function cautiousMs(entry: PlanSettings, attempts: readonly Attempt[]): number {
+  return plannedMs(entry, attempts) * (entry.scale.budget === undefined ? SLOW_RUNNER_FACTOR : 1);
 }
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */

@@ -58,6 +58,8 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
   readonly known: readonly (Omit<KnownFailure, "rules"> & { readonly rule: readonly string[] })[];
+  readonly core: readonly string[];
+  readonly bugs: readonly string[];
   readonly regressions: "warn" | "fail";
   readonly accepted: readonly Acceptance[];
   readonly keep: Retention;
@@ -67,7 +69,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
 export const METRICS_MAX = 30;
 const PLANS_MAX = 100;
 const TARGETS_MAX = 20;
-const KNOWN_MAX = 500;
+export const KNOWN_MAX = 500;
 const RULES_MAX = 20;
 const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
@@ -371,6 +373,20 @@ const suiteSchema = z
     compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
     hunts: listOf(hunted).describe("Hunts with random plans. Each finding fails the suite until `known` names it."),
     search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
+    bugs: z
+      .array(z.string())
+      .max(PLANS_MAX)
+      .describe(
+        "Plans of Go etcd's bugs, such as `etcd-18667`, that take turns with `search` if they fit the target and the previous build lacks the bug.",
+      )
+      .default([]),
+    core: z
+      .array(z.string())
+      .max(PLANS_MAX)
+      .describe(
+        "The names of entries that run first and always. With a smaller `--budget`, the others may then be left out.",
+      )
+      .default([]),
     thresholds: thresholds.describe(
       "Thresholds for each entry of `upgrades`, `plans` and `search` that has the metric.",
     ),
@@ -407,8 +423,19 @@ function withoutAliases(schema: object): object {
  * setting.
  */
 export function readSettings(written: PlanText): SuiteSettings {
-  const parsed = parseLeniently(suiteSchema, withoutExtensions(written.value), written.source);
+  return readWith(suiteSchema, written);
+}
+
+const knownFileSchema = z.strictObject({ known: suiteSchema.shape.known });
+
+/** Like `readSettings`, for a file that has only the key `known`. */
+export function readKnown(written: PlanText): SuiteSettings["known"] {
+  return readWith(knownFileSchema, written).known;
+}
+
+function readWith<Settings>(schema: z.ZodType<Settings>, written: PlanText): Settings {
+  const parsed = parseLeniently(schema, withoutExtensions(written.value), written.source);
   if (!parsed.success)
-    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(jsonSchemaOf(suiteSchema))));
+    throw written.toError(validationErrorsOf(parsed.error.issues, withoutAliases(jsonSchemaOf(schema))));
   return parsed.data;
 }

@@ -14,6 +14,7 @@ import { RUN_FILES } from "../stored/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../stored/suite-history.ts";
 import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { withBugPlansShuffled, withPreviousBugs } from "./bug-plans.ts";
 import { writeCarryOver } from "./carry-over.ts";
 import { historyEntries, OUT_OF_TIME } from "./history-entries.ts";
 import { type ProbeTimes, probesOf } from "./host-probes.ts";
@@ -125,7 +126,7 @@ export class SuiteRunner {
 
   constructor(options: SuiteRunOptions, opened: OpenSuiteRun) {
     this.#options = options;
-    this.#share = shareOf(options.suite, options.shard);
+    this.#share = withBugPlansShuffled(shareOf(options.suite, options.shard), opened.header.seed, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
     // An entry that was fitted is listed once for each target, but its thresholds apply to all of them.
     const thresholds = new Map(entries.flatMap(baselineThresholds).map((one) => [`${one.plan}\n${one.text}`, one]));
@@ -188,9 +189,11 @@ export class SuiteRunner {
     }
     const current = this.result();
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
+    const use = { target: attempt.target, against: this.#share.against, attempts: [...this.#attempts, attempt] };
+    const evidence = entry?.isBugPlan ? withPreviousBugs(attempt, { ...use, entry }) : attempt.evidence;
     return {
       ...attempt,
-      evidence: withKnown(attempt, this.#share.known, registry),
+      evidence: withKnown({ ...attempt, evidence }, this.#share.known, registry),
       missed: [...attempt.missed, ...missed],
     };
   }

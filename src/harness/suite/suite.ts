@@ -39,7 +39,7 @@ export interface Suite {
   readonly budgetMs: number;
   /** The previous build, written as on the command line. Null if no plan needs one. */
   readonly against: string | null;
-  /** The plans in the order of `PARTS`. */
+  /** The plans in the order of `PARTS`, except that those of the core follow the first self-checks. */
   readonly entries: readonly SuitePlan[];
   /** The names of `entries`, if `--only` has chosen them from the whole suite. */
   readonly only?: readonly string[];
@@ -95,6 +95,12 @@ export interface SuitePlan {
   readonly comparesPrevious?: true;
   /** Whether it runs only in the time that the other entries leave. If it runs, its result counts like any other. */
   readonly isOptional?: true;
+  /** Whether the suite's `core` names it. */
+  readonly isCore?: true;
+  /** Whether it may not fit into a reduced budget, and so runs only if time remains (budget.ts). */
+  readonly isBeyondBudget?: true;
+  /** For an optional entry of the search: whether it comes from the suite's `bugs` (bug-plans.ts). */
+  readonly isBugPlan?: true;
   /** Whether it is skipped on a build that cannot take one of its faults. */
   readonly skipsIfUnsupported?: true;
   /** The names of the metrics that the history tracks. */
@@ -105,6 +111,14 @@ export interface ConformanceSettings {
   readonly gateway: boolean;
   readonly differential: boolean;
 }
+
+/** Whether the suite cannot pass if the entry had no time to run. */
+export function isRequired({ isOptional, isBeyondBudget }: PlanSettings): boolean {
+  return !isOptional && !isBeyondBudget;
+}
+
+/** Stands for all bug plans in `--list` and `--only`. */
+export const ALL_BUG_PLANS = "bugs";
 
 /** Whether the entry needs the previous build. */
 export function usesPrevious({ part, comparesPrevious }: Pick<SuitePlan, "part" | "comparesPrevious">): boolean {

@@ -23,7 +23,8 @@ export function withThresholds(
   suite: Suite,
   texts: readonly string[],
 ): { readonly suite: Suite; readonly errors: readonly ThresholdError[] } {
-  const eligible = suite.entries.filter(({ part }) => PARTS_WITH_THRESHOLDS.includes(part));
+  // Bug plans have extreme settings, such as an election timeout of 100 ms.
+  const eligible = suite.entries.filter(({ part, isBugPlan }) => PARTS_WITH_THRESHOLDS.includes(part) && !isBugPlan);
   const errors = texts.flatMap((text, index) => {
     const message = thresholdError(text, eligible);
     return message === null ? [] : [{ index, message }];

@@ -11,6 +11,8 @@ import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES } from "../model/failure.ts"
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
+import { BUGS } from "../policy/known-issues.ts";
+import { bugPlanName } from "./bug-plans.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import { type KnownFailure, plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
@@ -22,14 +24,20 @@ export function validateSuite(
   suite: Suite,
   overrides: SuiteOverrides,
 ): readonly ValidationError[] {
-  const listed = LISTS.map((part) => ({ part, entries: suite.entries.filter((entry) => entry.part === part) }));
+  const listed = LISTS.map((part) => ({
+    part,
+    entries: suite.entries.filter((entry) => entry.part === part && !entry.isBugPlan),
+  }));
   const all = listed.flatMap(({ entries }) => entries);
   const conformance = suite.entries.filter(({ part }) => part === "conformance");
   const tests = [...conformance, ...all];
   if (tests.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
+  const bugPlans = suite.entries.filter(({ isBugPlan }) => isBugPlan);
   const names = new Set(conformance.map(({ name }) => name));
   return [
-    ...optionalErrors(tests),
+    ...optionalErrors([...tests, ...bugPlans]),
+    ...coreErrors(data.core, tests),
+    ...bugPlanErrors(data.bugs, tests),
     ...listed.flatMap(({ part, entries }) =>
       entries.flatMap((entry, i): readonly ValidationError[] => {
         const { name, thresholds } = entry;
@@ -50,7 +58,7 @@ export function validateSuite(
       data,
       all.filter(({ part }) => part === "plans"),
     ),
-    ...knownErrors(tests, suite, overrides.targets !== null),
+    ...knownErrors([...tests, ...bugPlans], suite, overrides.targets !== null),
     ...acceptedErrors(all, suite, overrides.targets !== null),
   ];
 }
@@ -63,6 +71,25 @@ function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
     path: [],
     message: `every entry for ${target} is optional, so the suite could pass without testing it`,
   }));
+}
+
+/** Under a small budget only the core is required, so it must test every target. */
+function coreErrors(core: readonly string[], all: readonly SuitePlan[]): readonly ValidationError[] {
+  const names = all.filter(({ isOptional, part }) => !isOptional && part !== "search").map(({ name }) => name);
+  const unknown = core.flatMap((name, i) => notOneOf(["core", i], "required entry outside the search", name, names));
+  if (core.length === 0 || unknown.length > 0) return unknown;
+  const tested = all.flatMap(({ name, targets }) => (core.includes(name) ? targets : []));
+  const untested = new Set(all.flatMap(({ targets }) => targets).filter((target) => !tested.includes(target)));
+  return [...untested].map((target) => ({ path: ["core"], message: `has no entry for ${target}` }));
+}
+
+function bugPlanErrors(plans: readonly string[], others: readonly SuitePlan[]): readonly ValidationError[] {
+  const catalogued = BUGS.flatMap((bug) => bug.plans);
+  return plans.flatMap((plan, i) =>
+    plans.indexOf(plan) < i || others.some(({ name }) => name === bugPlanName(plan))
+      ? [{ path: ["bugs", i], message: `${plan} is listed twice` }]
+      : notOneOf(["bugs", i], "plan of a catalogued bug", plan, catalogued),
+  );
 }
 
 function comparisonErrors(entry: SuitePlan, i: number): readonly ValidationError[] {
@@ -117,7 +144,11 @@ function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonl
  * Finds entries of `known` that can never match. Such an entry is probably a typo, and would not cover the failure that
  * it is meant to.
  */
-function knownErrors(all: readonly SuitePlan[], { known }: Suite, otherTargets: boolean): readonly ValidationError[] {
+export function knownErrors(
+  all: readonly SuitePlan[],
+  { known }: Suite,
+  otherTargets: boolean,
+): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
   return known.flatMap(({ target, plan, check, rules, crash, class: classes, stuck }, i) => {
     const entry = all.find(({ name }) => name === plan);
@@ -173,6 +204,7 @@ export function unknownClassWarnings(known: Suite["known"], planName: string): r
   return known
     .filter(({ plan, check }) => plan === planName && STORE_CHECKS.some(({ name }) => name === check))
     .flatMap((entry) => entry.class ?? [])
+    .filter((name) => name !== "")
     .flatMap((name) => notOneOf([], "class of anomaly", name, ANOMALY_CLASSES))
     .map(({ message }) => `known: ${message}`);
 }

@@ -12,7 +12,7 @@ import { trackedMetricWarnings } from "../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
 import { mostlySkipped } from "./outcome.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
-import { type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
+import { isRequired, type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
 import { unknownClassWarnings } from "./validate.ts";
 
@@ -36,9 +36,8 @@ export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEn
       const target = readTarget(name, registry.targets, "suite");
       const reason = await whyTargetMissing({ ...plan, target }, registry.targets, environment);
       if (reason === null) continue;
-      const isRequired = !isReference(part);
-      const text = `the ${isRequired ? "target" : "reference build"} ${name} is missing: ${reason}`;
-      missing.set(name, { text, isRequired });
+      const text = `the ${isReference(part) ? "reference build" : "target"} ${name} is missing: ${reason}`;
+      missing.set(name, { text, isRequired: !isReference(part) });
     }
   }
   return [...missing.values()];
@@ -55,7 +54,7 @@ export function suiteWarnings(suite: Suite): readonly string[] {
 /** Warns of each target for which most entries are skipped. */
 export function coverageWarnings({ entries, only }: Suite): readonly string[] {
   const listed = entries
-    .filter(({ part }) => !SELF_CHECKS.includes(part) && only === undefined)
+    .filter(({ part, isBugPlan }) => !SELF_CHECKS.includes(part) && !isBugPlan && only === undefined)
     .flatMap(({ name, targets, whyUnfit }) =>
       targets.map((target) => ({ plan: name, target, ...(whyUnfit !== undefined && { isUnfit: true as const }) })),
     );
@@ -66,6 +65,7 @@ export function coverageWarnings({ entries, only }: Suite): readonly string[] {
 export function entryWarnings(entry: SuitePlan, { known, against }: Suite): readonly string[] {
   const { part, name, registry, changes, whyUnfit } = entry;
   if (whyUnfit !== undefined) return [`skipped on ${entry.targets.join(", ")}: ${unfitText(whyUnfit, changes)}`];
+  if (entry.isBugPlan) return unknownClassWarnings(known, name);
   const fitted = changes === undefined ? [] : [`fitted to ${entry.targets.join(", ")}: ${changesText(changes)}`];
   const targets = entry.comparesPrevious && against !== null ? [...entry.targets, against] : entry.targets;
   const added = entry.thresholds.filter((text) => !refersToBaseline(text));
@@ -84,22 +84,41 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
   return [...fitted, ...new Set(ofTargets), ...unknownClassWarnings(known, name)];
 }
 
-/** Warns if required runs cannot start even though launching and checking take no time. */
+/** Warns of the entries for which the budget has no time. */
 export function budgetWarnings(suite: Suite): readonly string[] {
-  const jobs = jobsOf(suite, []).filter(({ entry }) => !entry.isOptional);
-  const skipped: Job[] = [];
-  let leftMs = suite.budgetMs;
-  for (const job of jobs.filter(({ part }) => !isReference(part))) {
-    if (expectedMs(job.entry, []) > leftMs) skipped.push(job);
-    else leftMs -= shortestMs(job.entry);
-  }
-  const [first] = skipped;
+  const beyond = new Set(suite.entries.filter(({ isBeyondBudget }) => isBeyondBudget).map(({ name }) => name));
+  const leftOut = `with this budget, these entries are left out unless time remains: ${[...beyond].join(", ")}`;
+  return [...requiredRunWarnings(suite), ...(beyond.size === 0 ? [] : [leftOut])];
+}
+
+/** Warns if required runs cannot start even if launching and checking take no time, or are unlikely to. */
+function requiredRunWarnings(suite: Suite): readonly string[] {
+  const jobs = jobsOf(suite, []).filter(({ entry }) => isRequired(entry));
+  const hopeless = jobsWithoutTime(jobs, suite.budgetMs, shortestMs);
+  const [first, ...rest] = hopeless.length > 0 ? hopeless : jobsWithoutTime(jobs, suite.budgetMs, usualMs);
   if (first === undefined) return [];
-  const others = skipped.length === 1 ? "" : ` and ${plural(skipped.length - 1, "other run")}`;
+  const others = rest.length === 0 ? "" : ` and ${plural(rest.length, "other run")}`;
   const minutes = Math.ceil(sum(jobs.map(({ entry }) => plannedMs(entry, []))) / 60_000);
   return [
-    `the suite cannot pass, because its budget has no time for ${first.entry.name} on ${first.target}${others}: allow at least --budget ${minutes}m`,
+    `the suite ${hopeless.length > 0 ? "cannot" : "is unlikely to"} pass, because its budget has no time for ${first.entry.name} on ${first.target}${others}: allow at least --budget ${minutes}m`,
   ];
+}
+
+function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry: SuitePlan) => number): readonly Job[] {
+  const skipped: Job[] = [];
+  let leftMs = budgetMs;
+  for (const job of jobs.filter(({ part }) => !isReference(part))) {
+    // An entry's targets share its run on the previous build.
+    const runs = job.entry.comparesPrevious && job.target === job.entry.targets[0] ? 2 : 1;
+    if (expectedMs(job.entry, []) > leftMs) skipped.push(job);
+    else leftMs -= runs * tookMs(job.entry);
+  }
+  return skipped;
+}
+
+/** The schedule's estimates are generous, so a run usually ends halfway between its load's end and them. */
+function usualMs(entry: SuitePlan): number {
+  return (shortestMs(entry) + expectedMs(entry, [])) / 2;
 }
 
 /** A comparison ends as soon as it is decided, and a hunt uses its whole budget. */

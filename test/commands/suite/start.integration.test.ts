@@ -51,10 +51,11 @@ test("a plan that only the second target refuses is named", async () => {
 });
 
 test("the shipped suites have no warning until their budget is too short, and then name one that fits", async () => {
-  assert.deepEqual(suiteWarnings(await loadSuite("nightly", { registry: BUILT_IN })), []);
+  for (const name of ["nightly", "pull-request"])
+    assert.deepEqual(suiteWarnings(await loadSuite(name, { registry: BUILT_IN })), []);
   const release = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
   assert.deepEqual(suiteWarnings(release), []);
-  const [warning] = suiteWarnings({ ...release, budgetMs: 22 * 60_000 });
+  const [warning] = suiteWarnings({ ...release, budgetMs: 28 * 60_000 });
   const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
   assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
 });

@@ -81,6 +81,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "replaced-runs": { from: REPLACEABLE, to: "warning" },
   "retried-run": { from: RETRIED, to: "warning" },
   "optional-entry": { from: ["no-result"], to: "warning" },
+  "bug-plan": { from: REPLACEABLE, to: "warning" },
   "unfit-entry": { from: ["no-result"], to: "warning" },
   "rate-probe": { from: UNTUNED, to: "warning" },
   "unrelated-result": { from: [...UNRELATED, "crash"], to: "warning" },

@@ -1,70 +1,114 @@
 /** Optional entries, and how `suite release` shares its budget with them, in logical time. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { withBudget } from "../../../src/harness/suite/budget.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { digestOf } from "../../../src/harness/suite/open.ts";
+import { expectedMs } from "../../../src/harness/suite/schedule.ts";
+import { budgetWarnings } from "../../../src/harness/suite/warnings.ts";
 import { slowTest } from "../../support/effort.ts";
+import { nightlyCases } from "../../support/nightly.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "./fake-runner.ts";
 
 const MINUTE_MS = 60_000;
-const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "etcd" });
-/** A slow runner, on which the comparison needs its whole budget and any other plan 25 s more than its load. */
-const SLOW_RUNNER: Readonly<Record<string, ScriptedResult>> = {
-  promises: { exitCode: 2 },
-  conformance: { tookMs: 1.5 * MINUTE_MS },
-  "compare steady": { tookMs: 15 * MINUTE_MS },
-  soak: { tookMs: 11 * MINUTE_MS },
-  hunt: { tookMs: 7 * MINUTE_MS },
-};
+const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts=last" });
+const namesOf = (entries) => entries.map(({ name }) => name);
+const CORE = namesOf(RELEASE.entries.filter(({ isCore }) => isCore));
+const BUG_PLANS = namesOf(RELEASE.entries.filter(({ isBugPlan }) => isBugPlan));
+/** A run's time beside its load, less the 15 s that the schedule estimates for that. */
+const [USUAL_RUNNER_MS, SLOW_RUNNER_MS] = [-9000, 10_000];
 
-function loadMs(name: string): number {
-  const { plan } = RELEASE.entries.find((entry) => entry.name === name) ?? assert.fail(name);
-  return plan.phases.reduce((sum, { durationMs }) => sum + durationMs, 0);
+interface Circumstances {
+  readonly runnerMs?: number;
+  readonly results?: Readonly<Record<string, ScriptedResult>>;
+  /** The entry whose first run is grossly worse than that of the previous build. */
+  readonly unlucky?: string;
 }
 
-/** The first run of the entry `unlucky` is grossly worse than that of the previous build. */
-async function release(t: TestContext, budgetMs: number, results: typeof SLOW_RUNNER = {}, unlucky = "") {
+/** On every runner, the comparison needs its whole budget. */
+async function release(t: TestContext, minutes: number, circumstances: Circumstances = {}) {
+  const { runnerMs = SLOW_RUNNER_MS, results = {}, unlucky } = circumstances;
+  const suite = withBudget(RELEASE, minutes * MINUTE_MS);
   const fake = fakeSuiteRunner(t);
   fake.spendsBudget = true;
   const plans: string[] = [];
-  const { outcome } = await fake.run({ ...RELEASE, budgetMs }, (run) => {
+  const { outcome, runs, tookMs } = await fake.run(suite, (run) => {
     const [plan] = run.split(" on ");
+    const entry = suite.entries.find(({ name }) => name === plan);
     const isUnlucky = plan === unlucky && !plans.includes(plan);
     plans.push(plan);
-    const outages = withOutages({ election: isUnlucky ? 9 : 2.5 });
-    return { tookMs: loadMs(plan) + 25_000, ...outages, ...SLOW_RUNNER[plan], ...results[plan] };
+    return {
+      tookMs: expectedMs(entry, []) + runnerMs,
+      exitCode: entry.part === "mustFail" ? 2 : 0,
+      ...withOutages({ election: isUnlucky ? 9 : 2.5 }),
+      ...results[plan],
+    };
   });
-  return { outcome, plans, afterComparison: plans.slice(plans.indexOf("compare steady") + 1), reports: fake.reports };
+  assert.deepEqual(readSuiteHistory(fake.reports).suiteRuns[0].outcome, outcome);
+  const skipped = runs.filter((run) => run.outcome === "skipped").map(({ plan }) => plan);
+  return { outcome, plans, skipped, tookMs, warnings: budgetWarnings(suite) };
 }
 
 slowTest("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
-  const { outcome, plans, afterComparison } = await release(t, RELEASE.budgetMs, {}, "failover");
+  const { outcome, plans, skipped, warnings } = await release(t, 60, { unlucky: "failover" });
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual(afterComparison, ["faults again", "soak", "hunt"]);
-  assert.equal(outcome.status, "PASS");
-  assert.equal(outcome.waived, undefined);
+  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", [], []]);
 });
 
-test("a smaller budget skips the soak and the hunt with warnings, and leaves the rest to the search", async (t) => {
-  const { outcome, afterComparison, reports } = await release(t, 39 * MINUTE_MS);
-  assert.deepEqual(afterComparison, ["faults again", "faults again"]);
-  assert.equal(outcome.status, "PASS");
-  assert.deepEqual(outcome.waived, [{ by: "optional-entry", count: 2 }]);
-  assert.deepEqual(readSuiteHistory(reports).suiteRuns[0].outcome, outcome);
+slowTest("on a usual runner, the hour has time for most bug plans", async (t) => {
+  const { plans, tookMs } = await release(t, 60, { runnerMs: USUAL_RUNNER_MS });
+  const ran = BUG_PLANS.filter((name) => plans.includes(name));
+  assert.ok(ran.length > BUG_PLANS.length / 2, `${ran.length} of ${BUG_PLANS.length}`);
+  assert.ok(tookMs <= 60 * MINUTE_MS);
 });
 
-test("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
-  const tooShort = await release(t, 28 * MINUTE_MS);
-  assert.deepEqual(
-    tooShort.outcome.reasons.map(({ subject }) => subject),
-    ["compare steady on ts"],
-  );
-  const violated = await release(t, RELEASE.budgetMs, { hunt: { exitCode: 2, broken: ["watch"] } });
+for (const minutes of [28, 40, ...nightlyCases([20, 34, 45, 50, 55])])
+  slowTest(`in ${minutes} minutes a good build passes, and the start names all that is left out`, async (t) => {
+    for (const runnerMs of [USUAL_RUNNER_MS, SLOW_RUNNER_MS]) {
+      const { outcome, plans, skipped, warnings } = await release(t, minutes, { runnerMs });
+      assert.equal(outcome.status, "PASS");
+      assert.deepEqual([...new Set(plans)].slice(1, CORE.length + 1), CORE);
+      assert.equal(warnings.length, 1);
+      const named = warnings[0].split("unless time remains: ")[1].split(", ");
+      for (const name of skipped) assert.ok(named.includes(name), name);
+      if (minutes >= 40 && runnerMs === USUAL_RUNNER_MS) assert.ok(plans.includes("compare steady"));
+    }
+  });
+
+slowTest("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
+  const reasonsOf = ({ outcome }) => outcome.reasons.map(({ subject }) => subject);
+  const results = { conformance: { tookMs: 30 * MINUTE_MS } };
+  assert.deepEqual(reasonsOf(await release(t, 60, { results })), ["compare steady on ts"]);
+  assert.ok(reasonsOf(await release(t, 40, { results })).includes("api on ts"));
+  const tooShort = await release(t, 4);
+  assert.ok(reasonsOf(tooShort).includes("failover on ts"));
+  assert.match(tooShort.warnings[0], /^the suite cannot pass/);
+  const violated = await release(t, 60, { results: { hunt: { exitCode: 2, broken: ["watch"] } } });
   assert.equal(violated.outcome.status, "FAIL");
   const missed = ["member.run.memory-growth < 600MB/h"];
-  const unconfirmed = await release(t, 55 * MINUTE_MS, { soak: { exitCode: 1, missed } });
+  const unconfirmed = await release(t, 55, { results: { soak: { exitCode: 1, missed } } });
   assert.equal(unconfirmed.outcome.status, "INCONCLUSIVE");
+});
+
+test("without a core, a smaller budget leaves every entry required, and the start warns of it", () => {
+  const entries = RELEASE.entries.map(({ isCore: _, ...entry }) => entry);
+  const suite = withBudget({ ...RELEASE, entries }, 28 * MINUTE_MS);
+  assert.deepEqual(suite.entries, entries);
+  assert.match(budgetWarnings(suite).join("\n"), /^the suite (cannot|is unlikely to) pass, .* compare steady on ts.*$/);
+});
+
+test("shards with different budgets still belong together", () => {
+  assert.equal(digestOf(withBudget(RELEASE, 28 * MINUTE_MS)), digestOf(RELEASE));
+});
+
+test("a core names required entries, and one for each target", async () => {
+  const withCore = (name: string) =>
+    suiteOf(`{ name: own, budget: 5m, core: [${name}], plans: [steady, { plan: short, targets: [etcd] }] }`);
+  await assert.rejects(withCore("stedy"), /core\.0: .* did you mean steady/);
+  await assert.rejects(withCore("steady"), /core: has no entry for etcd/);
 });
 
 slowTest("a fault that the build cannot take skips an entry by name, but only with skipIfUnsupported", async (t) => {

@@ -1,8 +1,11 @@
 /** Every RPC, kind of fault and check is in an entry of `suite release`, or has a reason here for being in none. */
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { parse } from "yaml";
+import { BUGS } from "../../../src/harness/policy/known-issues.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { randomPlan } from "../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
@@ -73,8 +76,10 @@ const ROWS_FOLDER = "src/harness/conformance/rows";
 const DRAWN_PLANS_MAX = 1000;
 
 const { entries } = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
-/** The plans that run as they are written. A comparison and a hunt derive their own. */
-const plans = entries.filter(({ part }) => ["upgrades", "plans", "search"].includes(part)).map(({ plan }) => plan);
+/** The plans that run as they are written. A comparison and a hunt derive their own, and a bug plan may not run. */
+const plans = entries
+  .filter(({ part, isBugPlan }) => ["upgrades", "plans", "search"].includes(part) && !isBugPlan)
+  .map(({ plan }) => plan);
 
 /** A reason for something that an entry has, or that no longer exists, fails too. */
 function assertScope(all: readonly string[], isInEntry: (name: string) => boolean, reasons: Reasons): void {
@@ -110,4 +115,31 @@ slowTest("the gate's hunt draws the faults that are left to it", () => {
   for (let seed = 0; seed < DRAWN_PLANS_MAX && undrawn.size > 0; seed++)
     for (const { fault } of randomPlan(seed, "drawn", space).faults) undrawn.delete(fault.kind);
   assert.deepEqual([...undrawn], []);
+});
+
+test("every plan of a catalogued bug is in the gate, or has a reason", () => {
+  const all = [...new Set(BUGS.flatMap((bug) => bug.plans))];
+  assertScope(all, (plan) => entries.some(({ argument }) => argument === `bugs/${plan}`), {
+    "it names another build, or a line of one": ["etcd-19557", "etcd-prev-kv"],
+  });
+});
+
+test("the suite pull-request is the core of the gate, without the runs on the previous build", () => {
+  const read = (name: string) => parse(readFileSync(`workloads/${name}.yaml`, "utf8"));
+  const inFull = (entry) => (typeof entry === "string" ? { plan: entry } : entry);
+  const { core, upgrades, compare, hunts, search, bugs, ...release } = read("release");
+  const { name, description, budget, plans: own, known = [], ...settings } = read("pull-request");
+  const corePlans = release.plans.map(inFull).filter((entry) => core.includes(entry.name ?? entry.plan));
+  assert.deepEqual(core, ["conformance", ...corePlans.map((entry) => entry.name ?? entry.plan)]);
+  assert.deepEqual(
+    { name, description, budget, ...settings, plans: own.map(inFull), known },
+    {
+      ...release,
+      name,
+      description,
+      budget,
+      plans: corePlans.map(({ comparePrevious: _, ...entry }) => entry),
+      known: release.known.filter(({ plan }) => core.includes(plan)),
+    },
+  );
 });

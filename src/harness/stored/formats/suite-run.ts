@@ -58,6 +58,16 @@ export const ENTRY_COMPARISON: Format<EntryComparison> = format(
   }),
 );
 
+const acceptingEntry = z.object({
+  target: text,
+  plan: text,
+  check: text.optional(),
+  rule: text.optional(),
+  class: text.optional(),
+  stuck: text.optional(),
+  crash: text.optional(),
+});
+
 const entry = z.object({
   plan: text,
   target: text,
@@ -71,6 +81,8 @@ const entry = z.object({
   report: innerPath.nullable(),
   changes: z.array(z.object({ kind: z.enum(CHANGE_KINDS), name: text, becomes: text.optional() })).optional(),
   issues: texts.optional(),
+  isBugPlan: z.literal(true).optional(),
+  acceptedBy: z.array(acceptingEntry).optional(),
   isUnfit: z.literal(true).optional(),
   times: number.optional(),
   superseded: otherRuns.optional(),
