@@ -1,5 +1,6 @@
 # The nightly suite: tracks the performance of etcd-ts and two releases of Go etcd over time, and checks their
 # consistency while members are killed, paused and partitioned. Its benchmarks need two fast cores, or more.
+# To fail on the first slow night, pin a build: faultline suite nightly --target ts=DIR --against ts=LAST
 name: nightly
 description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
 budget: 30m
@@ -43,6 +44,20 @@ plans:
     targets: [ts, etcd@3.7.3]
   # The leader is paused for longer than the lease TTL.
   - bugs/etcd-15247
+
+# With --against, the targets of that store are measured beside it. The budget has time for this with one target.
+compare:
+  - plan: paired
+    budget: 15m
+    skipWithoutAgainst: true
+    # These add to the default limits, such as +5% on CPU. Unlike percentages, factors take no power from those.
+    limits:
+      - get-linearizable.steady.p50 2x
+      - get-serializable.steady.p50 2x
+      - list.steady.p50 2x
+      - list-unpaged.steady.p50 2x
+      - grant.steady.p50 2x
+      - keepalive.steady.p50 2x
 
 # Repeated with new seeds until the budget is spent.
 search: [faults]

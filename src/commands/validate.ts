@@ -136,10 +136,10 @@ async function validateSuite(file: string, text: string, written: object, option
     refusesImpossible: true,
   };
   const suite = await loadSuite(file, overrides, text);
-  const { name } = suite;
+  const { name, leftOut = [] } = suite;
   const entries = suite.entries.filter(({ isBugPlan }) => !isBugPlan);
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
-  const plans = entries.flatMap((entry) => {
+  const plans = [...entries, ...leftOut].flatMap((entry) => {
     const { name, part, plan, registry, thresholds, limits } = entry;
     if (entry.whyUnfit !== undefined)
       return [{ name, checks: [], thresholds: [], metrics: [], warnings: entryWarnings(entry, suite) }];
@@ -148,7 +148,9 @@ async function validateSuite(file: string, text: string, written: object, option
       return LISTS.some((one) => one === part) ? [described(name, plan, thresholds, entryWarnings(entry, suite))] : [];
     const all = withDefaultLimits(plan, phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     const { checks } = comparedPlan(plan, phase, registry).plan;
-    return [{ name, checks, thresholds: all, metrics: listed(comparedMetrics(plan, phase, planMetrics)) }];
+    const metrics = listed(comparedMetrics(plan, phase, planMetrics));
+    const warnings = entryWarnings(entry, suite);
+    return [{ name, checks, thresholds: all, metrics, ...(warnings.length > 0 && { warnings }) }];
   });
   const missing = await missingTargets(suite, process.env);
   const warnings = [...missing.map(({ text }) => text), ...budgetWarnings(suite), ...coverageWarnings(suite)];

@@ -147,7 +147,7 @@ export interface SuiteEntry {
   readonly superseded?: readonly SupersededRun[];
   /** Present if the entry has `comparePrevious`, and ran. */
   readonly previous?: PreviousBuild;
-  /** Present for an entry of `compare` that has a result. */
+  /** Present for an entry of `compare` that has a result, unless it ran on a noisy node. */
   readonly comparison?: EntryComparison;
   /** Names of the checks that found a violation. */
   readonly broken: readonly string[];
@@ -209,8 +209,10 @@ export interface EntryComparison {
   readonly pinned: { readonly target: string; readonly build: BuildIdentity };
   /** One for each limit, so a metric may have two: a percentage and a factor. Empty if no pair was measured. */
   readonly changes: readonly PairedChange[];
-  /** The command that bisects the two builds, without its `--limit`. Absent if no history is known between them. */
+  /** The command that bisects the two builds, without its `--limit`. Only after a failure, and if they have a history. */
   readonly bisect?: string;
+  /** The value of `--against` that pins the tested build. Only beside `bisect`, and for a commit or a release. */
+  readonly newPin?: string;
 }
 
 /** How one metric differs from that of the pinned build. Changes are relative: 0.1 means 10 % more. */

@@ -24,6 +24,7 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
       "writes",
       "mixed",
       "classes",
+      "paired",
       "clients",
       "objects",
       "ranges",

@@ -38,6 +38,7 @@ import {
   unmeasuredText,
 } from "../report/text/regression.ts";
 import type { Attempt } from "./attempt.ts";
+import { openLimitEvidence } from "./open-limit-evidence.ts";
 
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
@@ -63,6 +64,7 @@ export function historyEvidence(
   );
   const unchecked = tracked.filter(({ isChecked }) => !isChecked);
   return [
+    ...openLimitEvidence(current, gate, history),
     ...regressions,
     ...thresholds,
     ...suspicionWarning(tracked),

@@ -5,8 +5,9 @@ import type { DoubtCause } from "../model/doubts.ts";
 import type { Failure } from "../model/failure.ts";
 import type { KnownBug } from "../model/known-bug.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
-import type { SuiteMetric } from "../model/suite-run.ts";
+import type { EntryComparison, SuiteMetric } from "../model/suite-run.ts";
 import type { TrialProblem } from "../reproduce/trials/problems.ts";
+import type { BisectEnds } from "../targets/bisect-ends.ts";
 import type { ServiceLevel } from "./service-levels.ts";
 import type { Part } from "./suite.ts";
 
@@ -53,6 +54,10 @@ export interface Attempt {
   readonly figures: readonly SuiteMetric[];
   /** What is compared between the builds, if its entry has `comparePrevious` and the run has a result. */
   readonly serviceLevels?: readonly ServiceLevel[];
+  /** The result of an entry of `compare`. */
+  readonly comparison?: EntryComparison;
+  /** Set if that comparison has failed a limit, and its builds can be bisected. */
+  readonly bisectEnds?: BisectEnds;
   /** Set if it ran on the previous build, only so that the entry's targets can be compared with it. */
   readonly isPrevious?: true;
   /** The shard of a fan-out that ran it, from 1. Absent in a local run. */

@@ -13,6 +13,7 @@ import type { Shard, SuiteEntry, SupersededRun } from "../model/suite-run.ts";
 import { amended, inWording, type Wording, worded } from "../model/wording.ts";
 import { evidenceKey, mergeEvidence } from "../policy/series.ts";
 import { covers, waive } from "../policy/waivers.ts";
+import { isSourceTarget } from "../targets/source/spec.ts";
 import { commandAtCommit } from "../targets/source/tested.ts";
 import { acceptedByField, acceptingEntries } from "./accepting.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
@@ -22,7 +23,7 @@ import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "./previous-evidence.ts";
 import { replacementOf } from "./replaced-builds.ts";
-import { argumentsOf, seedOf } from "./run-arguments.ts";
+import { argumentsOf, bisectArguments, seedOf } from "./run-arguments.ts";
 import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "./schedule.ts";
 import { isRequired, type Suite } from "./suite.ts";
 import { trackedMetrics } from "./thresholds.ts";
@@ -180,8 +181,9 @@ function entryOf(
   shown: Attempt,
   ended: readonly Attempt[],
   evidence: readonly Evidence[],
-  { reportOf }: SuiteRunFacts,
+  facts: SuiteRunFacts,
 ): SuiteEntry {
+  const { reportOf } = facts;
   const { part, entry } = job;
   const { plan, target, version, build, seed, command, broken } = shown;
   const outcome = outcomeOfEntry(evidence);
@@ -215,6 +217,7 @@ function entryOf(
     broken,
     report: reportOf(shown),
     ...(isNoisy ? { figures: [], noisyFigures: figures } : { figures }),
+    ...(isNoisy ? {} : comparisonField(job, shown, facts)),
     ...(unmeasured.length > 0 && !isNoisy ? { unmeasured } : {}),
     tookMs: [...ended, ...superseded].reduce((sum, { tookMs }) => sum + tookMs, 0),
     ...(ended.length > 1 ? { times: ended.length } : {}),
@@ -224,13 +227,27 @@ function entryOf(
   };
 }
 
+function comparisonField(
+  { entry, target }: Job,
+  { comparison, bisectEnds }: Attempt,
+  { suite, program }: SuiteRunFacts,
+): Pick<SuiteEntry, "comparison"> {
+  if (comparison === undefined) return {};
+  if (bisectEnds === undefined) return { comparison };
+  const bisect = shellLine(program, bisectArguments(entry, bisectEnds, suite));
+  // The user's own binary may be compiled with other options than faultline's build of its commit.
+  const canBePinned = isSourceTarget(target) || bisectEnds.bad === target;
+  return { comparison: { ...comparison, bisect, ...(canBePinned && { newPin: bisectEnds.bad }) } };
+}
+
 function supersededRun({ seed, tookMs, headline, shown }: Attempt, report: string | null): SupersededRun {
   return { seed, tookMs, headline, ...(shown && { shown }), report };
 }
 
 function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {
   const fingerprint = entry.fingerprints[target];
-  return fingerprint === undefined || part === "search" || trackedMetrics(entry).length === 0 ? {} : { fingerprint };
+  const hasSeries = part === "compare" || (part !== "search" && trackedMetrics(entry).length > 0);
+  return fingerprint !== undefined && hasSeries ? { fingerprint } : {};
 }
 
 function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {

@@ -5,7 +5,7 @@ import { DOUBT_CAUSES } from "../model/doubts.ts";
 import type { SuiteHost } from "../model/suite-run.ts";
 import { type Format, fileName, format, number, text, texts, timestamp } from "../stored/formats/format.ts";
 import { BUILD, EVIDENCE, FAILURE, SHOWN_HEADLINE } from "../stored/formats/shared.ts";
-import { HOST, SUITE_METRIC } from "../stored/formats/suite-run.ts";
+import { ENTRY_COMPARISON, HOST, SUITE_METRIC } from "../stored/formats/suite-run.ts";
 import type { Attempt } from "./attempt.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { PARTS } from "./suite.ts";
@@ -74,6 +74,8 @@ const attempt = z.object({
   missedBeyondTiming: texts.optional(),
   figures: z.array(SUITE_METRIC),
   serviceLevels: z.array(serviceLevel).optional(),
+  comparison: ENTRY_COMPARISON.optional(),
+  bisectEnds: z.object({ good: text, bad: text }).optional(),
   isPrevious: z.literal(true).optional(),
   pod: number.optional(),
   isNoisy: z.literal(true).optional(),

@@ -49,7 +49,7 @@ export function mergeShards(
     startedAt: suiteRuns.map(({ startedAt }) => startedAt).reduce((a, b) => (a < b ? a : b)),
     tookMs: Math.max(...suiteRuns.map(({ tookMs }) => tookMs)),
     // If the shards are incomplete or do not belong together, keep their metrics out of the baseline.
-    runs: isSound ? runs : runs.map((run) => ({ ...run, figures: [] })),
+    runs: isSound ? runs : runs.map(({ comparison: _, ...run }) => ({ ...run, figures: [] })),
   };
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);

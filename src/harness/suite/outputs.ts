@@ -1,11 +1,12 @@
 /** The result of `suite` and `merge`, as a document. */
 
 import { join } from "node:path";
+import { type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
 import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.ts";
 import { buildText } from "../model/build.ts";
 import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
-import { evidenceOf } from "../model/outcome.ts";
+import { type Evidence, evidenceOf } from "../model/outcome.ts";
 import { runSubject, type SuiteRun } from "../model/suite-run.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
@@ -18,6 +19,8 @@ import {
   coarseSeriesText,
   shownStandings,
 } from "../report/text/baselines.ts";
+import { openLimitSteps, openLimitSubject } from "../report/text/open-limit.ts";
+import { pairedBlocks } from "../report/text/paired-change.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { suiteCaveats } from "../report/text/suite-caveats.ts";
@@ -31,6 +34,10 @@ import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 /** GitHub rejects a comment of more than 65,536 characters. */
 const MARKDOWN_ROWS_MAX = 200;
 
+const MORE_PAIRS: NextStep = {
+  text: "If it is often undecided, use a quieter host, widen the limit, or raise the entry's `budget`: 30m allows 40 pairs.",
+};
+
 /** `reportsDir` holds the suite run, and `baselineDir` the history with which it was compared. */
 export function suiteRunResult(
   suiteRun: DecidedSuiteRun,
@@ -40,7 +47,9 @@ export function suiteRunResult(
   const { suite, outcome, runs, tookMs, night } = suiteRun;
   const builds = buildsText(suiteRun);
   const warnings = distinctWarnings(outcome.notes.filter(({ asCaveat }) => asCaveat === undefined));
-  const standings = shownStandings(suiteRun, historyIn(baselineDir));
+  const history = historyIn(baselineDir);
+  const standings = shownStandings(suiteRun, history);
+  const openLimits = failingLimits(suiteRun, history);
   return {
     name: suite,
     outcome,
@@ -49,8 +58,12 @@ export function suiteRunResult(
     json: suiteRun,
     exported: exportedOf(suiteRun),
     targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
-    evidence: evidenceOf(outcome).filter(({ kind }) => kind !== "pass"),
-    next: [...stepsAfter(suiteRun, standings, reportsDir), ...acceptingSteps(runs)],
+    evidence: evidenceOf(outcome).filter((evidence) => evidence.kind !== "pass" && !isCutShort(evidence, suiteRun)),
+    next: [
+      ...stepsAfter(suiteRun, standings, openLimits, reportsDir),
+      ...openLimitSteps(openLimits),
+      ...acceptingSteps(runs),
+    ],
     opens: join(reportsDir, DASHBOARD_FILE),
     terminal: {
       label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
@@ -65,6 +78,8 @@ export function suiteRunResult(
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
       ...metricSections(baselineRows(standings)),
+      { only: ["terminal"], verbose: false, blocks: pairedBlocks(suiteRun, true) },
+      { verbose: true, blocks: pairedBlocks(suiteRun) },
     ],
   };
 }
@@ -76,17 +91,36 @@ function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
     .flatMap(({ plan, target, figures }) => figures.map((metric) => ({ ...metric, plan, target })));
 }
 
+/** The open limits that fail the suite run. A shard lacks the history that tells when they began. */
+function failingLimits(suiteRun: DecidedSuiteRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
+  if ((suiteRun.shard?.of ?? 1) > 1) return [];
+  const subjects = new Set(suiteRun.outcome.reasons.map(({ subject }) => subject));
+  return openLimitsOf(suiteRun, history).filter(
+    (open) => open.current?.status === "FAIL" || subjects.has(openLimitSubject(open)),
+  );
+}
+
+/** A limit that fails ends its comparison, so the doubts about the others say only that. The table has them. */
+function isCutShort({ subject, cause }: Evidence, { runs }: SuiteRun): boolean {
+  const changes = runs.find((run) => runSubject(run) === subject)?.comparison?.changes ?? [];
+  return cause === "too-few-samples" && changes.some(({ status }) => status === "FAIL");
+}
+
 /** The advice for the first reason, and the report of the run that it comes from. */
 function stepsAfter(
   { outcome, runs }: DecidedSuiteRun,
   standings: readonly SeriesStanding[],
+  openLimits: readonly OpenLimit[],
   reportsDir: string,
 ): readonly NextStep[] {
   const subject = outcome.reasons[0]?.subject;
   const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
   if (regression) return [{ text: regressionAdvice(regression) }];
+  if (openLimits.some((limit) => openLimitSubject(limit) === subject))
+    return [{ text: "If it is fixed, run the suite again: the regression closes when its limit passes." }];
   const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
-  const { report, previous } = runs.find((run) => runSubject(run) === subject && run.outcome === wanted) ?? {};
+  const { report, previous, comparison } =
+    runs.find((run) => runSubject(run) === subject && run.outcome === wanted) ?? {};
   // Each of the two runs has passed, so neither report alone shows what is wrong.
   const previousReport = previous?.runs.at(-1)?.report;
   if (report && previousReport && outcome.reasons[0]?.kind === "regression")
@@ -95,7 +129,10 @@ function stepsAfter(
       { text: `Compare its timeline with that of the previous build: \`${join(reportsDir, previousReport)}\`` },
     ];
   const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];
-  return [...open, ...nextStepsOf(outcome)];
+  if (comparison !== undefined && outcome.reasons[0]?.cause === "too-few-samples") return [...open, MORE_PAIRS];
+  const isLimit =
+    outcome.reasons[0]?.kind === "regression" && openLimits.some(({ run }) => runSubject(run) === subject);
+  return isLimit ? open : [...open, ...nextStepsOf(outcome)];
 }
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */

@@ -13,6 +13,7 @@ import { locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { bugPlanName } from "./bug-plans.ts";
 import { ANY_GO_ETCD } from "./known.ts";
 import { withSuiteMetrics } from "./metrics.ts";
+import { ofPinnedStore } from "./pinned-store.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
 import type { KnownFailure, Part, Suite, SuiteOverrides, SuitePlan } from "./suite.ts";
 import { withThresholds } from "./thresholds.ts";
@@ -78,7 +79,9 @@ export async function parseSuite(
   const missing: ValidationError[] = [];
   const listed: SuitePlan[] = [];
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
-    const found = await planOf(part, entry, targets, against, find);
+    const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
+    const found =
+      chosen.length === 0 ? await leftOutPlan(part, entry, find) : await planOf(part, entry, chosen, against, find);
     if (typeof found === "string") missing.push({ path, message: found });
     else listed.push(found);
   }
@@ -108,7 +111,8 @@ export async function parseSuite(
   if (errors.length > 0) throw written.toError(errors);
   return {
     ...extended.suite,
-    entries: withCoreFirst(extended.suite.entries, data.core),
+    entries: withCoreFirst(extended.suite.entries, data.core).filter(({ targets }) => targets.length > 0),
+    leftOut: entries.filter(({ targets }) => targets.length === 0),
     known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)),
   };
 }
@@ -261,6 +265,12 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
     ),
     ...check("after"),
   ];
+}
+
+/** An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported. */
+async function leftOutPlan(part: Part, entry: EntrySettings, find: PlanFinder): Promise<SuitePlan | string> {
+  const found = await planOf(part, entry, ["ts"], null, find);
+  return typeof found === "string" ? found : { ...found, targets: [] };
 }
 
 async function planOf(

@@ -16,6 +16,8 @@ export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const groups = [...new Set(listed.map(groupOf))];
   const all = [...new Set([...groups, ...listed.map(({ name }) => name)])];
   const unknown = names.find((name) => !all.includes(name));
+  if (suite.leftOut?.some(({ name }) => name === unknown))
+    throw new PlanError(`--only: the entry "${unknown}" needs --against, with a build of a target's store`);
   if (unknown !== undefined)
     throw new PlanError(
       `--only: the suite ${suite.name} has no entry "${unknown}" (${groups.join(", ")})${suggestion(unknown, all)}`,

@@ -3,6 +3,7 @@
 import { namedPrng } from "../../base/named-prng.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import type { Shard } from "../model/suite-run.ts";
+import type { BisectEnds } from "../targets/bisect-ends.ts";
 import type { Attempt } from "./attempt.ts";
 import { pendingRetry } from "./retries.ts";
 import { type Job, needsMeasuringAgain, trialsOf } from "./schedule.ts";
@@ -56,6 +57,21 @@ export function argumentsOf(
     ...pluginArguments,
     "--seed",
     String(seed),
+  ];
+}
+
+/** The arguments that bisect a comparison's builds under the same load, except for `--limit`. */
+export function bisectArguments(
+  entry: PlanSettings,
+  { good, bad }: BisectEnds,
+  { runtime, pluginArguments }: Pick<Suite, "runtime" | "pluginArguments">,
+): readonly string[] {
+  return [
+    ...["bisect", entry.argument, "--good", good, "--bad", bad],
+    ...(runtime === undefined ? [] : ["--runtime", runtime]),
+    ...entry.set.flatMap((text) => ["--set", text]),
+    ...(entry.keepFaults ? ["--keep-faults"] : []),
+    ...pluginArguments,
   ];
 }
 

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import type { Comparison } from "../bench/compare/comparison.ts";
 import { countsText } from "../conformance/matrix.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
@@ -22,8 +23,11 @@ import { failuresOf } from "../reproduce/trials/problems.ts";
 import type { Interruption } from "../run/hooks.ts";
 import { requireConfined } from "../stored/confined-path.ts";
 import { readEvents } from "../stored/run-files.ts";
+import { bisectEndsOf } from "../targets/bisect-ends.ts";
+import type { ResolveContext } from "../targets/target.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport, runChild } from "./child.ts";
+import { comparisonRecord } from "./comparison-record.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
@@ -107,8 +111,15 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
   if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };
   if (!("pairs" in report)) return base;
+  return { ...base, ...(await changesOf(report, { environment, log: status, signal: interruption.signal })) };
+}
+
+async function changesOf(report: Comparison, context: ResolveContext): Promise<Partial<Attempt>> {
+  const hasRegressed = report.judged.some(({ decision }) => decision === "fail");
+  const bisectEnds = hasRegressed ? await bisectEndsOf(report.a, report.b, context) : null;
   return {
-    ...base,
+    comparison: comparisonRecord(report),
+    ...(bisectEnds !== null && { bisectEnds }),
     headline: report.headline,
     ...(report.shown && { shown: report.shown }),
     version: report.b.label,

@@ -39,6 +39,8 @@ export interface EntrySettings {
   readonly limits?: readonly string[];
   readonly keepFaults?: boolean | undefined;
   readonly includeKnownBugs?: boolean | undefined;
+  /** Only in `compare`. */
+  readonly skipWithoutAgainst?: boolean | undefined;
   /** Only in the entry that the suite's key of this name stands for. */
   readonly conformance?: ConformanceSettings;
 }
@@ -186,6 +188,10 @@ const compared = z.strictObject({
   keepFaults: z
     .boolean()
     .describe("Measures under the plan's delays that cover its measured phase. Default: false.")
+    .optional(),
+  skipWithoutAgainst: z
+    .boolean()
+    .describe("Runs only on the targets of the same store as `against`, and on none without it. Default: false.")
     .optional(),
 });
 
@@ -395,7 +401,9 @@ const suiteSchema = z
     known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
     regressions: z
       .enum(["warn", "fail"])
-      .describe("`fail`: a confirmed regression fails the suite until it is fixed or listed under `accepted`.")
+      .describe(
+        "`fail`: a confirmed regression fails the suite until it is fixed or accepted, even while a comparison is undecided.",
+      )
       .default("warn"),
     accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
     keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
@@ -405,7 +413,12 @@ const suiteSchema = z
 /** Whether a suite file, which has not been validated yet, has an entry that needs the previous build. */
 export function asksForPrevious(written: object): boolean {
   const plans = "plans" in written && Array.isArray(written.plans) ? written.plans : [];
-  return "upgrades" in written || "compare" in written || plans.some((one) => one?.comparePrevious === true);
+  const comparisons = "compare" in written && Array.isArray(written.compare) ? written.compare : [];
+  return (
+    "upgrades" in written ||
+    comparisons.some((one) => one?.skipWithoutAgainst !== true) ||
+    plans.some((one) => one?.comparePrevious === true)
+  );
 }
 
 /** The JSON schema of a suite file, for editors. */

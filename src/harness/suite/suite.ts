@@ -41,6 +41,8 @@ export interface Suite {
   readonly against: string | null;
   /** The plans in the order of `PARTS`, except that those of the core follow the first self-checks. */
   readonly entries: readonly SuitePlan[];
+  /** The comparisons that `skipWithoutAgainst` has left without targets. They are only validated. Default: none. */
+  readonly leftOut?: readonly SuitePlan[];
   /** The names of `entries`, if `--only` has chosen them from the whole suite. */
   readonly only?: readonly string[];
   readonly known: readonly KnownFailure[];

@@ -38,6 +38,7 @@ export function validateSuite(
     ...optionalErrors([...tests, ...bugPlans]),
     ...coreErrors(data.core, tests),
     ...bugPlanErrors(data.bugs, tests),
+    ...untestedErrors(data, tests, overrides),
     ...listed.flatMap(({ part, entries }) =>
       entries.flatMap((entry, i): readonly ValidationError[] => {
         const { name, thresholds } = entry;
@@ -58,9 +59,18 @@ export function validateSuite(
       data,
       all.filter(({ part }) => part === "plans"),
     ),
-    ...knownErrors([...tests, ...bugPlans], suite, overrides.targets !== null),
-    ...acceptedErrors(all, suite, overrides.targets !== null),
+    ...knownErrors(asListed([...tests, ...bugPlans], data), suite, overrides.targets !== null),
+    ...acceptedErrors(asListed(all, data), suite, overrides.targets !== null),
   ];
+}
+
+/** Gives comparisons the targets that `skipWithoutAgainst` took, so that a file is valid whatever `--against` is. */
+function asListed(entries: readonly SuitePlan[], data: SuiteSettings): readonly SuitePlan[] {
+  const comparisons = entries.filter(({ part }) => part === "compare");
+  return entries.map((entry) => {
+    const written = data.compare[comparisons.indexOf(entry)];
+    return written?.skipWithoutAgainst ? { ...entry, targets: written.targets ?? data.targets } : entry;
+  });
 }
 
 /** A suite must not pass without having tested one of its targets. */
@@ -71,6 +81,23 @@ function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
     path: [],
     message: `every entry for ${target} is optional, so the suite could pass without testing it`,
   }));
+}
+
+/** Nor may `skipWithoutAgainst` leave a target without any entry. */
+function untestedErrors(
+  data: SuiteSettings,
+  all: readonly SuitePlan[],
+  overrides: SuiteOverrides,
+): readonly ValidationError[] {
+  const tested = all.flatMap(({ targets }) => targets);
+  return data.compare.flatMap((entry, i) =>
+    (overrides.targets ?? entry.targets ?? data.targets)
+      .filter((target) => !tested.includes(target))
+      .map((target) => ({
+        path: ["compare", i, "skipWithoutAgainst"],
+        message: `leaves no entry for ${target}: pass --against with a build of that store`,
+      })),
+  );
 }
 
 /** Under a small budget only the core is required, so it must test every target. */
@@ -108,20 +135,30 @@ function againstErrors(
   against: string | null,
   isFromFlag: boolean,
 ): readonly ValidationError[] {
-  const first = all.find(usesPrevious);
+  const first = all.find((entry) => usesPrevious(entry) && entry.targets.length > 0);
   if (first !== undefined && against === null) {
     const index = all.filter(({ part }) => part === first.part).indexOf(first);
     const path = first.comparesPrevious ? [first.part, index, "comparePrevious"] : [first.part];
     return [{ path, message: "requires the previous build: pass --against, or set `against`" }];
   }
   if (first !== undefined || !isFromFlag || all.some(({ part }) => part === "conformance")) return [];
+  if (all.some(usesPrevious))
+    return [
+      {
+        path: ["compare"],
+        message: `no target is a build of the same store as ${against}, so --against would have no effect`,
+      },
+    ];
   return [{ path: [], message: "has no entry that uses the previous build, so --against would have no effect" }];
 }
 
 function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
   const known = plans.map((entry) => plansOf(entry).flatMap((plan) => [...knownMetrics(plan).keys()]));
   const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
-  const isIdleGate = data.regressions === "fail" && plans.every((entry) => trackedMetrics(entry).length === 0);
+  const isIdleGate =
+    data.regressions === "fail" &&
+    data.compare.length === 0 &&
+    plans.every((entry) => trackedMetrics(entry).length === 0);
   const { key, names } = listedMetrics(data);
   const tooMany = `${count} metrics over all plans, but at most ${METRICS_MAX} can be tracked: list some under individual plans instead`;
   return [

@@ -1,5 +1,10 @@
 /** What is known to keep a suite from passing before its first run. */
+
 import { sum } from "../../base/sum.ts";
+import { comparedPlan } from "../bench/compare/compared-plan.ts";
+import { limitWarnings } from "../bench/compare/limit-warnings.ts";
+import { readLimits, withDefaultLimits } from "../bench/compare/limits.ts";
+import { comparedPhase } from "../bench/compare/load.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import { changesText, unfitText } from "../model/fit.ts";
 import { plural } from "../model/format.ts";
@@ -81,7 +86,15 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
     const refusal = whyImpossible({ plan, registry });
     return refusal === null ? warningsOf(plan) : [`it cannot run on ${text}: ${refusal}`];
   });
-  return [...fitted, ...new Set(ofTargets), ...unknownClassWarnings(known, name)];
+  return [...fitted, ...new Set(ofTargets), ...comparisonWarnings(entry), ...unknownClassWarnings(known, name)];
+}
+
+function comparisonWarnings(entry: SuitePlan): readonly string[] {
+  const chosen = entry.part === "compare" ? comparedPhase(entry.plan) : null;
+  if (chosen === null) return [];
+  const { plan, phase } = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
+  const limits = withDefaultLimits(plan, phase, readLimits(entry.limits, plan, phase).limits);
+  return limitWarnings(plan, phase, limits, expectedMs(entry, []));
 }
 
 /** Warns of the entries for which the budget has no time. */

@@ -60,11 +60,12 @@ export function mayHaveLineage(good: LaunchedTarget, bad: LaunchedTarget): boole
   return from.repository === to.repository && from.revision !== undefined && to.revision !== undefined;
 }
 
-function sourceOf(target: LaunchedTarget): EtcdSource | null {
+export function sourceOf(target: LaunchedTarget): EtcdSource | null {
   return "source" in target && typeof target.source === "object" ? target.source : null;
 }
 
-function variantOf(target: LaunchedTarget): string {
+/** The store and the suffixes, which both ends of a line must share. */
+export function variantOf(target: LaunchedTarget): string {
   return [target.kind, "failpoints" in target, "instrumented" in target, "race" in target].join();
 }
 

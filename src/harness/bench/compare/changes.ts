@@ -77,14 +77,19 @@ export function isLarge(pairs: readonly Pair[], limit: Limit): boolean {
 
 /**
  * A limit with a factor passes if most pairs are within it. A pair that lacks the metric is not, so neither missing
- * samples nor a regression that one noisy pair hides from `isLarge` can pass.
+ * samples nor a regression that one noisy pair hides from `isLarge` can pass. Such a regression fails once most pairs
+ * and the whole interval are beyond the factor. Equal builds give that far more rarely than what `isLarge` accepts.
  */
 function evaluateFactor(pairs: readonly Pair[], limit: Limit, unit: MetricUnit): LimitResult {
   assert(limit.factor !== undefined, "the limit has a factor");
   const change = changeOf(pairs, limit.figure, unit, UNTESTED_TAILS);
   const pairsBeyond = countBeyond(pairs, limit, Math.log(limit.factor));
   const isWithin = pairs.length >= pairsToDecide(limit) && change.pairs - pairsBeyond > pairs.length / 2;
-  const decision = isWithin ? "pass" : "inconclusive";
+  const mildest = limit.share > 0 ? change.low : change.high;
+  const isIntervalBeyond = mildest !== null && Math.sign(limit.share) * (mildest - limit.share) > 0;
+  const isBeyond = isIntervalBeyond && pairsBeyond > pairs.length / 2;
+  assert(!(isWithin && isBeyond), "most pairs are on only one side of a factor");
+  const decision = isBeyond ? "fail" : isWithin ? "pass" : "inconclusive";
   return { ...change, limit, decision, large: false, pairsBeyond, pairsNeeded: null };
 }
 

@@ -1,7 +1,8 @@
 /** The chart of a metric with a limit, as a Vega-Lite specification. */
 import type { Chart } from "../../report/document/chart.ts";
+import { intervalText, limitText, signed } from "../../report/text/paired-change.ts";
 import type { LimitResult, Pair } from "./comparison.ts";
-import { intervalText, limitText, neededText, proofText, signed, valuesText } from "./text.ts";
+import { neededText, proofText, valuesText } from "./text.ts";
 
 /** Vega cannot call `formatChange`, so this expression switches to a factor at the same ratio. */
 const AXIS_LABEL = "datum.value < 1 ? datum.label : format(datum.value + 1, ',~f') + ' times'";

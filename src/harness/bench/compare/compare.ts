@@ -21,6 +21,7 @@ import type { Build, Comparison, Measured, Pair } from "./comparison.ts";
 import { type ComparisonFindings, conclude, isDecided } from "./conclude.ts";
 import { diagnose, diagnoseAfter } from "./diagnose.ts";
 import { runDuet } from "./duet.ts";
+import { limitWarnings } from "./limit-warnings.ts";
 import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import { evaluatePairedThresholds, pairedMetrics } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
@@ -73,9 +74,10 @@ class ComparisonRunner {
   }
 
   async run(): Promise<Comparison> {
-    const { reportsDir, plan, dropped, progress, interruption } = this.#options;
+    const { reportsDir, plan, phase, limits, budgetMs, dropped, progress, interruption } = this.#options;
     checkReportsDir(reportsDir);
     for (const { summary } of dropped) progress.log(`warning: ${summary}`);
+    for (const text of limitWarnings(plan, phase, limits, budgetMs)) progress.log(`warning: ${text}`);
     const conceded = whyPromisesLess(this.#options.a.target, this.#options.b.target, this.#names);
     if (conceded !== null) this.#evidence.push({ subject: "promise", kind: "threshold", summary: conceded });
     try {

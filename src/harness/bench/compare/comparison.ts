@@ -20,7 +20,7 @@ export interface Limit {
   readonly share: number;
   /**
    * Set for a limit such as "put.steady.p99 3x", which `share` repeats. It is decided by counting the pairs beyond it,
-   * without a statistical test.
+   * and takes no share of the error probability.
    */
   readonly factor?: number;
   /** An undecided limit makes the comparison inconclusive if it is required, and is only a warning otherwise. */

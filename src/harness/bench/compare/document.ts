@@ -18,6 +18,7 @@ import {
 } from "../../report/document/result.ts";
 import { caveatDetails } from "../../report/text/caveats.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
+import { intervalText, signed } from "../../report/text/paired-change.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import { redact } from "../../secrets/known.ts";
@@ -25,7 +26,7 @@ import type { Calibration } from "./calibration.ts";
 import { limitChart } from "./chart.ts";
 import type { Build, Change, Comparison, RegressionProfile } from "./comparison.ts";
 import { answerText, type BisectCommand, comparisonHead, decisionText, loadText } from "./head.ts";
-import { buildTexts, intervalText, namesOf, pairCaveats, proofText, signed, syncText, valuesText } from "./text.ts";
+import { buildTexts, namesOf, pairCaveats, proofText, syncText, valuesText } from "./text.ts";
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 

@@ -5,20 +5,11 @@ import { formatDuration, formatRate, NO_VALUE, plural } from "../../model/format
 import { asShown } from "../../model/wording.ts";
 import { type NextStep, type ResultDocument, statusText, type Text } from "../../report/document/result.ts";
 import { metricWords } from "../../report/text/metric-change.ts";
+import { limitText, signed } from "../../report/text/paired-change.ts";
 import type { Comparison, LimitResult } from "./comparison.ts";
 import { limitSubject } from "./conclude.ts";
 import { budgetMsFor } from "./schedule.ts";
-import {
-  changeSentence,
-  limitText,
-  namesOf,
-  neededText,
-  pairCaveats,
-  proofText,
-  regressionText,
-  signed,
-  valuesText,
-} from "./text.ts";
+import { changeSentence, namesOf, neededText, pairCaveats, proofText, regressionText, valuesText } from "./text.ts";
 
 const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as const;
 const PAIRING = "A change is estimated within pairs, so it need not match the two medians.";

@@ -1,7 +1,9 @@
 /** How much worse B may be than A: the default limits, and those of `--limit`. */
+
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { LIMIT_MAX } from "../../model/limit.ts";
 import { type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
@@ -9,10 +11,8 @@ import type { Limit } from "./comparison.ts";
 import { metricScopeOf, steadyPlan } from "./load.ts";
 
 const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*([%x])\s*$/;
-/** The largest limit, 1000 %. A greater difference needs no statistics. */
-const SHARE_MAX = 10;
 /** Noise alone can exceed a smaller factor in a few pairs in a row, so that needs the statistical test. */
-const FACTOR = { min: 2, max: 1000 } as const;
+const FACTOR = { min: 2, max: LIMIT_MAX.factor } as const;
 /**
  * The default limits, as in docs/guide/benchmarks.md. The noisier a metric is from pair to pair, the wider its limit.
  */
@@ -129,8 +129,8 @@ function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit
     return sign === "-" && share > 0 && share < 1
       ? { ...limit, share: -share }
       : `${name}: lower is worse, so its limit must be between -100% and 0%, such as -10%`;
-  if (sign === "-" || share <= 0 || share > SHARE_MAX)
-    return `${name}: the limit must be above 0% and at most ${SHARE_MAX * 100}%`;
+  if (sign === "-" || share <= 0 || share > LIMIT_MAX.share)
+    return `${name}: the limit must be above 0% and at most ${LIMIT_MAX.share * 100}%`;
   return { ...limit, share };
 }
 

@@ -19,7 +19,7 @@ const UTILIZATION_MAX = 0.5;
 const SAMPLES_MARGIN = 1.15;
 /** The duration of the warm-up and capacity phases, relative to the measured phase. The warm-up is for the JIT. */
 const CLOSED_LOOP = { share: 0.15, minMs: 500, maxMs: 3000 } as const;
-const MEASURED_MAX_MS = 60_000;
+export const MEASURED_MAX_MS = 60_000;
 
 /** The default duration of a run's measured phase. */
 export const MEASURED_MS = 20_000;
@@ -77,16 +77,19 @@ export function sustainableRate(capacityPerSecond: number): number {
 
 /** How long to measure so that the percentiles among `metrics` get enough samples: from `MEASURED_MS` to a minute. */
 export function measuredMs(plan: Plan, phase: Phase, ratePerSecond: number, metrics: readonly string[]): number {
+  const neededMs = metrics.map((metric) => samplingMs(plan, phase, ratePerSecond, metric, SAMPLES_MARGIN));
+  return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...neededMs)));
+}
+
+/** The time in which the load gives a metric `margin` times the samples that it needs. 0 if their rate is unknown. */
+export function samplingMs(plan: Plan, phase: Phase, ratePerSecond: number, metric: string, margin = 1): number {
   const total = sum(Object.values(phase.mix));
   const weights: Readonly<Record<string, number>> = { ...phase.mix, request: total };
-  const neededMs = metrics.flatMap((metric) => {
-    const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
-    const rate = isWorkloadSubject(what)
-      ? workloadRate(what, plan, phase)
-      : (ratePerSecond * (weights[what] ?? 0)) / total;
-    return rate === 0 ? [] : (1000 * SAMPLES_MARGIN * samplesNeeded(measure)) / rate;
-  });
-  return Math.ceil(Math.min(MEASURED_MAX_MS, Math.max(MEASURED_MS, ...neededMs)));
+  const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
+  const rate = isWorkloadSubject(what)
+    ? workloadRate(what, plan, phase)
+    : (ratePerSecond * (weights[what] ?? 0)) / total;
+  return rate === 0 ? 0 : (1000 * margin * samplesNeeded(measure)) / rate;
 }
 
 function closedLoop(kind: keyof typeof CONCURRENCY, { faults }: Plan, phase: Phase, measuredMs: number): Phase {

@@ -1,13 +1,15 @@
 /** The wording that the evidence, the tables and the charts share. */
+
 import { groupBy } from "../../../base/group-by.ts";
 import { buildText } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
-import { formatChange, formatMetric, plural } from "../../model/format.ts";
+import { formatMetric, plural } from "../../model/format.ts";
 import { shownQualifierText } from "../../model/released.ts";
 import { valueCaveats } from "../../report/text/caveats.ts";
 import { metricWords, movementText } from "../../report/text/metric-change.ts";
+import { intervalText, limitText, signed } from "../../report/text/paired-change.ts";
 import { LARGE } from "./changes.ts";
-import type { Build, Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
+import type { Build, Change, Comparison, LimitResult, Pair } from "./comparison.ts";
 
 /** The display names of the two builds: their targets as written, prefixed with A and B if those are equal. */
 export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target">>>): readonly [string, string] {
@@ -19,29 +21,6 @@ export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label"
   const text = ({ label: program, build }: Build): string =>
     program.includes(buildText(build)) ? program : `${program}, build ${buildText(build)}`;
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
-}
-
-/** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
-export function signed(share: number): string {
-  return formatChange(1 + share, 1);
-}
-
-/** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */
-export function limitText({ share, factor }: Limit): string {
-  if (factor !== undefined) return `${factor} times`;
-  return `${share > 0 ? "+" : ""}${Number((share * 100).toPrecision(3))} %`;
-}
-
-/** Formats a confidence interval, such as "+8.1 to +12.4 %". */
-export function intervalText(
-  { low, high }: Pick<Change, "low" | "high">,
-  format: (share: number) => string = signed,
-): string {
-  if (low === null) return high === null ? "too few pairs" : `at most ${format(high)}`;
-  if (high === null) return `at least ${format(low)}`;
-  const upper = format(high);
-  const unit = upper.slice(upper.indexOf(" "));
-  return `${format(low).replace(unit, "")} to ${upper}`;
 }
 
 /** What a limit's decision rests on: the confidence interval, or the pairs in which B is several times worse. */

@@ -55,6 +55,7 @@ export const ENTRY_COMPARISON: Format<EntryComparison> = format(
     pinned: z.object({ target: text, build: BUILD }),
     changes: z.array(pairedChange),
     bisect: text.optional(),
+    newPin: text.optional(),
   }),
 );
 

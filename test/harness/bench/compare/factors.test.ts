@@ -34,7 +34,9 @@ for (const [what, ratios, status] of [
   ["just within it in every pair", times(10, 2.9), "PASS"],
   ["beyond it in four pairs of ten", [...times(4, 20), ...times(6, 1)], "PASS"],
   ["beyond it in half of the pairs", [...times(5, 20), ...times(5, 1)], "INCONCLUSIVE"],
-  ["beyond it in all pairs but one", [...times(9, 20), 1], "INCONCLUSIVE"],
+  ["beyond it in all pairs but one", [...times(9, 20), 1], "FAIL"],
+  ["beyond it in seven pairs of ten", [...times(7, 4), ...times(3, 1)], "INCONCLUSIVE"],
+  ["beyond it in the few pairs with samples", [...times(8, 20), ...times(12, null)], "INCONCLUSIVE"],
   ["without samples in half of the pairs", [...times(5, null), ...times(5, 1)], "INCONCLUSIVE"],
   ["without samples", times(10, null), "INCONCLUSIVE"],
 ] as const)

@@ -1,7 +1,8 @@
 /** Tests the wording of a comparison's changes and caveats. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { intervalText, pairCaveats, signed } from "../../../../src/harness/bench/compare/text.ts";
+import { pairCaveats } from "../../../../src/harness/bench/compare/text.ts";
+import { intervalText, signed } from "../../../../src/harness/report/text/paired-change.ts";
 import { CAPACITY, CPU, P50, P99, pairOf } from "./simulated.ts";
 
 test("a caveat names the table's metrics that have it, and in how many pairs", () => {

@@ -1,0 +1,55 @@
+/** Formats the changes that pairs of runs have measured, for a comparison and for a suite. */
+import { buildText } from "../../model/build.ts";
+import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
+import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
+import { statusText, type Text, type TextBlock } from "../document/result.ts";
+
+/** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
+export function signed(share: number): string {
+  return formatChange(1 + share, 1);
+}
+
+/** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */
+export function limitText({ share, factor }: PairedLimit): string {
+  if (factor !== undefined) return `${factor} times`;
+  return `${share > 0 ? "+" : ""}${Number((share * 100).toPrecision(3))} %`;
+}
+
+/** Formats a confidence interval, such as "+8.1 to +12.4 %". */
+export function intervalText(
+  { low, high }: Pick<PairedChange, "low" | "high">,
+  format: (share: number) => string = signed,
+): string {
+  if (low === null) return high === null ? "too few pairs" : `at most ${format(high)}`;
+  if (high === null) return `at least ${format(low)}`;
+  const upper = format(high);
+  const unit = upper.slice(upper.indexOf(" "));
+  return `${format(low).replace(unit, "")} to ${upper}`;
+}
+
+/** A caption and a table for each comparison of a suite run. `isBrief` only counts the factors that have passed. */
+export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false): readonly TextBlock[] {
+  return runs.flatMap((run) => {
+    if (run.comparison === undefined || run.comparison.changes.length === 0) return [];
+    const { pinned, changes } = run.comparison;
+    const pairs = plural(Math.max(...changes.map((change) => change.pairs)), "pair");
+    const shown = changes.filter(({ limit, status }) => !isBrief || limit.factor === undefined || status !== "PASS");
+    const others = changes.length - shown.length;
+    const columns = [{ title: "metric", kind: "name" } as const, "change", "interval", "limit", "result"];
+    return [
+      `${runSubject(run)}: ${pairs} of runs beside ${buildText(pinned.build)}`,
+      { columns, rows: shown.map(cellsOf) },
+      ...(others === 0 ? [] : [`${plural(others, "limit with a factor", "limits with factors")} passed.`]),
+    ];
+  });
+}
+
+function cellsOf(result: PairedChange): readonly Text[] {
+  const { metric, pairs, change, limit, status } = result;
+  return [
+    metric,
+    ...(pairs === 0 ? [NO_VALUE, "too few samples"] : [signed(change), intervalText(result)]),
+    limitText(limit),
+    status === "INCONCLUSIVE" ? { text: "undecided", style: "warning" } : statusText(status),
+  ];
+}

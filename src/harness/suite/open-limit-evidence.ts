@@ -1,0 +1,42 @@
+/** Evidence for the regressions against the pinned build that an earlier suite run found and this one left undecided. */
+import { assert } from "../../base/assert.ts";
+import { isWorse, type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
+import type { SeriesRun } from "../metrics/trends/standing.ts";
+import type { Evidence } from "../model/outcome.ts";
+import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
+import { waive } from "../policy/waivers.ts";
+import { openLimitSubject, openLimitText } from "../report/text/open-limit.ts";
+
+/** A limit that has failed in `current` is left out, because it is among the evidence of its entry. */
+export function openLimitEvidence(
+  current: SeriesRun,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly Evidence[] {
+  return openLimitsOf(current, history)
+    .filter((open) => open.current?.status !== "FAIL")
+    .map((open) => {
+      const subject = openLimitSubject(open);
+      assert(open.current?.status !== "PASS", "a limit that passes is closed", { subject });
+      const { plan, target, command } = open.run;
+      const evidence: Evidence = {
+        subject,
+        kind: "regression",
+        entry: { plan, target },
+        summary: openLimitText(open),
+        details: [`repeat: ${command}`],
+      };
+      return gate.failsOnRegression && !isProbablyFixed(open) ? evidence : waive("ungated-metric", evidence);
+    });
+}
+
+/**
+ * A busy host may never decide an optional limit, such as that on the p99, so no fix could end the failures. It is
+ * enough there that the estimate is within the limit, and that the interval rules out the change that failed.
+ */
+function isProbablyFixed({ current, lastBad }: OpenLimit): boolean {
+  if (current === null || current.limit.required) return false;
+  const { limit, change, low, high } = current;
+  const worst = limit.share > 0 ? high : low;
+  return worst !== null && isWorse(lastBad.change.change, worst, limit) && !isWorse(change, limit.share, limit);
+}
