@@ -198,11 +198,12 @@ test("cancelling the job interrupts faultline, which stops its cluster, and the 
 });
 
 nightlyTest("the nightly workflow carries its history from one empty runner to the next", { skip }, () => {
-  const suite = "name: mine\nbudget: 5m\ntargets: [etcd=./bin/etcd]\nplans: [plan.yaml]\nmustFail: null\n";
+  const suite = "name: mine\nbudget: 5m\nplans: [{ plan: plan.yaml, comparePrevious: true }]\nmustFail: null\n";
   const origin = project("origin", { "plan.yaml": PLAN, "suite.yaml": suite });
+  runOrFail("git tag v1.0.0", origin);
   const workflow = recipe(/^name: nightly\n/);
   const runner = (name: string): string => {
-    runOrFail(`git clone -q --depth 1 "file://${origin}" ${name}`, scratch);
+    runOrFail(`git clone -q "file://${origin}" ${name}`, scratch);
     return join(scratch, name);
   };
   for (const name of ["first", "second"]) {

@@ -209,7 +209,7 @@ export interface EntryComparison {
   readonly pinned: { readonly target: string; readonly build: BuildIdentity };
   /** One for each limit, so a metric may have two: a percentage and a factor. Empty if no pair was measured. */
   readonly changes: readonly PairedChange[];
-  /** The command that bisects the two builds, without its `--limit`. Only after a failure, and if they have a history. */
+  /** The command that bisects the two builds, without its `--limit`. Only after a failure, if one is known. */
   readonly bisect?: string;
   /** The value of `--against` that pins the tested build. Only beside `bisect`, and for a commit or a release. */
   readonly newPin?: string;

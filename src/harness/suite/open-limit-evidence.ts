@@ -1,4 +1,4 @@
-/** Evidence for the regressions against the pinned build that an earlier suite run found and this one left undecided. */
+/** Evidence for the limits that an earlier suite run has failed, and that this one has left undecided. */
 import { assert } from "../../base/assert.ts";
 import { isWorse, type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
 import type { SeriesRun } from "../metrics/trends/standing.ts";

@@ -1,6 +1,7 @@
 /** Chooses the targets of a comparison that has `skipWithoutAgainst`. */
 import { isExternal, isFileTarget, type Target } from "../model/plan.ts";
 import { readTarget, type TargetSpecs } from "../plan/target.ts";
+import { ETCD_TS, MUTANT } from "../targets/etcd-ts.ts";
 
 /** Those of `targets` that are builds of the same store as `against`. Another store's speed is no regression. */
 export function ofPinnedStore(
@@ -15,5 +16,6 @@ export function ofPinnedStore(
 
 function storeOf(target: Target): string {
   if (isFileTarget(target)) return `${target.kind} ${target.name}`;
-  return target.kind === "mutant" ? "ts" : target.kind;
+  // A mutant is a build of etcd-ts, with which a user can see the suite fail.
+  return target.kind === MUTANT.name ? ETCD_TS.name : target.kind;
 }
