@@ -65,7 +65,7 @@ slowTest("on a usual runner, the hour has time for most bug plans", async (t) =>
   assert.ok(tookMs <= 60 * MINUTE_MS);
 });
 
-for (const minutes of [28, 40, ...nightlyCases([20, 34, 45, 50, 55])])
+for (const minutes of [28, 40, ...nightlyCases(20, 34, 45, 50, 55)])
   slowTest(`in ${minutes} minutes a good build passes, and the start names all that is left out`, async (t) => {
     for (const runnerMs of [USUAL_RUNNER_MS, SLOW_RUNNER_MS]) {
       const { outcome, plans, skipped, warnings } = await release(t, minutes, { runnerMs });
