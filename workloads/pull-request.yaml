@@ -6,7 +6,7 @@ description: The entries of the release suite that catch most per second; about 
 budget: 20m
 targets: [ts]
 
-conformance: true
+conformance: { gateway: true, differential: true }
 plans:
   - operations
   - failover
