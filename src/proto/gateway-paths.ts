@@ -67,3 +67,9 @@ export function methodAt(path: string): AnyMethod | null {
   const name = /^\/v3(?:beta)?\/(.*)$/.exec(path)?.[1] ?? "";
   return Object.hasOwn(PATHS, name) ? (PATHS[name] as AnyMethod) : null;
 }
+
+/** Returns the first path at which the method is served, or null if the gateway does not have it. */
+export function gatewayPathOf({ path }: Pick<AnyMethod, "path">): string | null {
+  const name = Object.keys(PATHS).find((one) => PATHS[one]?.path === path);
+  return name === undefined ? null : `/v3/${name}`;
+}
