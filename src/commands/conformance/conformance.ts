@@ -34,6 +34,7 @@ const OPTIONS = {
   only: repeatable("<names>", "run only these rows, groups or tags, comma-separated", addNames),
   skip: repeatable("<names>", "leave out these rows, groups or tags, such as cluster-wide", addNames),
   powerLoss: toggle("also test that writes survive a power loss (needs root)"),
+  gateway: toggle("also send the rows through the JSON gateway"),
   list: toggle("list the selected rows with their tags, and run nothing"),
   members: membersOption("cluster size (default: 3, or the target's)"),
   runtime: RUNTIME,

@@ -35,8 +35,9 @@ export function responseOfLine<Response>(codec: MessageCodec<Response>, line: st
 /** A body without a gRPC status is not the gateway's, so the server does not have the call. */
 export function errorOfBody(httpStatus: number, text: string): GrpcError {
   const body = parseFields(text);
+  const { message, error } = body;
   // The gateway itself answers an unknown path with the status NOT_FOUND.
-  const status = body.message === "Not Found" ? null : (statusIn(body) ?? statusIn(body.error));
+  const status = message === "Not Found" ? null : (statusIn(body) ?? statusIn(error));
   const quoted = `HTTP ${httpStatus} ${clip(text.trim(), QUOTED_MAX_CHARACTERS)}`.trim();
   return status ?? new GrpcError(StatusCode.UNIMPLEMENTED, quoted);
 }

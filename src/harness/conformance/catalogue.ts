@@ -1,6 +1,7 @@
 /** All conformance rows in the order in which they run, and the selection of some by name. */
 import { nearest } from "../../base/nearest.ts";
 import { RunError } from "../run/error.ts";
+import { GATEWAY_SERVED, gatewayRowsOf, isGatewayRow } from "./gateway.ts";
 import { groupOf, type Row } from "./row.ts";
 import { AUTH_ROWS } from "./rows/auth.ts";
 import { COMPACT_ROWS } from "./rows/compact.ts";
@@ -41,11 +42,14 @@ export const ROWS: readonly Row[] = [
   ...TOKEN_ROWS,
 ];
 
+export const ROWS_WITH_GATEWAY: readonly Row[] = [...ROWS, ...gatewayRowsOf(ROWS)];
+
 interface Selection {
   /** Row IDs, groups, "kubernetes", "cluster-wide" or "slow". Default: all rows. */
   readonly only?: readonly string[] | undefined;
   readonly skip?: readonly string[] | undefined;
   readonly powerLoss?: boolean | undefined;
+  readonly gateway?: boolean | undefined;
 }
 
 export function tagsOf({ kubernetes, clusterWide, slow }: Row): readonly string[] {
@@ -53,18 +57,19 @@ export function tagsOf({ kubernetes, clusterWide, slow }: Row): readonly string[
 }
 
 function namesOf(row: Row): readonly string[] {
-  return [row.id, groupOf(row), ...tagsOf(row)];
+  const inherited = row.original === undefined ? [] : [row.original.id, groupOf(row.original)];
+  return [row.id, groupOf(row), ...tagsOf(row), ...inherited];
 }
 
 /** The rows of a complete run, on which the verdicts rest. */
-export function completeRows({ powerLoss }: Selection): readonly Row[] {
-  return ROWS.filter((row) => powerLoss || row !== POWER_LOSS_ROW);
+export function completeRows({ powerLoss, gateway }: Selection): readonly Row[] {
+  return (gateway ? ROWS_WITH_GATEWAY : ROWS).filter((row) => powerLoss || row !== POWER_LOSS_ROW);
 }
 
 /** The rows to run. Throws `RunError` for an unknown name, and if no row is left. */
 export function selectRows(selection: Selection): readonly Row[] {
-  const { only, skip = [], powerLoss } = selection;
-  const known = [...new Set(ROWS.flatMap(namesOf))];
+  const { only, skip = [], powerLoss, gateway } = selection;
+  const known = [...new Set(ROWS_WITH_GATEWAY.flatMap(namesOf))];
   for (const name of [...(only ?? []), ...skip].filter((one) => !known.includes(one))) {
     const suggestion = nearest(name, known);
     const advice = suggestion === null ? "--list shows them" : `did you mean ${suggestion}?`;
@@ -72,8 +77,15 @@ export function selectRows(selection: Selection): readonly Row[] {
   }
   if (only?.includes(POWER_LOSS_ROW.id) && !powerLoss)
     throw new RunError(`${POWER_LOSS_ROW.id} requires --power-loss`, "usage");
+  const ofGateway = only?.find((name) => !ROWS.some((row) => namesOf(row).includes(name)));
+  if (ofGateway !== undefined && !gateway) throw new RunError(`${ofGateway} requires --gateway`, "usage");
   const isIn = (row: Row, names: readonly string[]): boolean => namesOf(row).some((name) => names.includes(name));
   const rows = completeRows(selection).filter((row) => (only === undefined || isIn(row, only)) && !isIn(row, skip));
   if (rows.length === 0) throw new RunError("--only and --skip leave no row to test", "usage");
-  return rows;
+  return withPrerequisites(rows);
+}
+
+/** The rows in their order, with the one that finds the gateway if any of them goes through it. */
+export function withPrerequisites(rows: readonly Row[]): readonly Row[] {
+  return ROWS_WITH_GATEWAY.filter((row) => rows.includes(row) || (row === GATEWAY_SERVED && rows.some(isGatewayRow)));
 }

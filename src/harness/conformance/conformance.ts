@@ -6,26 +6,34 @@ import type { BenchTarget } from "../bench/target.ts";
 import { evidenceOfLogs } from "../checks/logs.ts";
 import type { ApiRow } from "../model/api-rows.ts";
 import type { RunEvent } from "../model/events.ts";
-import { classified, decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../model/outcome.ts";
+import {
+  classified,
+  decideOutcome,
+  type Evidence,
+  failuresIn,
+  interruptEvidence,
+  type Outcome,
+} from "../model/outcome.ts";
 import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
 import { whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
+import { withPrerequisites } from "./catalogue.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
+import { whyRedundant } from "./gateway.ts";
+import { isEtcd, observeTarget, whyNotRun } from "./observe.ts";
 import { exemptNewlyApplicable, exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
-import type { RowObservation } from "./result.ts";
 import type { Row } from "./row.ts";
-import { runRows } from "./runner.ts";
-import { type InapplicableRow, runSecuredRows, whyInapplicable, whySecuresLess } from "./secured.ts";
-import { type Subject, type SubjectOptions, withSubject } from "./subject.ts";
+import { type InapplicableRow, whySecuresLess } from "./secured.ts";
+import type { Subject, SubjectOptions } from "./subject.ts";
 import {
   byHarm,
   evidenceOfRow,
   type ProfileVerdict,
   type RowResult,
   resultOf,
-  unexplainedExits,
+  unexplainedCrashes,
   verdictOf,
 } from "./verdict.ts";
 
@@ -46,6 +54,7 @@ interface ConformanceOptions extends SubjectOptions {
 
 /** The previous build is tested without these additions. */
 interface TargetOptions extends ConformanceOptions {
+  readonly repeatsIncidents?: true;
   readonly onEvidence?: (evidence: readonly Evidence[]) => void;
   /** Returns where to keep the logs of a cluster on which a row is not supported. */
   readonly logsFolder?: () => string;
@@ -89,6 +98,7 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     const logEvents: RunEvent[] = [];
     const watched: TargetOptions = {
       ...options,
+      repeatsIncidents: true,
       onLogEvent: (event) => logEvents.push(event),
       onEvidence: (found) => evidence.push(...found),
       logsFolder: () => logsFolder(options, index),
@@ -125,9 +135,12 @@ async function withPreviousBuild(
   context: SeriesContext,
 ): Promise<TargetConformance> {
   const { against } = options;
-  const open = new Set(result.rows.filter(needsPreviousBuild).map(({ id }) => id));
+  // A hang that needs the state of earlier rows may need it on the previous build too.
+  const open = new Set(
+    result.rows.filter(needsPreviousBuild).flatMap(({ id, repeated }) => [id, ...(repeated?.after ?? [])]),
+  );
   if (against === undefined || open.size === 0) return result;
-  const again = { ...options, rows: options.rows.filter(({ id }) => open.has(id)) };
+  const again = { ...options, rows: withPrerequisites(options.rows.filter(({ id }) => open.has(id))) };
   const previous = await testTarget(against, again, context);
   const rows = exemptUnchanged(result.rows, previous.rows, against.name);
   return { ...result, rows: exemptNewlyApplicable(rows, previous.inapplicable ?? [], against.name) };
@@ -149,56 +162,29 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
 /** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
 export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
   const { target: subject, profile, rows, crashed } = result;
-  const ofRows = byHarm(rows).map((row) =>
+  const ofRows = byHarm(rows).flatMap((row) =>
     evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile),
   );
-  const own = (kind: Evidence["kind"], text: string): readonly Evidence[] => [
+  const own = (kind: Evidence["kind"], text: string, facts: Pick<Evidence, "failures"> = {}): readonly Evidence[] => [
     ...ofRows,
     ...falseLacks(subject, result.lacks ?? [], rows),
-    { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}` },
+    { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}`, ...facts },
   ];
-  if (crashed.length > 0) return own("crash", `${crashed.join(", ")} crashed`);
+  if (crashed.length > 0) {
+    const failures = failuresIn(ofRows.filter(({ kind }) => kind === "crash"));
+    return own("crash", `${crashed.join(", ")} crashed`, { failures });
+  }
   if (rows.length === 0) return own("inconclusive", "no selected row applies to it");
   const relevant = rows.filter(({ profiles }) => profiles.includes(profile));
   if (relevant.length === 0) return own("inconclusive", `no selected row belongs to the profile ${profile}`);
-  if (relevant.every(({ exemption }) => exemption?.kind === "lack" || exemption?.kind === "previous-build"))
+  if (relevant.every(({ exemption }) => ["lack", "optional", "previous-build"].includes(exemption?.kind ?? "")))
     return own("inconclusive", "it lacks or fails every selected row, so nothing was shown to work");
   const hasKnownCrash = rows.some(({ exited }) => exited !== undefined);
   return own("pass", `no member was seen to crash${hasKnownCrash ? ", except through a known bug" : ""}`);
 }
 
-/** What the rows that share a target's first cluster have shown. */
-interface SharedRun {
-  /** The cluster has stopped, so only its facts are of use. */
-  readonly subject: Subject;
-  readonly observations: ReadonlyMap<Row, RowObservation>;
-  /** The row during which each member crashed. */
-  readonly crashedIn: ReadonlyMap<string, Row | undefined>;
-}
-
-async function runSharedRows(
-  subject: Subject,
-  { rows, loadMs, logsFolder }: TargetOptions,
-  { interruption }: SeriesContext,
-  onRow: (row: Row) => void,
-): Promise<SharedRun> {
-  const { store, outage, withoutQuorum } = subject;
-  const signal = AbortSignal.any([interruption.signal, ...(subject.nearQuota ? [subject.nearQuota] : [])]);
-  const crashedIn = new Map<string, Row | undefined>();
-  let current: Row | undefined;
-  const noteCrashes = (): void => {
-    for (const member of subject.crashed()) if (!crashedIn.has(member)) crashedIn.set(member, current);
-  };
-  const shared = rows.filter(({ security }) => security === undefined);
-  const observations = await runRows(shared, { store, outage, withoutQuorum, loadMs, signal }, (row) => {
-    noteCrashes();
-    current = row;
-    onRow(row);
-  });
-  noteCrashes();
-  const hasFailed = [...observations.values()].some(({ status }) => status !== "supported");
-  if (hasFailed && logsFolder !== undefined) subject.keepLogsIn?.(logsFolder());
-  return { subject, observations, crashedIn };
+function crashedIn(rows: readonly RowResult[]): readonly string[] {
+  return [...new Set(rows.flatMap(unexplainedCrashes).map(({ member }) => member))];
 }
 
 async function testTarget(
@@ -208,31 +194,26 @@ async function testTarget(
 ): Promise<TargetConformance> {
   const { name, plan } = target;
   const { rows: selected, logsFolder, profile = traitsOf(plan.target).profile } = options;
-  const onRow = (row: Row): void =>
-    context.progress.status(`${name}: row ${selected.indexOf(row) + 1} of ${selected.length}, ${row.id}`);
-  const { subject, observations, crashedIn } = await withSubject(target, options, context, (launched) =>
-    runSharedRows(launched, options, context, onRow),
-  );
+  const setup = { repeatsIncidents: false, ...options, target, context };
+  const { subject, observations } = await observeTarget(selected, setup, logsFolder);
   options.onEvidence?.(evidenceOfQuota(name, subject));
   const { store, description, version, deviations } = subject;
 
-  const applies = (row: Row): boolean => whyInapplicable(row, plan, subject.security) === null;
+  const whyLeftOut = (row: Row): string | null => whyNotRun(row, target, subject) ?? whyRedundant(row, observations);
+  const applies = (row: Row): boolean => whyLeftOut(row) === null;
   const inapplicable = selected.flatMap((row) => {
-    const reason = whyInapplicable(row, plan, subject.security);
+    const reason = whyLeftOut(row);
     return reason === null ? [] : { id: row.id, reason };
   });
-  const remaining = selected.filter((row) => !observations.has(row) && applies(row));
-  const logsFolderOf = logsFolder && (({ id }: Row): string => join(logsFolder(), id));
-  const secured = await runSecuredRows(remaining, target, { ...options, onRow, logsFolderOf }, context);
   const rows = selected.filter(applies).map((row) => {
-    const observation = observations.get(row) ?? secured.get(row);
+    const observation = observations.get(row);
     assert(observation !== undefined, "every row that applies has an observation", { id: row.id });
-    return resultOf(row, observation, subject);
+    return resultOf(row, observation, { ...subject, isEtcd: isEtcd(target) });
   });
 
-  const crashed = [...new Set([...crashedIn.keys(), ...unexplainedExits(rows)])];
+  const crashed = crashedIn(rows);
   // A crash says nothing about Kubernetes if a request that it never sends provoked it.
-  const underKubernetes = crashed.filter((member) => crashedIn.get(member)?.kubernetes !== undefined);
+  const underKubernetes = crashedIn(rows.filter(({ profiles }) => profiles.includes("kubernetes")));
   const complete = options.complete.filter(applies);
   const verdicts = [
     verdictOf("etcd", rows, complete, crashed),

@@ -21,11 +21,11 @@ import {
   matrixSections,
   NOT_APPLICABLE,
 } from "./matrix.ts";
-import { type Exchange, type Json, type RowStatus, statusText } from "./result.ts";
+import { type Exchange, type Json, type RowState, stateOf, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
-import { noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
+import { detailOf, noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
 
-const ORDER: readonly RowStatus[] = ["wrong", "unsupported", "not-tested", "supported"];
+const ORDER: readonly RowState[] = ["wrong", "crashing", "hanging", "unsupported", "not-tested", "supported"];
 const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as const;
 /** JSON up to this length stays on one line. */
 const INLINE_MAX_CHARACTERS = 40;
@@ -36,7 +36,7 @@ const STYLE = `
 .store b, .row summary { overflow-wrap: anywhere; }
 .store { margin: 12px 0; } .store p { margin: 6px 0 0; max-width: none; } .store b { font-size: 17px; }
 .store .badge { color: var(--badge-ink); }
-.is-supported { color: var(--valid); } .is-wrong { color: var(--invalid); font-weight: 600; }
+.is-supported { color: var(--valid); } .is-wrong, .is-hanging, .is-crashing { color: var(--invalid); font-weight: 600; }
 .is-unsupported { color: var(--unknown); } .is-not-tested { color: var(--soft); }
 .matrix a { text-decoration: none; } .matrix a:hover { text-decoration: underline; }
 .matrix td, .matrix th { text-align: left; white-space: normal; } .matrix .name span { font-weight: 400; }
@@ -88,9 +88,9 @@ export function conformanceDocument(result: ConformanceResult, command: string):
 /** The rows that fail their targets, each linked to its request and responses; null if there are none. */
 function failureTable(targets: readonly TargetConformance[]): Html | null {
   const rows = targets.flatMap((one, i) =>
-    failedRows(one).map(({ id, title, status, detail }) => [
-      html`<a href="#${i}-${id}"><code>${id}</code></a><br>${title}`,
-      html`<span class="is-${status}">${statusText(status)}</span> on ${one.target}<br>${clip(redact(detail), DETAIL_MAX_CHARACTERS)}`,
+    failedRows(one).map((row) => [
+      html`<a href="#${i}-${row.id}"><code>${row.id}</code></a><br>${row.title}`,
+      html`<span class="is-${stateOf(row)}">${statusText(stateOf(row))}</span> on ${one.target}<br>${clip(redact(detailOf(row)), DETAIL_MAX_CHARACTERS)}`,
     ]),
   );
   const columns = [
@@ -121,7 +121,7 @@ function matrix(targets: readonly TargetConformance[]): Html {
       ...results.map((result, i) =>
         result === undefined
           ? html`<span class="soft">${NOT_APPLICABLE}</span>`
-          : html`<a class="is-${result.status}" href="#${i}-${result.id}">${cellText(result)}</a>`,
+          : html`<a class="is-${stateOf(result)}" href="#${i}-${result.id}">${cellText(result)}</a>`,
       ),
     ]),
   ]);
@@ -132,7 +132,7 @@ function matrix(targets: readonly TargetConformance[]): Html {
 function details({ rows, profile }: TargetConformance, target: number): Html {
   const rank = ({ profiles }: RowResult): number => (profiles.includes(profile) ? 0 : 1);
   const parts = ORDER.flatMap((status) => {
-    const those = rows.filter((row) => row.status === status).sort((a, b) => rank(a) - rank(b));
+    const those = rows.filter((row) => stateOf(row) === status).sort((a, b) => rank(a) - rank(b));
     if (those.length === 0) return [];
     return html`<h3 class="is-${status}">${those.length} ${statusText(status)}</h3>
 ${those.map((row) => rowDetails(row, target))}`;
@@ -141,12 +141,13 @@ ${those.map((row) => rowDetails(row, target))}`;
 }
 
 function rowDetails(result: RowResult, target: number): Html {
-  const { id, title, status, detail, exchanges, exemption } = result;
+  const { id, title, exchanges, exemption } = result;
+  const [status, detail] = [stateOf(result), detailOf(result)];
   const url = exemption?.bug === undefined ? null : issueUrl(exemption.bug);
   const issue = url === null ? null : html` <a href="${url}">Read the issue</a>`;
   const note = html`<span class="note ${status === "supported" ? "soft" : `is-${status}`}">${noteOf(result)}${issue}</span>`;
   // Show the decisive exchange first, and fold those that led up to it.
-  const last = status === "wrong" || status === "unsupported" ? exchanges.at(-1) : undefined;
+  const last = status === "supported" || status === "not-tested" ? undefined : exchanges.at(-1);
   const earlier = (last === undefined ? exchanges : exchanges.slice(0, -1)).map((one) => exchange(one, false));
   const before = html`<details><summary class="soft">The exchanges before it</summary>${earlier}</details>`;
   const body =
@@ -183,7 +184,9 @@ function about(): Html {
 <li><b class="is-supported">supported</b>: every compared field was as etcd returns it.</li>
 <li><b class="is-unsupported">unsupported</b>: the store returned an error for a request that etcd accepts.</li>
 <li><b class="is-wrong">wrong</b>: the store accepted a request, and responded differently from etcd or ignored it.</li>
-<li><b class="is-not-tested">not tested</b>: the row did not run, or got no response. That is never a pass.</li>
+<li><b class="is-hanging">hanging</b>: the row got no response, and none on a new cluster either.</li>
+<li><b class="is-crashing">crashing</b>: a member crashed during the row.</li>
+<li><b class="is-not-tested">not tested</b>: the row did not run, or got no response once. That is never a pass.</li>
 </ul>
 <p>An expected response lists only the fields that were compared. An actual one omits fields that have their default value.
 Rows under load can miss a rare race, and no row partitions the network.</p>`;

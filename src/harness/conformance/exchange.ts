@@ -1,6 +1,7 @@
 /** Classifies one response or error of the store, and renders the exchange that shows it. */
 import type { Method } from "../../base/codec.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
+import { MalformedResponse } from "../cluster/gateway-response.ts";
 import { isUnimplemented } from "../cluster/unimplemented.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
@@ -83,6 +84,7 @@ export function endingOf<Request, Response>(
     return mismatch === null ? null : end("wrong", mismatch.text, { method: name, ...mismatch.difference });
   }
   if (expectsError && expected.matches(actual)) return null;
+  if (actual instanceof MalformedResponse) return end("wrong", oneLine(actual.message));
   const text = errorText(actual);
   if (NO_RESPONSE_CODES.includes(actual.code) || NO_RESPONSE_TEXT.test(actual.message)) return end("no-response", text);
   if (NOT_ADMITTED_TEXT.test(actual.message)) return end("prerequisite", text);
@@ -93,5 +95,9 @@ export function endingOf<Request, Response>(
 
 export function errorText({ code, message }: EtcdError | GrpcError): string {
   const name = Object.entries(StatusCode).find(([, number]) => number === code)?.[0] ?? `code ${code}`;
-  return `${code ? `${name} ` : ""}'${clip(message, ERROR_MAX_CHARACTERS).replaceAll(/\p{Cc}/gu, " ")}'`;
+  return `${code ? `${name} ` : ""}'${oneLine(message)}'`;
+}
+
+function oneLine(message: string): string {
+  return clip(message, ERROR_MAX_CHARACTERS).replaceAll(/\p{Cc}/gu, " ");
 }

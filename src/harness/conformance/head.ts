@@ -4,8 +4,8 @@ import { headlineOf, isFailure } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { countsText } from "./matrix.ts";
-import { statusText } from "./result.ts";
-import { byHarm, evidenceOfRow, isHarmless, type RowResult } from "./verdict.ts";
+import { stateOf, statusText } from "./result.ts";
+import { byHarm, detailOf, evidenceOfRow, isHarmless, type RowResult } from "./verdict.ts";
 
 const ROWS_MAX = 3;
 
@@ -19,7 +19,7 @@ export function conformanceHead(
     return { headline: headlineOf(outcome, "", "shown"), ...stepsAfterDoubt(result) };
   const rows = failing.flatMap((one) =>
     failedRows(one).map(
-      ({ id, title, status, detail }) => `"${title}" (${id}) is ${statusText(status)} on ${one.target}: ${detail}`,
+      (row) => `"${row.title}" (${row.id}) is ${statusText(stateOf(row))} on ${one.target}: ${detailOf(row)}`,
     ),
   );
   const counts = failing.map(
@@ -67,5 +67,5 @@ function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: read
 
 /** The rows that fail the target's own profile, and have no exemption, the most harmful first. */
 export function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
-  return byHarm(rows).filter((row) => isFailure(evidenceOfRow(row.id, row, profile).kind));
+  return byHarm(rows).filter((row) => evidenceOfRow(row.id, row, profile).some(({ kind }) => isFailure(kind)));
 }

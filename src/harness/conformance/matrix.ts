@@ -2,23 +2,32 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { namesOfRows, rowsNamed } from "../model/api-rows.ts";
-import { formatCount } from "../model/format.ts";
+import { formatCount, plural } from "../model/format.ts";
 import type { ResultSection, Text } from "../report/document/result.ts";
-import { ROWS } from "./catalogue.ts";
+import { ROWS_WITH_GATEWAY } from "./catalogue.ts";
 import type { TargetConformance } from "./conformance.ts";
 import { declarationLines } from "./declarations.ts";
-import { ROW_STATUSES, statusText } from "./result.ts";
+import { isGatewayRow } from "./gateway.ts";
+import { ROW_STATES, stateOf, statusText } from "./result.ts";
 import { noteOf, type RowResult } from "./verdict.ts";
 
 const EXEMPTION_TEXTS = {
   "known-bug": "known bug",
   "newer-call": "later release",
   lack: "declared",
+  optional: "optional",
   deviation: "declared",
   "previous-build": "as before",
 } as const;
 
-const STYLES = { supported: "good", unsupported: "warning", wrong: "bad", "not-tested": "soft" } as const;
+const STYLES = {
+  supported: "good",
+  unsupported: "warning",
+  wrong: "bad",
+  hanging: "bad",
+  crashing: "bad",
+  "not-tested": "soft",
+} as const;
 const ANSWER_STYLES = { yes: "good", no: "bad", unknown: "warning" } as const;
 
 /** The wrong rows whose exchange Markdown shows too. A pull request comment should be short. */
@@ -35,7 +44,7 @@ interface Line {
 
 /** A line for each row that applies to some target. */
 export function linesOf(targets: readonly TargetConformance[]): readonly Line[] {
-  return ROWS.flatMap(({ id }) => {
+  return ROWS_WITH_GATEWAY.flatMap(({ id }) => {
     const results = targets.map(({ rows }) => rows.find((row) => row.id === id));
     const row = results.find((result) => result !== undefined);
     return row === undefined ? [] : { row, results };
@@ -45,13 +54,17 @@ export function linesOf(targets: readonly TargetConformance[]): readonly Line[] 
 /** A line for each reason for which rows were left out. */
 export function inapplicableLines({ inapplicable = [] }: TargetConformance): readonly string[] {
   return [...groupBy(inapplicable, ({ reason }) => reason)].map(([reason, rows]) => {
-    const names = namesOfRows(rowsNamed(rows.map(({ id }) => id)));
+    const names = rows.every(isGatewayRow)
+      ? [`${plural(rows.length, "row")} of gateway`]
+      : namesOfRows(rowsNamed(rows.map(({ id }) => id)));
     return `${NOT_APPLICABLE}, because ${reason}: ${names.join(", ")}`;
   });
 }
 
 /** "supported", or "wrong (known bug)". */
-export function cellText({ status, exemption }: RowResult): string {
+export function cellText(result: RowResult): string {
+  const { exemption } = result;
+  const status = stateOf(result);
   return exemption === undefined ? statusText(status) : `${statusText(status)} (${EXEMPTION_TEXTS[exemption.kind]})`;
 }
 
@@ -62,8 +75,8 @@ export function isForKubernetes(results: Line["results"]): boolean {
 /** "120 supported, 2 wrong". */
 export function countsText({ rows }: TargetConformance): string {
   if (rows.length === 0) return "no rows";
-  return ROW_STATUSES.flatMap((status) => {
-    const { length } = rows.filter((row) => row.status === status);
+  return ROW_STATES.flatMap((status) => {
+    const { length } = rows.filter((row) => stateOf(row) === status);
     return length === 0 ? [] : `${formatCount(length)} ${statusText(status)}`;
   }).join(", ");
 }
@@ -71,12 +84,12 @@ export function countsText({ rows }: TargetConformance): string {
 /** The table, the wrong rows, what to declare, and last the verdicts, which a terminal then still shows. */
 export function matrixSections(targets: readonly TargetConformance[]): readonly ResultSection[] {
   const cell = (result: RowResult): Text => ({
-    text: result.status === "supported" ? "✓" : cellText(result),
-    style: STYLES[result.status],
+    text: stateOf(result) === "supported" ? "✓" : cellText(result),
+    style: STYLES[stateOf(result)],
   });
   // With one target, there is room to say why a row is as it is.
   const notes = ({ row }: Line): readonly string[] =>
-    targets.length > 1 ? [] : [row.status === "supported" ? row.title : noteOf(row)];
+    targets.length > 1 ? [] : [stateOf(row) === "supported" ? row.title : noteOf(row)];
   const titles = ["row", "Kubernetes", ...targets.map(({ target }) => target), ...(targets.length > 1 ? [] : [""])];
   const columns = titles.map((title) => ({ title, kind: "name" }) as const);
   const cellsOf = (line: Line): readonly Text[] => [
@@ -86,7 +99,7 @@ export function matrixSections(targets: readonly TargetConformance[]): readonly 
     ...notes(line),
   ];
   const lines = linesOf(targets);
-  const unusual = lines.filter(({ results }) => results.some((result) => result && result.status !== "supported"));
+  const unusual = lines.filter(({ results }) => results.some((result) => result && stateOf(result) !== "supported"));
   const only = ["terminal", "markdown"] as const;
   return [
     { only, verbose: true, blocks: [{ columns, rows: lines.map(cellsOf) }] },

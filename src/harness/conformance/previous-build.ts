@@ -1,9 +1,12 @@
 /** `conformance --against`: a store is held to the rows that its previous build passes. */
-import { statusText } from "./result.ts";
+import { isGatewayRow } from "./gateway.ts";
+import { hangs, statusText } from "./result.ts";
 import { hasOtherError, isHarmful, type RowResult } from "./verdict.ts";
 
 /** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
-export function needsPreviousBuild({ status, cause }: RowResult): boolean {
+export function needsPreviousBuild({ status, cause, crashes }: RowResult): boolean {
+  // No build excuses a crash, and that is all that such a row has shown.
+  if (status === "not-tested" && crashes !== undefined) return false;
   return status !== "supported" && cause !== "stopped";
 }
 
@@ -20,13 +23,15 @@ export function exemptUnchanged(
     const { exemption, ...unexcused } = row;
     if (exemption !== undefined) return before.status === "supported" ? unexcused : row;
     if (!isNoWorse(row, before)) return row;
-    return { ...row, exemption: { kind: "previous-build", text: `${statusText(before.status)} on ${name}` } };
+    const then = hangs(row) && before.cause === "no-response" ? "no response" : statusText(before.status);
+    return { ...row, exemption: { kind: "previous-build", text: `${then} on ${name}` } };
   });
 }
 
 /**
  * Exempts each unsupported row that the build `name` cannot even be set up for. A wrong row still fails: a store that
- * admits the wrong callers is worse than one that offers no TLS.
+ * admits the wrong callers is worse than one that offers no TLS. A gateway that no client could use before
+ * is not held to its rows at all.
  */
 export function exemptNewlyApplicable(
   rows: readonly RowResult[],
@@ -35,7 +40,8 @@ export function exemptNewlyApplicable(
 ): readonly RowResult[] {
   return rows.map((row) => {
     const isNew = inapplicable.some(({ id }) => id === row.id);
-    if (!isNew || row.status !== "unsupported" || row.exemption !== undefined) return row;
+    const isExcusable = row.status === "unsupported" || (isGatewayRow(row) && needsPreviousBuild(row));
+    if (!isNew || !isExcusable || row.exemption !== undefined) return row;
     return { ...row, exemption: { kind: "previous-build", text: `not applicable to ${name}` } };
   });
 }

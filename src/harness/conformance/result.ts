@@ -19,8 +19,6 @@ export interface Exchange {
  */
 export type RowStatus = "supported" | "unsupported" | "wrong" | "not-tested";
 
-export const ROW_STATUSES: readonly RowStatus[] = ["supported", "unsupported", "wrong", "not-tested"];
-
 /** Why a row was not tested. `no-response` covers timeouts, lost connections and errors that ask for a retry. */
 export type NotTestedCause = "not-disposable" | "no-response" | "prerequisite" | "stopped";
 
@@ -42,6 +40,12 @@ export type Difference = Pick<Exchange, "method"> &
     | { readonly kind: "exit"; readonly reason: string }
   );
 
+export interface Crash {
+  readonly member: string;
+  /** The crash signature, or else the exit code or signal. */
+  readonly reason: string;
+}
+
 export interface RowObservation {
   readonly status: RowStatus;
   /** Present exactly if the row was not tested. */
@@ -50,8 +54,12 @@ export interface RowObservation {
   readonly unread?: true;
   /** Present if the row is wrong because of one response. No bug or deviation excuses a row without it. */
   readonly difference?: Difference;
-  /** The process that exited during the row, if the row has a cluster of its own. */
+  /** The process that exited during the row, if that is a row for certificates or tokens. */
   readonly exited?: string;
+  /** The crashes during any try of the row. Absent if there were none. */
+  readonly crashes?: readonly Crash[];
+  /** Present if a new cluster crashed too, or gave no response either. `after` has the rows that it ran first. */
+  readonly repeated?: { readonly after: readonly string[] };
   /** One line: the first difference, the error, or the amount of load that a guarantee held under. May be empty. */
   readonly detail: string;
   /** The row's last exchanges. Unless the row is supported, the final one shows why not. */
@@ -82,6 +90,29 @@ export class RowEnded extends Error {
   }
 }
 
-export function statusText(status: RowStatus): string {
+/** Whether the row got no response on two clusters, whose members kept running. */
+export function hangs({ cause, crashes, repeated }: RowObservation): boolean {
+  return cause === "no-response" && crashes === undefined && repeated !== undefined;
+}
+
+/** A row's status as it is shown. In JSON, a row that hangs or crashes has the status of its responses. */
+export type RowState = RowStatus | "hanging" | "crashing";
+
+export const ROW_STATES: readonly RowState[] = [
+  "supported",
+  "unsupported",
+  "wrong",
+  "hanging",
+  "crashing",
+  "not-tested",
+];
+
+export function stateOf(observation: RowObservation): RowState {
+  const { status, crashes, difference } = observation;
+  if (crashes !== undefined && difference?.kind !== "exit") return "crashing";
+  return hangs(observation) ? "hanging" : status;
+}
+
+export function statusText(status: RowState): string {
   return status.replace("-", " ");
 }

@@ -38,6 +38,8 @@ export interface Row extends RowTraits {
   readonly id: string;
   /** What etcd does, as a sentence without a full stop. */
   readonly title: string;
+  /** The row that this one repeats through the JSON gateway. */
+  readonly original?: Row;
   /** Resolves if the row is supported, and rejects with `RowEnded` otherwise. */
   run(probe: Probe): Promise<unknown>;
 }

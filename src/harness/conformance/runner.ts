@@ -8,8 +8,6 @@ import { type NotTestedCause, RowEnded, type RowObservation } from "./result.ts"
 import type { Row } from "./row.ts";
 import type { Store } from "./store.ts";
 
-/** After this many rows without a response, the rest are not attempted: each might wait for the whole timeout. */
-const UNANSWERED_ROWS_MAX = 5;
 const REMOVE_PAGE_KEYS = 500;
 const REMOVE_PAGES_MAX = 20;
 
@@ -23,19 +21,15 @@ export async function runRows(
   onRow: (row: Row) => void = () => undefined,
 ): Promise<ReadonlyMap<Row, RowObservation>> {
   const observations = new Map<Row, RowObservation>();
-  let unanswered = 0;
   for (const row of rows) {
     if (row.clusterWide && !context.store.isDisposable)
       observations.set(row, notTested("not-disposable", "the cluster is not disposable"));
     else if (context.signal.aborted) observations.set(row, notTested("stopped", "interrupted"));
-    else if (unanswered >= UNANSWERED_ROWS_MAX)
-      observations.set(row, notTested("stopped", `the store did not respond in ${unanswered} earlier rows`));
     else {
       onRow(row);
       const ticker = setInterval(() => onRow(row), PROGRESS_EVERY_MS);
       const observation = await observe(row, context).finally(() => clearInterval(ticker));
       observations.set(row, observation);
-      if (observation.cause === "no-response") unanswered++;
     }
   }
   return observations;

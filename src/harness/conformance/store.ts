@@ -16,13 +16,15 @@ import type { ClientStreamHandler } from "../../grpc/client-call.ts";
 import type { LeaseGrantResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Auth, Lease, Watch } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
+import { GatewayChannel } from "../cluster/gateway-channel.ts";
 import type { WriteBudget } from "../load/write-budget.ts";
 import type { Scope } from "./scope.ts";
 
 /** The largest response that a row provokes is a watch response of 3 MB. */
 const RESPONSE_MAX_BYTES = 16 * 2 ** 20;
 
-export type Channel = Pick<GrpcChannel, "callUnary" | "stream" | "close">;
+/** What the channels over gRPC and through the gateway have in common. */
+export type Channel = Pick<GatewayChannel, "callUnary" | "stream" | "close">;
 
 export interface SendOptions {
   /** The index of the endpoint, modulo their number. Default: 0. */
@@ -41,6 +43,8 @@ export interface OpenStream<Request> {
 interface StoreOptions {
   /** One channel for each endpoint. The store closes them. */
   readonly channels: readonly Channel[];
+  /** The same for the endpoints' JSON gateways. Default: none. */
+  readonly gateways?: readonly Channel[];
   readonly scope: Scope;
   /** If false, a request outside `scope` is an assertion failure, and is not sent. */
   readonly isDisposable: boolean;
@@ -76,19 +80,31 @@ export class Store {
   /** Counts the writes, if the store's quota is guarded. */
   writeBudget: WriteBudget | undefined;
   readonly #channels: readonly Channel[];
+  readonly #gateways: readonly Channel[];
   #token: string | undefined;
 
   static at(endpoints: readonly string[], tls: TlsOptions, options: Omit<StoreOptions, "channels">): Store {
     const channels = endpoints.map((endpoint) => channelTo(endpoint, tls));
-    return new Store({ ...options, channels, hasCertificate: tls.cert !== undefined });
+    const gateways = endpoints.map((endpoint) => new GatewayChannel(endpoint, tls));
+    return new Store({ ...options, channels, gateways, hasCertificate: tls.cert !== undefined });
   }
 
-  constructor({ channels, scope, isDisposable, hasCertificate = false, timeoutMs }: StoreOptions) {
+  constructor({ channels, gateways = [], scope, isDisposable, hasCertificate = false, timeoutMs }: StoreOptions) {
     this.#channels = channels;
+    this.#gateways = gateways;
     this.scope = scope;
     this.isDisposable = isDisposable;
     this.hasCertificate = hasCertificate;
     this.timeoutMs = timeoutMs;
+  }
+
+  /** A view of this store whose requests go through the JSON gateway. It needs no `close` of its own. */
+  throughGateway(): Store {
+    const { scope, isDisposable, hasCertificate, timeoutMs } = this;
+    const view = new Store({ channels: this.#gateways, scope, isDisposable, hasCertificate, timeoutMs });
+    view.writeBudget = this.writeBudget;
+    view.#token = this.#token;
+    return view;
   }
 
   /** The index of each endpoint. */
@@ -138,7 +154,7 @@ export class Store {
   }
 
   close(): void {
-    for (const channel of this.#channels) channel.close();
+    for (const channel of [...this.#channels, ...this.#gateways]) channel.close();
   }
 
   #admitted<Request>({ path }: Method<Request, unknown>, request: Request): Request {

@@ -25,6 +25,7 @@ import { GO_ETCD_FORMAT } from "../targets/go-etcd.ts";
 import { offeredSecurity } from "../targets/security.ts";
 import { errorText } from "./exchange.ts";
 import { NO_QUORUM, type OutageKind, type ProbeContext } from "./probe.ts";
+import type { Crash } from "./result.ts";
 import type { Row } from "./row.ts";
 import { cleanUp } from "./runner.ts";
 import { Scope } from "./scope.ts";
@@ -48,12 +49,6 @@ export interface SubjectOptions {
   readonly security?: readonly SecurityFeature[] | undefined;
 }
 
-export interface UnplannedExit {
-  readonly member: string;
-  /** The crash signature, or else the exit code or signal. */
-  readonly reason: string;
-}
-
 /** A store that is ready for rows. */
 export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "secured" | "outage" | "withoutQuorum"> {
   /** Describes the store for the report. */
@@ -62,10 +57,8 @@ export interface Subject extends StoreFacts, Pick<ProbeContext, "store" | "secur
   readonly nearQuota?: AbortSignal;
   /** The features that a further cluster of this target can be launched with. */
   readonly security: readonly SecurityFeature[];
-  /** Null until a process exits on its own, even with the code 0. */
-  firstExit(): UnplannedExit | null;
-  /** The members that have crashed so far. */
-  crashed(): readonly string[];
+  /** The processes that have crashed so far. "unplanned" adds those that exited with the code 0. */
+  exits(which: "crashed" | "unplanned"): readonly Crash[];
   /** Keeps the members' logs in this new folder. Absent for a cluster that was not launched. */
   keepLogsIn?(folder: string): void;
 }
@@ -145,8 +138,7 @@ export async function withSubject<Result>(
       lacks,
       outage: null,
       security: [],
-      firstExit: () => null,
-      crashed: () => [],
+      exits: () => [],
     };
     const kill = (): void => warn("there was no time to remove them");
     return await unlessForced(body({ ...subject, nearQuota: full.signal }).finally(close), interruption, { kill });
@@ -159,7 +151,7 @@ export async function withSubject<Result>(
     try {
       return await body({
         ...securityFactsOf(managed.cluster, target),
-        firstExit: watchExits(managed.cluster),
+        exits: watchExits(managed.cluster),
         store,
         description: `${managed.label}, ${plural(endpoints.length, "endpoint")}`,
         version: await greet(store, endpoints, target),
@@ -168,7 +160,6 @@ export async function withSubject<Result>(
         lacks,
         outage: (kind, recovered) => outage(managed, target, kind, recovered),
         withoutQuorum: kills.length === 0 ? undefined : (during) => whileInjected(managed, kills, during),
-        crashed: () => managed.crashed,
         keepLogsIn: (folder) => {
           managed.logsDestination = folder;
         },
@@ -192,16 +183,16 @@ function securityFactsOf(
   };
 }
 
-function watchExits(cluster: LaunchedCluster): Subject["firstExit"] {
-  let first: MemberExit | undefined;
+function watchExits(cluster: LaunchedCluster): Subject["exits"] {
+  const latest = new Map<string, MemberExit>();
   cluster.onExit((exit) => {
-    if (!exit.planned) first ??= exit;
+    if (!exit.planned && latest.get(exit.member)?.crashed !== true) latest.set(exit.member, exit);
   });
-  return () => {
-    if (first === undefined) return null;
-    const signature = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(first.member)));
-    return { member: first.member, reason: signature ?? `it ${exitText(first)}` };
+  const crashOf = (exit: MemberExit): Crash => {
+    const signature = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(exit.member)));
+    return { member: exit.member, reason: signature ?? `it ${exitText(exit)}` };
   };
+  return (which) => [...latest.values()].filter(({ crashed }) => crashed || which === "unplanned").map(crashOf);
 }
 
 /** Rejects with `RunError` if the user may only read, for which the rows would blame the store. */

@@ -1,11 +1,13 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { assert } from "../../base/assert.ts";
+import { distinctFailures, type Failure, ROW_CHECK, siteOf } from "../model/failure.ts";
 import { plural } from "../model/format.ts";
 import { about, classified, type Evidence } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
-import { type RowObservation, statusText } from "./result.ts";
+import { GATEWAY_SERVED } from "./gateway.ts";
+import { type Crash, hangs, type RowObservation, type RowState, stateOf, statusText } from "./result.ts";
 import { groupOf, type Row } from "./row.ts";
 import { hasSymptom } from "./symptoms.ts";
 
@@ -17,13 +19,15 @@ export interface StoreFacts {
   /** The version of a build of Go etcd that faultline has launched. Another store may report the same one. */
   readonly goEtcdVersion?: string | undefined;
   readonly deviations: readonly Deviation[];
+  /** Whether the store is a build of Go etcd or etcd-ts, which must have the JSON gateway. Default: false. */
+  readonly isEtcd?: boolean;
   /** Default: none. */
   readonly lacks?: readonly string[] | undefined;
 }
 
 /** Why a row that is not supported was expected not to be. */
 interface Exemption {
-  readonly kind: "known-bug" | "newer-call" | "lack" | "deviation" | "previous-build";
+  readonly kind: "known-bug" | "newer-call" | "lack" | "optional" | "deviation" | "previous-build";
   readonly text: string;
   /** The id of a known bug in the catalogue. */
   readonly bug?: string;
@@ -43,7 +47,7 @@ export interface ProfileVerdict {
   readonly answer: "yes" | "no" | "unknown";
   /** The whole verdict as one line, such as "safe under Kubernetes: no, because ...". */
   readonly summary: string;
-  /** The IDs of the rows that are wrong or unsupported, of those without a result, and of the exempt ones. */
+  /** The IDs of the rows that are wrong, unsupported or hang, of those without a result, and of the exempt ones. */
   readonly failed: readonly string[];
   readonly untested: readonly string[];
   readonly exceptions: readonly string[];
@@ -71,7 +75,10 @@ function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): 
   const minor = Number(/^3\.(\d+)\./.exec(facts.version ?? "")?.[1]);
   if (status === "unsupported" && since !== undefined && minor < since)
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
-  if (status === "unsupported" && facts.lacks?.includes(row.id)) return { kind: "lack", text: "declared in `lacks`" };
+  if (status === "unsupported" && row === GATEWAY_SERVED && facts.isEtcd !== true)
+    return { kind: "optional", text: "only etcd must have one" };
+  if (status === "unsupported" && facts.lacks?.includes((row.original ?? row).id))
+    return { kind: "lack", text: "declared in `lacks`" };
   if (!hasSymptom(observation, symptom)) return null;
   if (bug !== undefined && hasBug(facts, bug)) return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
   const isDeclared = deviation !== undefined && facts.deviations.includes(deviation);
@@ -86,12 +93,9 @@ function hasBug({ knownIssues, goEtcdVersion }: StoreFacts, id: string): boolean
   return goEtcdVersion !== undefined && affects(bug, goEtcdVersion);
 }
 
-/** The processes that exited during a row on a cluster of its own, unless that exit is the row's known bug. */
-export function unexplainedExits(results: readonly RowResult[]): readonly string[] {
-  return results.flatMap(({ exited, exemption, difference }) => {
-    const isKnown = exemption?.kind === "known-bug" && difference?.kind === "exit";
-    return exited === undefined || isKnown ? [] : exited;
-  });
+/** The crashes during a row, unless they are its known bug. */
+export function unexplainedCrashes({ crashes = [], exemption, difference }: RowResult): readonly Crash[] {
+  return exemption?.kind === "known-bug" && difference?.kind === "exit" ? [] : crashes;
 }
 
 /** Whether the row's result bears on the verdict for `profile`. */
@@ -134,8 +138,8 @@ function harmRank(result: RowResult): number {
   return tiers.indexOf(true);
 }
 
-function hasFailed({ status }: RowResult): boolean {
-  return status === "wrong" || status === "unsupported";
+function hasFailed(result: RowResult): boolean {
+  return result.status === "wrong" || result.status === "unsupported" || hangs(result);
 }
 
 /**
@@ -156,13 +160,15 @@ export function verdictOf(
       : exemption?.kind === "newer-call";
   const failed = relevant.filter((result) => hasFailed(result) && !isException(result));
   const exceptions = relevant.filter(isException);
-  const tested = new Set(results.filter(({ status }) => status !== "not-tested").map(({ id }) => id));
+  const tested = new Set(results.filter((one) => one.status !== "not-tested" || hangs(one)).map(({ id }) => id));
   const untested = complete.filter((row) => (profile === "etcd" || row.kubernetes) && !tested.has(row.id));
   const answer = failed.length > 0 || crashed.length > 0 ? "no" : untested.length > 0 ? "unknown" : "yes";
-  const those = (status: string): readonly RowResult[] => byHarm(failed).filter((result) => result.status === status);
+  const those = (state: RowState): readonly RowResult[] =>
+    byHarm(failed).filter((result) => (hangs(result) ? "hanging" : result.status) === state);
   const failures = [
     ...(crashed.length === 0 ? [] : [`${crashed.join(", ")} crashed`]),
     ...clause(those("wrong"), "wrong"),
+    ...clause(those("hanging"), "hanging"),
     ...clause(those("unsupported"), "unsupported"),
   ];
   const reasons = {
@@ -195,23 +201,71 @@ function exceptionsText(exceptions: readonly RowResult[]): string {
   ].join(" and ");
 }
 
+/** What happened in a row, as one line. May be empty. */
+export function detailOf(result: RowResult): string {
+  if (stateOf(result) === "crashing") return crashText(result);
+  return hangs(result) ? `${result.detail}${repeatText(result)}` : result.detail;
+}
+
+function crashText(result: RowResult): string {
+  const { crashes = [] } = result;
+  const members = new Set(crashes.map(({ member }) => member));
+  const reasons = new Map(crashes.map(({ reason }) => [siteOf(reason), reason]));
+  return `${[...members].join(", ")} crashed: ${[...reasons.values()].join("; ")}${repeatText(result)}`;
+}
+
+function repeatText({ repeated }: RowResult): string {
+  if (repeated === undefined) return "";
+  const { length } = repeated.after;
+  return `, and again on a new cluster${length === 0 ? "" : `, but only after the ${plural(length, "row")} before it`}`;
+}
+
 /** The detail of a row, with what excuses it. */
 export function noteOf(result: RowResult): string {
-  const { detail, exemption } = result;
+  const { exemption } = result;
+  const detail = detailOf(result);
   const excuses = [...(isHarmless(result) ? ["harmless to Kubernetes"] : []), ...(exemption ? [exemption.text] : [])];
   return excuses.length === 0 ? detail : `${detail} (${excuses.join("; ")})`;
 }
 
-/** What a row contributes to the outcome of a store that is held to `profile`. A row outside it can only warn. */
-export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): Evidence {
+/** What a row contributes to the outcome of a store that is held to `profile`. Nothing but a known bug excuses a crash. */
+export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): readonly Evidence[] {
+  if (unexplainedCrashes(result).length === 0) return [evidenceOfResponses(subject, result, profile)];
+  const crash: Evidence = {
+    ...about("row", subject),
+    kind: "crash",
+    summary: `During ${subject}, ${crashText(result)}`,
+    failures: crashFailures(result),
+  };
+  // The crash explains a missing response, but not a wrong one.
+  if (!hasFailed(result)) return [crash];
+  const { crashes: _, ...responses } = result;
+  return [evidenceOfResponses(subject, stateOf(result) === "crashing" ? responses : result, profile), crash];
+}
+
+function crashFailures({ crashes = [] }: RowResult): readonly Failure[] {
+  return distinctFailures(crashes.map(({ reason }) => ({ kind: "crash", site: siteOf(reason) })));
+}
+
+/** What an entry under `known` must name. A row that was merely not tested has no failure to accept. */
+function failuresOf(result: RowResult): Pick<Evidence, "failures"> {
+  if (!hasFailed(result)) return {};
+  if (result.difference?.kind === "exit") return { failures: crashFailures(result) };
+  const name = hangs(result) ? "hang" : result.status;
+  return { failures: [{ kind: "violation", check: ROW_CHECK, rule: result.id, class: name }] };
+}
+
+/** A row outside the profile can only warn. */
+function evidenceOfResponses(subject: string, result: RowResult, profile: Profile): Evidence {
   const { status, exemption, durationMs, title, exchanges } = result;
-  const summary = `${subject} is ${statusText(status)}${result.detail === "" ? "" : `: ${noteOf(result)}`}`;
+  const summary = `${subject} is ${statusText(stateOf(result))}${result.detail === "" ? "" : `: ${noteOf(result)}`}`;
   if (status === "supported") return { ...about("row", subject), kind: "pass", summary, durationMs };
-  const last = status === "not-tested" ? undefined : exchanges.at(-1);
+  const last = hasFailed(result) ? exchanges.at(-1) : undefined;
   const fields = last === undefined ? [] : (["request", "expected", "actual"] as const);
   const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
-  const failure = ({ wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const)[status];
-  const evidence = { ...about("row", subject), ...classified(failure, "no-result"), summary, details, durationMs };
+  const kinds = { wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const;
+  const kind = classified(hangs(result) ? "liveness" : kinds[status], "no-result");
+  const evidence = { ...about("row", subject), ...kind, ...failuresOf(result), summary, details, durationMs };
   if (!countsFor(profile, result)) return waive("outside-profile", evidence);
   if (exemption === undefined) return evidence;
   return waive(exemption.kind === "previous-build" ? "unchanged-row" : "exempt-row", evidence);

@@ -216,10 +216,11 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "a failure that is listed as known",
     isQuoted: true,
     scope: "known",
-    covers: ["violation", "crash", "liveness"],
+    covers: ["violation", "crash", "liveness", "threshold"],
     becomes: "known",
     needs: "An entry under `known` matches the plan, the target and the failure.",
-    limit: "Every other failure of the same run still counts. A plan's entry for liveness must name what is stuck.",
+    limit:
+      "Every other failure of the same run still counts. A plan's entry for liveness must name what is stuck. The only threshold that an entry can name is an unsupported row of `conformance`.",
   },
   "known-bug": {
     shown: "a known bug of this etcd release",
@@ -372,24 +373,24 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation", "threshold"],
     becomes: "known",
     needs:
-      "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that the target file lists in `lacks` or that only a later release has.",
+      "A row of `conformance` fails because of a known bug of that etcd release or a declared deviation, or tests a call that the target file lists in `lacks` or that only a later release has. Or a store other than etcd has no JSON gateway.",
     limit:
       "A wrong response or a crash must have the symptom of that bug or deviation, and a row in `lacks` must be refused. With `--against`, the previous build must not pass the row.",
   },
   "unchanged-row": {
     shown: "a row that the previous build does not pass either",
     scope: "conformance",
-    covers: ["violation", "threshold", "no-result"],
+    covers: ["violation", "liveness", "threshold", "no-result"],
     becomes: "known",
     needs:
-      "`conformance --against` ran the row on the previous build too, where its result was at least as harmful. Or the row is unsupported, and not applicable to that build.",
+      "`conformance --against` ran the row on the previous build too, where its result was at least as harmful. Or the row is not applicable to that build, and is unsupported or goes through the gateway.",
     limit:
       "A crash still fails, and so does a wrong response where there was a refusal or only another wording. Some row must pass.",
   },
   "outside-profile": {
     shown: "a result outside the store's profile",
     scope: "conformance",
-    covers: ["violation", "threshold", "no-result"],
+    covers: ["violation", "liveness", "threshold", "no-result"],
     becomes: "warning",
     needs:
       "A row of `conformance` is not part of the store's profile, or differs only in what Kubernetes does not read.",

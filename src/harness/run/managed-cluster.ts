@@ -1,7 +1,7 @@
 /** A plan's cluster without faultline's load or checks: for `faultline up` and the library's `launchCluster`. */
 
-import { existsSync, renameSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { ToxiproxyClient } from "../../toxiproxy/client.ts";
@@ -101,7 +101,7 @@ export class ManagedCluster implements Session {
   readonly folder: string;
   /** The target's display name, such as "etcd-ts". */
   readonly label: string;
-  /** A new folder, which gets the members' logs once they have stopped. */
+  /** The folder that gets the members' logs once they have stopped. */
   logsDestination: string | undefined;
   readonly #options: ManagedClusterOptions;
   readonly #originMs = performance.now();
@@ -182,8 +182,8 @@ export class ManagedCluster implements Session {
 function moveLogs(folder: string, destination: string, { log }: ManagedClusterOptions): void {
   const logs = join(folder, RUN_FILES.logs);
   if (!existsSync(logs)) return;
-  makeDirectories(dirname(destination));
-  renameSync(logs, destination);
+  makeDirectories(destination);
+  for (const name of readdirSync(logs)) renameSync(join(logs, name), join(destination, name));
   log(`the logs are kept in ${destination}`);
 }
 

@@ -40,6 +40,8 @@ export function argumentsOf(
     return [
       ...["conformance", "--target", target],
       ...(against === null ? [] : ["--against", against]),
+      ...(entry.conformance?.gateway ? ["--gateway"] : []),
+      ...(entry.conformance?.duration === undefined ? [] : ["--duration", `${entry.conformance.duration / 1000}s`]),
       ...(runtime === undefined ? [] : ["--runtime", runtime]),
       // It reads no plan, so there is nothing to trust.
       ...pluginArguments.filter((word) => word !== "--trust"),

@@ -313,6 +313,10 @@ const mustFail = z.strictObject({
 });
 
 const conformance = z.strictObject({
+  duration: duration
+    .refine((ms) => ms <= 60_000, "must be at most 1m")
+    .describe("The time under load for each guarantee. Default: 3s.")
+    .optional(),
   gateway: z.boolean().describe("Also sends the rows through the JSON gateway.").default(false),
   differential: z
     .boolean()

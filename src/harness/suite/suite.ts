@@ -112,6 +112,8 @@ export interface SuitePlan {
 export interface ConformanceSettings {
   readonly gateway: boolean;
   readonly differential: boolean;
+  /** The milliseconds of load for each guarantee. Default: that of the command. */
+  readonly duration?: number | undefined;
 }
 
 /** Whether the suite cannot pass if the entry had no time to run. */

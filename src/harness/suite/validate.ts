@@ -4,7 +4,7 @@ import { nearest as nearestWord } from "../../base/nearest.ts";
 import { readLimits } from "../bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
-import { ROWS } from "../conformance/catalogue.ts";
+import { ROWS_WITH_GATEWAY } from "../conformance/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import { canReplace } from "../metrics/trends/successions.ts";
 import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES } from "../model/failure.ts";
@@ -227,7 +227,7 @@ function conformanceErrors(
   if (rules.length === 0)
     return [{ path: ["known", i], message: `\`check: ${check}\` needs \`rule\`, or it would accept every failure` }];
   if (check !== ROW_CHECK) return [];
-  const ids = ROWS.map(({ id }) => id);
+  const ids = ROWS_WITH_GATEWAY.map(({ id }) => id);
   return [
     ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], "row", rule, ids)),
     ...classes.flatMap((name) =>

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { ROWS } from "../../../src/harness/conformance/catalogue.ts";
 import type { Difference } from "../../../src/harness/conformance/result.ts";
 import { whySecuresLess } from "../../../src/harness/conformance/secured.ts";
-import { resultOf, unexplainedExits } from "../../../src/harness/conformance/verdict.ts";
+import { resultOf, unexplainedCrashes } from "../../../src/harness/conformance/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { TARGET_FILE } from "../../../src/harness/targets/file/kind.ts";
 
@@ -13,7 +13,14 @@ const ADMITTED: Difference = { kind: "admitted", method: "KV.Range" };
 
 function wrong(id: string, difference: Difference, goEtcdVersion: string | undefined) {
   const row = ROWS.find((one) => one.id === id) ?? assert.fail(id);
-  const observation = { status: "wrong", difference, exited: "n1", detail: "", exchanges: [], durationMs: 0 } as const;
+  const observation = {
+    status: "wrong",
+    difference,
+    crashes: [{ member: "n1", reason: "panic" }],
+    detail: "",
+    exchanges: [],
+    durationMs: 0,
+  } as const;
   return resultOf(row, observation, { version: "3.4.23", goEtcdVersion, knownIssues: [], deviations: [] });
 }
 
@@ -37,6 +44,7 @@ test("a file must keep the arguments of a user's previous file, but need not hav
 });
 
 test("an exit is a crash unless it is the known bug itself", () => {
+  const unexplainedExits = (rows) => rows.flatMap(unexplainedCrashes).map(({ member }) => member);
   assert.deepEqual(unexplainedExits([wrong("token.no-user", PANIC, "3.4.23")]), []);
   assert.deepEqual(unexplainedExits([wrong("token.no-user", { ...PANIC, reason: "out of memory" }, "3.4.23")]), ["n1"]);
   assert.deepEqual(unexplainedExits([wrong("tls.split-revoked", ADMITTED, "3.6.12")]), ["n1"]);
