@@ -6,7 +6,7 @@ description: The entries of the release suite that catch most per second; about 
 budget: 20m
 targets: [ts]
 
-conformance: { gateway: true, differential: true }
+conformance: { gateway: true, differential: true, duration: 1s }
 plans:
   - operations
   - failover

@@ -6,7 +6,7 @@ targets: [ts]
 # The entries of the suite `pull-request`. They run first, and no --budget leaves them out.
 core: [conformance, operations, failover, short soak]
 
-conformance: { gateway: true, differential: true }
+conformance: { gateway: true, differential: true, duration: 1s }
 upgrades: [upgrade]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:

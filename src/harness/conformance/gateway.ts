@@ -44,7 +44,9 @@ export function gatewayRowsOf(rows: readonly Row[]): readonly Row[] {
     .filter(({ id, outage, security }) => outage === undefined && security === undefined && !GRPC_ONLY.includes(id))
     .map((original): Row => {
       const { kubernetes: _, ...shared } = original;
-      return { ...shared, id: `${GROUP}.${original.id}`, original };
+      // HashKV shared the path of Hash until a patch release of 3.5 (etcd pull requests 16464 and 16490).
+      const later = original.id === "maintenance.hash-kv" ? { since: 6 } : {};
+      return { ...shared, ...later, id: `${GROUP}.${original.id}`, original };
     });
   return [GATEWAY_SERVED, ...copies];
 }

@@ -228,7 +228,7 @@ export function noteOf(result: RowResult): string {
   return excuses.length === 0 ? detail : `${detail} (${excuses.join("; ")})`;
 }
 
-/** What a row contributes to the outcome of a store that is held to `profile`. Nothing but a known bug excuses a crash. */
+/** What a row contributes to the outcome of a store that is held to `profile`. Only a known bug excuses a crash. */
 export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): readonly Evidence[] {
   if (unexplainedCrashes(result).length === 0) return [evidenceOfResponses(subject, result, profile)];
   const crash: Evidence = {

@@ -10,14 +10,13 @@ import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { bugPlanFor } from "./bug-plans.ts";
+import { conformanceMs } from "./conformance-time.ts";
 import { compareWithPrevious } from "./previous-build.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
-/** The estimated time for all rows of `conformance`. */
-const CONFORMANCE_MS = 90_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
 export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
@@ -145,7 +144,10 @@ export function cautiousMs(entry: PlanSettings, attempts: readonly Attempt[]): n
 }
 
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
-export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: readonly Attempt[]): number {
+export function expectedMs(
+  { part, name, plan, scale, conformance }: PlanSettings,
+  attempts: readonly Attempt[],
+): number {
   // A comparison or a hunt may use its whole budget.
   if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
   // Match the part too: a self-check may have the name of a longer plan of the suite.
@@ -153,7 +155,7 @@ export function expectedMs({ part, name, plan, scale }: PlanSettings, attempts: 
   // The previous build's first run may include minutes of compiling it.
   const before = ofEntry.filter((one) => !hasNoVerdict(one) && !one.isPrevious);
   if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  if (part === "conformance") return CONFORMANCE_MS;
+  if (part === "conformance") return conformanceMs(conformance);
   // A run waits for its first list before the measured phases, and for those in flight after them.
   return OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan) + (ownListDeadlineMsOf(plan) ?? 0);
 }

@@ -1,5 +1,5 @@
 /** A TCP proxy with one defect, for a target file: `broken-front-main.js LISTEN BACKEND DEFECT MARKER_FILE`. */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync, writeSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { parseEndpoint } from "../../../src/client/endpoints.ts";
 
@@ -14,7 +14,10 @@ function inspect(request: Buffer): void {
   if (defect.endsWith("-later") && !hasSeenFirstRow) return;
   if (defect.endsWith("-once") && existsSync(marker)) return;
   writeFileSync(marker, "");
-  if (defect.startsWith("crash")) throw new RangeError("no slot 17");
+  if (defect.startsWith("crash")) {
+    writeSync(2, "panic: no slot 17\n");
+    process.exit(2);
+  }
   isHung = defect.startsWith("hang");
 }
 

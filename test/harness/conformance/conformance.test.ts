@@ -8,6 +8,7 @@ import type { Input } from "../../../src/client/request.ts";
 import { compare, op } from "../../../src/client/txn.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
 import { completeRows, ROWS, selectRows } from "../../../src/harness/conformance/catalogue.ts";
+import { observeRows, runOnCluster } from "../../../src/harness/conformance/clusters.ts";
 import { evidenceOfTarget, type TargetConformance } from "../../../src/harness/conformance/conformance.ts";
 import { conformanceDocument } from "../../../src/harness/conformance/document.ts";
 import { atLeast } from "../../../src/harness/conformance/pattern.ts";
@@ -61,7 +62,10 @@ test("a timeout or a lost connection leaves every row not tested, even one that 
 
 test("after five rows without a response, the others are not attempted", async () => {
   const { context, sent } = failing(new GrpcError(StatusCode.UNAVAILABLE, "connection closed"));
-  const causes = [...(await runRows(WITHOUT_SOCKETS, context)).values()].map(({ cause }) => cause);
+  const target = { plan: { target: { kind: "external", endpoints: [] } } };
+  const setup = { target, context: { interruption: context }, loadMs: 0, repeatsIncidents: true, onRow() {} };
+  const begun = await runOnCluster(WITHOUT_SOCKETS, { ...context, exits: () => [] }, setup);
+  const causes = [...(await observeRows(WITHOUT_SOCKETS, setup, begun)).values()].map(({ cause }) => cause);
   assert.deepEqual(causes.slice(4, 6), ["no-response", "stopped"]);
   assert.equal(sent.length, 5);
 });
