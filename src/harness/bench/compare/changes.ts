@@ -23,8 +23,11 @@ const OPTIONAL_SHARE_MIN = 0.1;
  */
 export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
 
-/** The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, so that stalls cannot fail it. */
-const TAIL_PAIRS = 5;
+/**
+ * The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, or below `LARGE.factor`. A noisy host
+ * exceeds those three times in a row often enough to add to the false alarms.
+ */
+const CAUTIOUS_PAIRS = 5;
 
 /** The error probability at each end of the interval of a metric that no statistical test decides. */
 export const UNTESTED_TAILS = { low: 0.01, high: 0.01 } as const;
@@ -94,8 +97,8 @@ function evaluateFactor(pairs: readonly Pair[], limit: Limit, unit: MetricUnit):
 }
 
 /** The fewest pairs that can decide a limit without the rank test. */
-function pairsToDecide({ figure }: Limit): number {
-  return LARGE.metrics.test(figure) ? LARGE.pairs : TAIL_PAIRS;
+function pairsToDecide({ figure, factor = LARGE.factor }: Limit): number {
+  return LARGE.metrics.test(figure) && factor >= LARGE.factor ? LARGE.pairs : CAUTIOUS_PAIRS;
 }
 
 /** The number of pairs that have the metric, and in which B is worse by a log ratio above `bound`. */

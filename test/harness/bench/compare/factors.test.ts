@@ -46,12 +46,13 @@ for (const [what, ratios, status] of [
     assert.equal(isDecided(findings, true), status !== "INCONCLUSIVE");
   });
 
-test("a factor ends a comparison after three pairs, or five for a tail", () => {
-  const stops = (metric: string, count: number, ratio: number): boolean =>
-    isDecided(findingsOf(pairsOf(metric, times(count, ratio)), [`${metric} 2x`]), false);
-  assert.deepEqual([stops(PUT_P50, 2, 2.5), stops(PUT_P50, 3, 2.5)], [false, true]);
-  assert.deepEqual([stops(TAIL, 4, 2.5), stops(TAIL, 5, 2.5)], [false, true]);
-  assert.deepEqual([stops(CAPACITY, 3, 2.5), stops(CAPACITY, 3, 0.4)], [false, true]);
+test("a factor ends a comparison after three pairs, or five for a tail or a factor below 3", () => {
+  const stops = (metric: string, count: number, ratio: number, factor = 3): boolean =>
+    isDecided(findingsOf(pairsOf(metric, times(count, ratio)), [`${metric} ${factor}x`]), false);
+  assert.deepEqual([stops(PUT_P50, 2, 3.5), stops(PUT_P50, 3, 3.5)], [false, true]);
+  assert.deepEqual([stops(PUT_P50, 4, 2.5, 2), stops(PUT_P50, 5, 2.5, 2)], [false, true]);
+  assert.deepEqual([stops(TAIL, 4, 3.5), stops(TAIL, 5, 3.5)], [false, true]);
+  assert.deepEqual([stops(CAPACITY, 3, 3.5), stops(CAPACITY, 3, 0.3)], [false, true]);
   const { headline } = conclude(findingsOf(pairsOf(TAIL, times(5, 20)), LIMITS));
   assert.match(headline, /put\.steady\.p98 .*over 3 times worse in all 5 pairs, limit 3 times/);
 });

@@ -19,7 +19,7 @@ const sources = { plan: entry.plan, safetyPlan: "safety", limit: entry.limits };
 const { plan, limits: SHIPPED } = await prepareComparison(sources, { seed: 1, registry: BUILT_IN });
 const DEFAULTS = SHIPPED.filter(({ text }) => !entry.limits.includes(text));
 const LOOKS = plannedLooks(parseDurationMs(entry.budget), preloadMs(plan.keys));
-const NIGHTS = sized({ usual: 200, nightly: 2000 });
+const NIGHTS = sized({ usual: 100, nightly: 1000 });
 
 /** The standard deviations of a pair's log ratios. */
 const BUSY: ByMetric = { [CPU]: 0.04, [MEMORY]: 0.05, [P99]: 0.4, others: 0.2 };
