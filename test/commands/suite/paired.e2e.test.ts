@@ -1,0 +1,36 @@
+/** `faultline suite --against` fails a slower build on its first night, and records the change. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
+
+const SUITE = `
+name: own
+budget: 20m
+mustFail: null
+compare:
+  - { plan: paired, skipWithoutAgainst: true, set: { members: 1 }, limits: [list.steady.p50 3x] }
+`;
+
+nightlyTest(
+  "slow lists fail a suite without a history, which says how to accept them",
+  { timeout: 900_000 },
+  async (t) => {
+    const place = new Workspace();
+    t.after(() => place.remove());
+    const suite = join(place.folder, "suite.yaml");
+    const markdown = join(place.folder, "summary.md");
+    writeFileSync(suite, SUITE);
+    const builds = ["--target", "mutant:slow-txn-range", "--against", "ts"];
+    const outputs = ["--out", place.reports, "--markdown", markdown];
+    const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", ...outputs);
+    assert.equal(code, 1, stderr + stdout);
+    for (const text of [stdout, readFileSync(markdown, "utf8")])
+      assert.match(text.replace(/\s+/g, " "), /the last good build is the pinned .* To accept the change/);
+    const { pinned, changes } = readSuiteHistory(place.reports).suiteRuns[0].runs[0].comparison;
+    assert.equal(pinned.target, "ts");
+    assert.equal(changes.find(({ metric }) => metric === "list.steady.p50").status, "FAIL");
+  },
+);
