@@ -11,7 +11,7 @@ import { prepareComparison } from "../../../../src/harness/bench/compare/prepare
 import { plannedLooks } from "../../../../src/harness/bench/compare/schedule.ts";
 import { preloadMs } from "../../../../src/harness/model/data-set.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { sized } from "../../../support/nightly.ts";
+import { nightlyTest, sized } from "../../../support/nightly.ts";
 import { type ByMetric, CPU, findingsOf, MEMORY, normal, P99 } from "./simulated.ts";
 
 const [entry] = parse(readFileSync("workloads/nightly.yaml", "utf8")).compare;
@@ -46,12 +46,16 @@ function simulate(spreads: ByMetric, ratios: ByMetric, limits: readonly Limit[] 
   return Object.fromEntries(Object.entries(counts).map(([name, count]) => [name, count / nights]));
 }
 
-test("an unchanged build passes on a busy host, and false alarms stay within 1 % on a very noisy one", (t) => {
-  const busy = simulate(BUSY, {});
-  const noisy = simulate(NOISY, {}, SHIPPED, 10 * NIGHTS);
-  t.diagnostic(JSON.stringify({ busy, noisy }));
-  assert.ok(busy.PASS >= 0.97 && busy.FAIL <= 0.01);
-  assert.ok(noisy.FAIL <= 0.01);
+test("an unchanged build passes on a busy host", (t) => {
+  const result = simulate(BUSY, {});
+  t.diagnostic(JSON.stringify(result));
+  assert.ok(result.PASS >= 0.97 && result.FAIL <= 0.01);
+});
+
+nightlyTest("false alarms stay within 1 % on a very noisy host", (t) => {
+  const result = simulate(NOISY, {}, SHIPPED, 10_000);
+  t.diagnostic(JSON.stringify(result));
+  assert.ok(result.FAIL <= 0.01);
 });
 
 test("10 % more CPU fails as often and as early as with the default limits alone", (t) => {
