@@ -124,6 +124,7 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
 
 export const MUTANT: TargetKind<MutantTarget> = {
   name: "mutant",
+  store: "ts",
   implementation: "other",
   description: "etcd-ts with one seeded bug, to show that a plan detects it.",
   forms: [`${MUTANT_PREFIX}NAME`],

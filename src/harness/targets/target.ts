@@ -14,6 +14,8 @@ import type { KnownIssue } from "../policy/known-issues.ts";
 
 /** A kind of target that plans and `--target` can name. `Stored` is the target as plan.json records it. */
 export interface TargetKind<Stored extends Target = PluginTarget> extends TargetSpec<Stored> {
+  /** @internal The kind whose store these targets are builds of. Default: this one. */
+  readonly store?: string;
   /** Whether the store is Go etcd, whose deviations the checks tolerate. Default: a member is asked before the load. */
   readonly implementation?: Implementation;
   /** Finds or builds the server, to run it as a process. Rejects with `TargetError` if it is not available. */

@@ -1,15 +1,23 @@
 /** Which targets the nightly suite compares with `--against`, and what is foreseen about a comparison's limits. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { parse } from "yaml";
 import { sum } from "../../../src/base/sum.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { parseSuite } from "../../../src/harness/suite/parse.ts";
 import { withOnly } from "../../../src/harness/suite/partial.ts";
 import { expectedMs } from "../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../src/harness/suite/warnings.ts";
 import { suiteOf } from "./fake-runner.ts";
+import { findShipped } from "./find.ts";
 
-const nightly = (against?: string, target?: string[]) => loadSuite("nightly", { registry: BUILT_IN, against, target });
+const SHIPPED = parse(readFileSync("workloads/nightly.yaml", "utf8"));
+/** The shipped targets and comparison. Its other plans would take seconds to load. */
+const COMPARING = JSON.stringify({ ...SHIPPED, plans: ["steady"], search: [], known: [] });
+const nightly = (against: string | null = null, targets: string[] | null = null) =>
+  parseSuite(COMPARING, "nightly", findShipped, { targets, against }, BUILT_IN.targets);
 const HEAD = "name: own\nbudget: 1h\nmustFail: null\n";
 
 test("the nightly suite compares the targets of the pinned build's store, and none without one", async () => {
@@ -17,13 +25,14 @@ test("the nightly suite compares the targets of the pinned build's store, and no
     (await nightly(against)).entries.filter(({ part }) => part === "compare").map(({ targets }) => targets);
   assert.deepEqual(await compared(), []);
   assert.deepEqual(await compared("ts=last"), [["ts"]]);
+  assert.deepEqual(await compared("mutant:slower"), [["ts"]]);
   assert.deepEqual(await compared("etcd@3.7.0"), [["etcd", "etcd@3.7.3"]]);
   await assert.rejects(nightly("etcd", ["ts"]), /no target is a build of the same store as etcd/);
   await assert.rejects(async () => withOnly(await nightly(), ["compare paired"]), /needs --against/);
 });
 
 test("with one target, the paired nightly suite fits its budget", async () => {
-  const suite = await nightly("ts=last", ["ts"]);
+  const suite = await loadSuite("nightly", { registry: BUILT_IN, against: "ts=last", target: ["ts"] });
   assert.ok(sum(suite.entries.map((entry) => expectedMs(entry, []))) < suite.budgetMs - 180_000);
   assert.deepEqual(suiteWarnings(suite), []);
 });
