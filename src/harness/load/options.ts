@@ -47,6 +47,8 @@ export interface LoadOptions extends LimitOptions {
   readonly leader?: () => Promise<string | null>;
   /** How long connecting to the members, or creating the watches, may make no progress. Default: 10 s. */
   readonly openMs?: number;
+  /** Called if a phase has not reached its `untilRequests`. */
+  readonly onShortfall?: (reason: string) => void;
 }
 
 export function openMsOf({ openMs }: LoadOptions): number {

@@ -5,10 +5,11 @@ import type { Clock } from "../../env/clock.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { groupDurationMs, type PhaseGroup } from "../model/alternation.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { Phase } from "../model/plan.ts";
+import { plural } from "../model/format.ts";
+import { type Phase, PROLONGATION_MAX } from "../model/plan.ts";
 import { routesByRole } from "./clients.ts";
 import type { PhaseOrder } from "./mix.ts";
-import { type SequenceContext, turnsOf, warmUp } from "./sequence.ts";
+import { type SequenceContext, sendRequests, turnsOf, warmUp } from "./sequence.ts";
 import type { Workloads } from "./workloads.ts";
 
 const POLL_MS = 10;
@@ -31,6 +32,8 @@ interface PhaseRunnerOptions extends Pick<SequenceContext, "isOver"> {
   readonly send: (order: Order, stopped: (workersBusy?: number) => void) => Promise<number>;
   /** The number of successful operations so far. */
   readonly successes: () => number;
+  /** Called if a phase has not reached its `untilRequests`, on which the later ones rely. */
+  readonly onShortfall?: ((reason: string) => void) | undefined;
 }
 
 /** One phase or slice. Operations started between `startNs` and `stopNs`, and all had finished by `endNs`. */
@@ -64,9 +67,11 @@ export class PhaseRunner {
   async run(phase: Phase): Promise<PhaseRun> {
     const order = await this.#orderOf(phase);
     return await this.#withWorkloads(order.phase, () =>
-      this.measure(phase.name, phase.untilSteadyMs ?? phase.durationMs, (stopped) =>
-        phase.untilSteadyMs === undefined ? this.#options.send(order, stopped) : this.#warmUp(phase, order, stopped),
-      ),
+      this.measure(phase.name, phase.untilSteadyMs ?? phase.durationMs, (stopped) => {
+        if (phase.untilSteadyMs !== undefined) return this.#warmUp(phase, order, stopped);
+        if (phase.untilRequests !== undefined) return this.#sendRequests(phase, order, stopped);
+        return this.#options.send(order, stopped);
+      }),
     );
   }
 
@@ -91,16 +96,28 @@ export class PhaseRunner {
   }
 
   async #warmUp(phase: Phase, order: Order, stopped: () => void): Promise<0> {
-    const window = async (partMs: number): Promise<number> => {
-      const before = this.#options.successes();
-      await this.#options.send({ ...order, partMs }, () => {});
-      return this.#options.successes() - before;
-    };
-    const isSteady = await warmUp(phase, window, this.#sequence);
+    const isSteady = await warmUp(phase, (partMs) => this.#window(order, partMs), this.#sequence);
     stopped();
     const text = `${phase.name}: the throughput was not yet steady at the limit of ${phase.untilSteadyMs} ms`;
     if (!isSteady) this.#options.onEvent({ atNs: this.#options.nowNs(), kind: "note", text });
     return 0;
+  }
+
+  async #sendRequests(phase: Phase, order: Order, stopped: () => void): Promise<0> {
+    const missing = await sendRequests(phase, (partMs) => this.#window(order, partMs), this.#sequence);
+    stopped();
+    if (missing > 0)
+      this.#options.onShortfall?.(
+        `phase "${phase.name}" was ${plural(missing, "request")} short of \`untilRequests\` after ${PROLONGATION_MAX} times its duration`,
+      );
+    return 0;
+  }
+
+  /** Runs a part of a phase, and resolves with its number of successes. */
+  async #window(order: Order, partMs: number): Promise<number> {
+    const before = this.#options.successes();
+    await this.#options.send({ ...order, partMs }, () => {});
+    return this.#options.successes() - before;
   }
 
   async #orderOf(phase: Phase): Promise<Order> {

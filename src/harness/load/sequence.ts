@@ -1,7 +1,7 @@
-/** Decides what runs next within a warm-up that waits for a steady rate, and within phases that alternate. */
+/** Decides what runs next within a warm-up that waits for a condition, and within phases that alternate. */
 import { sum } from "../../base/sum.ts";
 import { groupDurationMs, type PhaseGroup } from "../model/alternation.ts";
-import type { Phase } from "../model/plan.ts";
+import { type Phase, PROLONGATION_MAX } from "../model/plan.ts";
 
 /** The length of one throughput measurement of a warm-up. */
 const WINDOW_MS = 250;
@@ -36,6 +36,24 @@ export async function warmUp(
     rates.push((await run(WINDOW_MS)) / (nowMs() - startMs));
   }
   return true;
+}
+
+/**
+ * Like `warmUp`, but until `untilRequests` have succeeded. Resolves with the number that were still missing at the time
+ * limit, or with 0.
+ */
+export async function sendRequests(
+  { durationMs, untilRequests = 0 }: Pick<Phase, "durationMs" | "untilRequests">,
+  run: (durationMs: number) => Promise<number>,
+  { nowMs, isOver }: SequenceContext,
+): Promise<number> {
+  const beganMs = nowMs();
+  let missing = untilRequests - (await run(durationMs));
+  while (missing > 0 && !isOver()) {
+    if (nowMs() - beganMs >= PROLONGATION_MAX * durationMs) return missing;
+    missing -= await run(WINDOW_MS);
+  }
+  return 0;
 }
 
 function isSteady(rates: readonly number[]): boolean {

@@ -338,9 +338,14 @@ export interface Phase {
   readonly measured: boolean;
   /** Prolongs a warm-up until its throughput is steady, up to this total duration. */
   readonly untilSteadyMs?: number;
+  /** Prolongs a warm-up until this many of its requests have succeeded. */
+  readonly untilRequests?: number;
   /** Divides the duration into this many slices, which alternate with those of adjacent phases: see `phaseGroups`. */
   readonly slices?: number;
 }
+
+/** `untilRequests` may prolong a phase to this many times its duration. */
+export const PROLONGATION_MAX = 20;
 
 /** The load of a phase in which only the plan's applications and background workloads send requests. */
 export const IDLE: Pick<Phase, "loop" | "mix"> = {

@@ -1,4 +1,4 @@
-/** Validates the settings that order a plan's phases: `untilSteady` and `slices`. */
+/** Validates the settings that order a plan's phases: `untilSteady`, `untilRequests` and `slices`. */
 import { phaseGroups } from "../model/alternation.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
@@ -9,7 +9,11 @@ const SLICE_MIN_MS = 20;
 export function sequenceErrors({ phases, faults }: Pick<Plan, "phases" | "faults">): readonly ValidationError[] {
   return phaseGroups(phases).flatMap((group) =>
     group.flatMap((phase, position) => {
-      const messages = { untilSteady: warmUpError(phase), slices: slicesError(phase, group.length) };
+      const messages = {
+        untilSteady: warmUpError(phase),
+        untilRequests: requestsError(phase),
+        slices: slicesError(phase, group.length),
+      };
       const errors: ValidationError[] = Object.entries(messages).flatMap(([key, message]) =>
         message === null ? [] : [{ path: ["phases", phases.indexOf(phase), key], message }],
       );
@@ -28,6 +32,12 @@ function warmUpError({ untilSteadyMs, durationMs, loop, measured }: Phase): stri
   if (untilSteadyMs === undefined) return null;
   if (loop.kind !== "closed" || measured) return "requires a closed loop with `measured: false`";
   return untilSteadyMs > durationMs ? null : "must be longer than `duration`, which is the warm-up's minimum";
+}
+
+function requestsError({ untilRequests, untilSteadyMs, loop, measured }: Phase): string | null {
+  if (untilRequests === undefined) return null;
+  if (loop.kind !== "closed" || measured) return "requires a closed loop with `measured: false`";
+  return untilSteadyMs === undefined ? null : "cannot be combined with `untilSteady`";
 }
 
 function slicesError({ slices, durationMs, loop, measured }: Phase, groupSize: number): string | null {

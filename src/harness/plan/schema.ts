@@ -13,6 +13,7 @@ import {
   MEMBERS_MAX,
   type Phase,
   type Plan,
+  PROLONGATION_MAX,
   RATE_MAX,
   RECIPIENTS,
   WATCH_STARTS,
@@ -117,6 +118,11 @@ const phaseFields = z.strictObject({
   untilSteady: duration
     .describe("Prolongs a closed-loop warm-up until its throughput is steady, up to this total duration.")
     .optional(),
+  untilRequests: count(100_000_000)
+    .describe(
+      `Prolongs a closed-loop warm-up until this many requests have succeeded. After ${PROLONGATION_MAX} times its duration, the run ends as INCONCLUSIVE.`,
+    )
+    .optional(),
   slices: count(SLICES_MAX, SLICES_MIN)
     .describe("Adjacent closed-loop phases with the same number of slices alternate, and their throughput is compared.")
     .optional(),
@@ -138,7 +144,7 @@ const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase
       : phase.open !== undefined
         ? { kind: "open", ...phase.open }
         : IDLE.loop;
-  const { name, duration: durationMs, mix = IDLE.mix, ask, measured, untilSteady, slices } = phase;
+  const { name, duration: durationMs, mix = IDLE.mix, ask, measured, untilSteady, untilRequests, slices } = phase;
   return {
     name,
     loop,
@@ -147,6 +153,7 @@ const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase
     ...(ask === undefined ? {} : { ask }),
     measured,
     ...(untilSteady === undefined ? {} : { untilSteadyMs: untilSteady }),
+    ...(untilRequests === undefined ? {} : { untilRequests }),
     ...(slices === undefined ? {} : { slices }),
   };
 });

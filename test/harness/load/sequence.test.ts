@@ -1,7 +1,7 @@
 /** The end of a warm-up, and the order of alternating slices, in logical time. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { turnsOf, warmUp } from "../../../src/harness/load/sequence.ts";
+import { sendRequests, turnsOf, warmUp } from "../../../src/harness/load/sequence.ts";
 import type { Phase } from "../../../src/harness/model/plan.ts";
 
 /** When a warm-up ends and whether it was steady, if the store serves `rateAt(ms)` requests per window. */
@@ -26,6 +26,24 @@ test("a warm-up lasts until the throughput is steady, between its minimum and it
   assert.deepEqual(await warmedUp((ms) => 7000 - ms), [6000, false]);
   assert.deepEqual(await warmedUp(() => 0), [6000, false]);
   assert.deepEqual(await warmedUp((ms) => ms, 500, 750), [750, true]);
+});
+
+test("a warm-up lasts until its requests have succeeded, and tells how many were missing at its limit", async () => {
+  const sent = async (perMs: number, overMs = Infinity): Promise<unknown> => {
+    let nowMs = 0;
+    const run = async (ms: number): Promise<number> => {
+      nowMs += ms;
+      return perMs * ms;
+    };
+    const context = { nowMs: () => nowMs, isOver: () => nowMs >= overMs };
+    const missing = await sendRequests({ durationMs: 1000, untilRequests: 20_000 }, run, context);
+    return [nowMs, missing];
+  };
+  assert.deepEqual(await sent(50), [1000, 0]);
+  assert.deepEqual(await sent(8), [2500, 0]);
+  assert.deepEqual(await sent(1), [20_000, 0]);
+  assert.deepEqual(await sent(0.5), [20_000, 10_000]);
+  assert.deepEqual(await sent(1, 1500), [1500, 0]);
 });
 
 function turns(sliceMs: number, overMs = Infinity): string {

@@ -104,7 +104,10 @@ function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): r
     })),
     {
       name: "slices and waits for a steady state",
-      apply: (from) => ({ ...from, phases: from.phases.map(({ slices: _, untilSteadyMs: __, ...phase }) => phase) }),
+      apply: (from) => ({
+        ...from,
+        phases: from.phases.map(({ slices: _, untilSteadyMs: __, untilRequests: ___, ...phase }) => phase),
+      }),
     },
     ...plan.phases.flatMap((phase, i) =>
       simplerPhases(phase).map(({ name, apply }) => ({

@@ -118,9 +118,13 @@ export function runLoad(context: LoadContext): Promise<LoadResult> {
   return driveLoad({ ...context, signal: AbortSignal.any([context.signal, context.journal.endedEarly]) });
 }
 
-/** Ends the run once the caller of the recorder has returned, since it may be in the middle of a request. */
-function endAtLimit(journal: Journal, limit: string): void {
-  queueMicrotask(() => journal.endEarly("limit", `the history reached its limit of ${limit}`));
+/** The callbacks with which the load ends the run. */
+function earlyEnds(journal: Journal): Record<"onLimit" | "onShortfall", (text: string) => void> {
+  return {
+    // The caller of the recorder must return first, since it may be in the middle of a request.
+    onLimit: (limit) => queueMicrotask(() => journal.endEarly("limit", `the history reached its limit of ${limit}`)),
+    onShortfall: (reason) => journal.endEarly("limit", reason),
+  };
 }
 
 async function driveLoad(context: LoadContext): Promise<LoadResult> {
@@ -174,7 +178,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
       prng: prng.fork(),
       signal,
       onEvent: record,
-      onLimit: (limit) => endAtLimit(journal, limit),
+      ...earlyEnds(journal),
       leader: async () => (await cluster.leader())?.member ?? null,
     });
     const opened = driver;
