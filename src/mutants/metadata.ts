@@ -1,7 +1,10 @@
 /** Mutants that get members, alarms, leases, users or roles wrong. The simulator does not compare those lists. */
-import type { MemberOptions } from "../etcd/member/options.ts";
+
+import type { Bucket } from "../etcd/backend/backend.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import { User } from "../proto/gen/authpb.ts";
 import { AlarmAction, AuthUserChangePasswordRequest } from "../proto/gen/etcdserverpb.ts";
+import { Member } from "../proto/gen/membershippb.ts";
 import { type CommandMutation, onOneMember, withCommandMutation } from "./commands.ts";
 
 const keepUser: CommandMutation = (command) => {
@@ -34,20 +37,53 @@ export const METADATA_MUTANTS: ReadonlyMap<string, MutationHooks> = new Map([
   ["drift-leases", driftingBy(keepLease)],
   // One member disarms no alarm.
   ["drift-alarms", driftingBy(keepAlarm)],
-  // A removed member is listed again after a restart.
-  ["revive-members", { member: withUnsavedRemovals }],
+  // The next four apply a change, but do not store it. The removal of a member is stored as an empty value.
+  ["revive-members", unsaved("members", ({ value }) => value.length === 0)],
+  ["unsaved-promotion", unsaved("members", isPromotion)],
+  ["unsaved-password", unsaved("auth", isNewPassword)],
+  ["unsaved-compaction", unsaved("meta", ({ key }) => Buffer.from(key).includes("Compact"))],
 ]);
 
 function driftingBy(mutate: CommandMutation): MutationHooks {
   return { member: (options) => withCommandMutation(options, onOneMember(options, mutate)) };
 }
 
-/** A removal is stored as an empty value. */
-function withUnsavedRemovals(options: MemberOptions): MemberOptions {
-  const { buffer } = options.storage;
-  const put = buffer.put.bind(buffer);
-  buffer.put = (bucket, key, value) => {
-    if (bucket !== "members" || value.length > 0) put(bucket, key, value);
+interface Write {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** The key's last value that was stored or dropped. */
+  readonly previous: Uint8Array | null;
+}
+
+function unsaved(affected: Bucket, isDropped: (write: Write) => boolean): MutationHooks {
+  return {
+    member(options) {
+      const { buffer } = options.storage;
+      const put = buffer.put.bind(buffer);
+      // Only the change itself is dropped, so the record's next write repairs the damage.
+      const latest = new Map<string, Uint8Array>();
+      buffer.put = (bucket, key, value) => {
+        if (bucket !== affected) return put(bucket, key, value);
+        const previous = latest.get(key.join()) ?? buffer.get(bucket, key) ?? null;
+        if (!isDropped({ key, value, previous })) put(bucket, key, value);
+        latest.set(key.join(), value);
+      };
+      return options;
+    },
   };
-  return options;
+}
+
+function isPromotion({ value, previous }: Write): boolean {
+  return previous !== null && value.length > 0 && isLearner(previous) && !isLearner(value);
+}
+
+function isLearner(record: Uint8Array): boolean {
+  return Member.decode(record).raftAttributes?.isLearner === true;
+}
+
+function isNewPassword({ key, value, previous }: Write): boolean {
+  const isUser = Buffer.from(key).indexOf("authUsers/") === 0;
+  return (
+    isUser && previous !== null && Buffer.compare(User.decode(previous).password, User.decode(value).password) !== 0
+  );
 }

@@ -3,11 +3,12 @@
 import { groupBy } from "../../base/group-by.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import {
+  type ComparedSection,
   isDivergence,
   type MetadataMismatch,
-  type MetadataSection,
   mismatchText,
   PEER_URLS_PREFIX,
+  type RestartAfterChange,
 } from "../model/metadata.ts";
 import type { Finding } from "../model/verdict.ts";
 import type { AnomalyClass } from "../policy/anomaly-classes.ts";
@@ -17,19 +18,20 @@ import { MemberClocks } from "./member-clocks.ts";
 type Classes = Readonly<Record<"diverged" | "wrong", AnomalyClass>>;
 
 const AUTH_CLASSES: Classes = { diverged: "diverged auth store", wrong: "wrong auth store" };
-const CLASSES: Readonly<Record<MetadataSection, Classes>> = {
+const CLASSES: Readonly<Record<ComparedSection, Classes>> = {
   membership: { diverged: "diverged member list", wrong: "wrong member list" },
   alarms: { diverged: "diverged alarm list", wrong: "wrong alarm list" },
   leases: { diverged: "diverged lease list", wrong: "wrong lease list" },
   users: AUTH_CLASSES,
   roles: AUTH_CLASSES,
   "auth status": AUTH_CLASSES,
+  compaction: { diverged: "lost compaction", wrong: "lost compaction" },
 };
 
 interface MetadataResult {
   readonly findings: readonly Finding[];
   /** The sections that the final comparison covered. */
-  readonly compared: readonly MetadataSection[];
+  readonly compared: readonly ComparedSection[];
   /** Why the check cannot pass, or null. */
   readonly doubt: string | null;
   /** A sentence for each reason that sections were skipped. */
@@ -41,10 +43,10 @@ export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
   const comparisons = run.events.filter((event) => event.kind === "metadata-compared");
   const findings = comparisons
     .filter(({ atNs }) => settlesIn(epoch, atNs))
-    .flatMap(({ mismatches, atNs }) =>
+    .flatMap(({ mismatches, atNs, restart }) =>
       mismatches
         .filter((mismatch) => !mayHaveExpired(mismatch, run, atNs))
-        .map((mismatch) => findingOf(mismatch, atNs)),
+        .map((mismatch) => findingOf(mismatch, atNs, restart)),
     );
   // A fault may begin during an audit, so only the final comparison must be complete.
   const { sections = [], unread = [], skipped = [] } = comparisons.findLast(({ isFinal }) => isFinal) ?? {};
@@ -72,8 +74,12 @@ function classOf(mismatch: MetadataMismatch): AnomalyClass {
   return mismatch.expected?.grantedNs === undefined ? wrong : "premature expiry";
 }
 
-function findingOf(mismatch: MetadataMismatch, atNs: number): Finding {
+function findingOf(mismatch: MetadataMismatch, atNs: number, restart: RestartAfterChange | undefined): Finding {
   const name = classOf(mismatch);
-  const finding = { text: `${name}: ${mismatchText(mismatch)}`, operations: [], atNs, class: name };
+  const cause =
+    restart === undefined
+      ? ""
+      : ` (after ${restart.method}, a kill of ${restart.killed} and a clean restart of ${restart.stopped})`;
+  const finding = { text: `${name}: ${mismatchText(mismatch)}${cause}`, operations: [], atNs, class: name };
   return mismatch.entry.startsWith(PEER_URLS_PREFIX) ? { ...finding, field: "peerURLs" } : finding;
 }

@@ -2,8 +2,11 @@
 import type { Prng } from "../../base/prng.ts";
 import type { ServerBuild } from "../targets/target.ts";
 
-/** The ways in which a fault can affect a disk. A "forgetful" disk drops unsynced writes when its member is killed. */
-export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt";
+/**
+ * The ways in which a fault can use a disk. A "forgetful" disk drops unsynced writes when its member is killed. To
+ * "inspect" one is to read the member's `dataDir` on this host.
+ */
+export type DiskFaultType = "full" | "slow" | "forgetful" | "power-loss" | "corrupt" | "inspect";
 
 export const CORRUPTIBLE_FILES = ["database", "wal", "snapshot"] as const;
 export const DAMAGES = ["bit-flip", "zero-page", "truncate"] as const;
@@ -74,7 +77,7 @@ export const NO_CORRUPTION_IN_CONTAINERS =
 /** Returns why containers of this build cannot have the disk fault, or null if they can. */
 export function whyNotInContainers(build: ServerBuild, fault: DiskFaultType): string | null {
   if (fault === "power-loss") return NO_POWER_LOSS_IN_CONTAINERS;
-  if (fault === "corrupt") return NO_CORRUPTION_IN_CONTAINERS;
+  if (fault === "corrupt" || fault === "inspect") return NO_CORRUPTION_IN_CONTAINERS;
   if (fault === "full" || build.capabilities.includes("disk-hooks")) return whyUnsupported(build, fault);
   const instead = fault === "forgetful" ? ", and use the power-loss fault" : "";
   return `in containers only etcd-ts supports it: run without --runtime docker${instead}`;
@@ -85,6 +88,7 @@ export const NO_POWER_LOSS_IN_PODS = "a pod's volume cannot lose power: use --ru
 /** Returns why pods of this build cannot have the disk fault, or null if they can. */
 export function whyNotInPods(build: ServerBuild, fault: DiskFaultType): string | null {
   if (fault === "power-loss") return NO_POWER_LOSS_IN_PODS;
+  if (fault === "inspect") return "a pod's files are not on this host: use --runtime process";
   const needsHooks = fault === "slow" || fault === "forgetful";
   if (needsHooks && !build.capabilities.includes("disk-hooks"))
     return "in pods only etcd-ts supports it: use --runtime process";

@@ -6,6 +6,7 @@ import { firstMissing, type HasTraits, traitsOf } from "../model/store-traits.ts
 import type { BuiltInFault, FaultKind } from "./fault.ts";
 import { ADMIN } from "./kinds/admin.ts";
 import { BRIDGE } from "./kinds/bridge.ts";
+import { CHANGE_AND_RESTART } from "./kinds/change-and-restart.ts";
 import { CHANGE_USERS } from "./kinds/change-users.ts";
 import { CLOCK } from "./kinds/clock.ts";
 import { COMPACT } from "./kinds/compact.ts";
@@ -106,6 +107,7 @@ const LATER_KINDS: readonly BuiltInFault[] = [
   PAUSE_AT_LOCK,
   RECONFIGURE,
   RESTORE,
+  CHANGE_AND_RESTART,
 ].map(withProfileCheck);
 
 /** Every built-in fault, including a nemesis that chooses among the others. */

@@ -12,6 +12,7 @@ import type { Standing, StatedConsequence } from "../model/consequence.ts";
 import type { FaultMetric, MembershipChange, PowerLoss, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
+import type { RecordedComparison } from "../model/metadata.ts";
 import type { Fault, Plan, PlannedFault, ProxyChoice } from "../model/plan.ts";
 import type { RestoreFacts } from "../model/restore.ts";
 import type { Topology } from "../model/topology.ts";
@@ -127,6 +128,8 @@ export interface FaultContext {
   recordRefusal(member: string, reason: string | null, uptimeNs?: number): void;
   /** Records that members reported different hashes, for the `hashes` check. */
   recordDivergence(members: MemberHashes, text: string): void;
+  /** @internal Records a comparison of the members' metadata, for the check `converged`. */
+  recordComparison(comparison: RecordedComparison): void;
   /** @internal Records a step of a restart or a membership change, from which the floor knows the majority. */
   recordStanding(member: string, standing: Standing): void;
   /** @internal Records a lasting change of the members, which clients and checks then follow. */

@@ -205,6 +205,7 @@ export class Injection {
           }),
         recordDivergence: (members, text) =>
           record({ atNs: nowNs(), kind: "observed", check: "hashes", members, text }),
+        recordComparison: (result) => record({ atNs: nowNs(), kind: "metadata-compared", isFinal: false, ...result }),
         recordStanding: (member, standing) =>
           record({ atNs: nowNs(), kind: "fault-stepped", fault: name, member, standing }),
         recordMembership: (change) => record({ atNs: nowNs(), ...change }),

@@ -4,7 +4,7 @@ import type { LatencyAfterFaults, RecoveryFailure } from "./account.ts";
 import type { AdminFailure } from "./admin.ts";
 import type { Consequence, Standing } from "./consequence.ts";
 import { isPartOfRace } from "./failure.ts";
-import type { MetadataComparison, MetadataSection } from "./metadata.ts";
+import type { RecordedComparison } from "./metadata.ts";
 import type { RestoreCost } from "./restore.ts";
 
 /** A signal that stops a run gracefully: faults are healed, members stopped and the results so far written. */
@@ -203,12 +203,11 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "audited"; readonly part: AuditPart; readonly startNs: number }
   /** A part of an audit was due, but would have exceeded its share of the load's time. Absent up to 0.4.0. */
   | { readonly kind: "audit-skipped"; readonly part: AuditPart }
-  /** The members' metadata was compared, in an audit or, if `isFinal`, after the load. Absent up to 0.3.0. */
+  /** The members' metadata was compared, during the load or, if `isFinal`, after it. Absent up to 0.3.0. */
   | ({
       readonly kind: "metadata-compared";
       readonly isFinal: boolean;
-      readonly sections: readonly MetadataSection[];
-    } & MetadataComparison)
+    } & RecordedComparison)
   /**
    * Whether every watcher delivered the latest known change to the run's keys before the timeout. Follows `converged`.
    */

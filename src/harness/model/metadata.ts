@@ -6,6 +6,10 @@
 export const METADATA_SECTIONS = ["membership", "alarms", "leases", "users", "roles", "auth status"] as const;
 export type MetadataSection = (typeof METADATA_SECTIONS)[number];
 
+/** No call lists the compacted revisions, so only a fault that has compacted them itself compares those. */
+export type ComparedSection = MetadataSection | "compaction";
+export const COMPARED_SECTIONS: readonly ComparedSection[] = [...METADATA_SECTIONS, "compaction"];
+
 /** Begins the name of the entry with a member's peer URLs. Events store the names as keys, so it cannot change. */
 export const PEER_URLS_PREFIX = "peer URLs of ";
 
@@ -24,7 +28,7 @@ export interface Expected {
 
 /** An entry that was wrong in the same way in every reading. */
 export interface MetadataMismatch {
-  readonly section: MetadataSection;
+  readonly section: ComparedSection;
   readonly entry: string;
   /** Its value on each member that listed the section. */
   readonly values: Readonly<Record<string, string>>;
@@ -36,9 +40,23 @@ export interface MetadataComparison {
   /** The first few of each section. */
   readonly mismatches: readonly MetadataMismatch[];
   /** The sections that the target does not offer. */
-  readonly skipped: readonly { readonly section: MetadataSection; readonly reason: string }[];
+  readonly skipped: readonly { readonly section: ComparedSection; readonly reason: string }[];
   /** The sections that a member should have listed, but did not. */
-  readonly unread: readonly { readonly section: MetadataSection; readonly member: string; readonly reason: string }[];
+  readonly unread: readonly { readonly section: ComparedSection; readonly member: string; readonly reason: string }[];
+}
+
+/** The restarts that followed a change. `killed` could replay it from its WAL, and `stopped` could not. */
+export interface RestartAfterChange {
+  /** The name of the gRPC method: "MemberPromote". */
+  readonly method: string;
+  readonly killed: string;
+  readonly stopped: string;
+}
+
+export interface RecordedComparison extends MetadataComparison {
+  readonly sections: readonly ComparedSection[];
+  /** Set by the fault `change-and-restart`. */
+  readonly restart?: RestartAfterChange;
 }
 
 /** Whether the members differ from each other, and not only from what was acknowledged. */

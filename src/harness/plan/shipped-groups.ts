@@ -48,6 +48,8 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
       "elections",
       "pauses",
       "crashes",
+      "durability",
+      "interruptions",
       "power",
       "corruption",
       "failpoints",
@@ -62,7 +64,7 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
   {
     name: "operations",
     title: "Rehearse operations and incidents",
-    plans: ["upgrade", "restore", "growth", "operations", "operators", "relist-storm", "pod-storm"],
+    plans: ["upgrade", "upgrade-aged", "restore", "growth", "operations", "operators", "relist-storm", "pod-storm"],
   },
   { name: "apps", title: "Test an application", plans: ["apps/"] },
   { name: "bugs", title: "Reproduce a known bug", plans: ["bugs/"] },

@@ -23,7 +23,6 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/checks/admin.ts": "is the check of one fault, and sees only the plan",
   "src/harness/diagnosis/triggers.ts": "finds an upgrade in a stored plan, without a registry",
   "src/harness/model/api-rows.ts": "lists the rows of conformance, such as maintenance.defragment",
-  "src/harness/plan/shipped-groups.ts": "lists plans, some of which are named after their fault",
   "src/harness/model/roles.ts": "lists the commands of target files",
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",

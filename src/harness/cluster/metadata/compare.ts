@@ -8,19 +8,21 @@ import { isTransient } from "../../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import {
   ABSENT,
+  type ComparedSection,
   type Expected,
   type MetadataComparison,
   type MetadataMismatch,
-  type MetadataSection,
 } from "../../model/metadata.ts";
 import { REPEATED } from "./entries.ts";
 
+/** How long a source that reads real members should pause. */
+export const REREAD_PAUSE_MS = 250;
 const ROUNDS = 5;
 const READ_ATTEMPTS = 4;
 const MISMATCHES_MAX = 10;
 
 export interface SectionSource {
-  readonly section: MetadataSection;
+  readonly section: ComparedSection;
   readonly members: readonly string[];
   /** Like `readSection`. */
   read(member: string): Promise<ReadonlyMap<string, string>>;
@@ -51,6 +53,14 @@ export async function compareSection(source: SectionSource): Promise<MetadataCom
   const saysUnimplemented = [...errors.values()].some(({ code }) => code === StatusCode.UNIMPLEMENTED);
   const isDefect = saysUnimplemented && (await source.mustImplement?.()) === true;
   return { mismatches: suspects.slice(0, MISMATCHES_MAX), ...omissionsOf(source, errors, isDefect) };
+}
+
+export function mergeComparisons(results: readonly MetadataComparison[]): MetadataComparison {
+  return {
+    mismatches: results.flatMap(({ mismatches }) => mismatches),
+    skipped: results.flatMap(({ skipped }) => skipped),
+    unread: results.flatMap(({ unread }) => unread),
+  };
 }
 
 async function readRound(source: SectionSource, errors: Map<string, GrpcError>): Promise<Round> {
@@ -91,7 +101,7 @@ function mismatchesIn(round: Round, source: SectionSource): readonly MetadataMis
 }
 
 /** etcd adds a permission beside the one that it should replace if another range of the role starts at the same key. */
-function allows(expected: Expected | undefined, value: string, section: MetadataSection): boolean {
+function allows(expected: Expected | undefined, value: string, section: ComparedSection): boolean {
   const parts = section === "roles" ? value.split(REPEATED) : [value];
   return expected === undefined || parts.some((part) => expected.values.includes(part));
 }

@@ -2,18 +2,21 @@
 
 import { z } from "zod";
 import { DEFRAGMENTATION } from "../../model/activities.ts";
-import { MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
+import { FLOOR, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
+import { formatBytes } from "../../model/format.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { allOf, Maintenance } from "../admin/maintenance.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
+import { interruptDefragmentation } from "../members/interrupt-defragmentation.ts";
 import { votersOf } from "../members/learners.ts";
 import { isOften, OFTEN_MS, Operator, type RepeatSettings } from "../members/operator.ts";
 
 interface Defragment extends RepeatSettings {
   readonly together?: number | undefined;
+  readonly interrupt?: boolean | undefined;
 }
 
 const settings: z.ZodType<Defragment> = withKeyAliases(
@@ -29,6 +32,14 @@ const settings: z.ZodType<Defragment> = withKeyAliases(
           "Defragment all members at once, with this many concurrent requests each, as uncoordinated jobs would. Default: one member at a time.",
       })
       .optional(),
+    interrupt: z
+      .boolean()
+      .meta({
+        "x-random": false,
+        description:
+          "Kill the member while it writes the new file, restart it, and defragment it again. Needs the runtime `process`, and a store of several megabytes.",
+      })
+      .optional(),
   }),
   { concurrency: "together" },
 ).transform(({ every, ...rest }) => ({ everyMs: every, ...rest }));
@@ -37,7 +48,7 @@ const settings: z.ZodType<Defragment> = withKeyAliases(
 export const DEFRAGMENT: BuiltInFault<Defragment> = {
   name: "defragment",
   description: "Defragments each member in turn, and compares the members' hashes after each defragmentation.",
-  explains: EXPLAINS.calls,
+  explains: `${EXPLAINS.calls} With \`interrupt\`, any error above it.`,
   settings,
   clusterNeeds: ["api", "etcd-profile"],
   requiresWith: () => ["maintenance.status", "maintenance.defragment"],
@@ -56,7 +67,12 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
     ],
   },
   minMembers: () => 1,
-  async inject({ everyMs, together }, context) {
+  refuse({ interrupt }, { initial, whyNoDiskFault }) {
+    if (interrupt !== true) return null;
+    const why = initial.role === undefined ? (whyNoDiskFault?.("inspect") ?? null) : "a target file does not name them";
+    return why === null ? null : `\`interrupt\` must see the members' files, but ${why}`;
+  },
+  async inject({ everyMs, together, interrupt }, context) {
     const operator = new Operator(context);
     const maintenance = new Maintenance(context, operator);
     let freedBytes = 0;
@@ -70,10 +86,15 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
     const effect = operator.repeating("defragmentation", everyMs, description, async (member) => {
+      if (interrupt === true) {
+        const bytes = await interruptDefragmentation(member, operator, context);
+        context.log(`${member} was killed during a defragmentation, and left a copy of ${formatBytes(bytes)}`);
+      }
       const members = together === undefined ? [member] : votersOf(context.cluster).map(({ name }) => name);
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context));
     });
+    if (interrupt === true) return { ...effect, consequence: FLOOR };
     return { ...effect, consequence: (together ?? 1) > 1 ? QUEUED_MAINTENANCE : MAINTENANCE };
   },
 };

@@ -16,6 +16,7 @@ import {
 } from "../members/behind.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
 import { keepDown } from "../members/down.ts";
+import { interruptTransfer, TRANSFER_INTERRUPTIONS, type TransferInterruption } from "../members/interrupt-transfer.ts";
 import { lockMembership } from "../members/membership-lock.ts";
 import { isTaskFailure, Operator } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
@@ -27,10 +28,13 @@ import { addToxics, type PlacedToxic, removeToxics } from "../network/toxics.ts"
 const START_MS = 5000;
 /** The number of recent revisions that the MVCC compaction keeps for readers and watchers. */
 const KEPT_REVISIONS = 100;
+/** The share of `transfer` after which it is interrupted. A snapshot can be much smaller than the database's file. */
+const INTERRUPTED_AT = 0.15;
 
 interface FallBehind {
   readonly member: MemberChoice;
   readonly transferMs: number;
+  readonly interrupt?: TransferInterruption | undefined;
 }
 
 const settings: z.ZodType<FallBehind> = z
@@ -41,8 +45,16 @@ const settings: z.ZodType<FallBehind> = z
       .describe(
         "Approximate duration of the snapshot transfer, so that another fault can hit during it (`after: snapshot`).",
       ),
+    interrupt: z
+      .enum(TRANSFER_INTERRUPTIONS)
+      .meta({
+        "x-random": false,
+        description:
+          "Break the first transfer, by killing the `receiver` or by closing the `connection`. The next one must succeed.",
+      })
+      .optional(),
   })
-  .transform(({ member, transfer }) => ({ member, transferMs: transfer }));
+  .transform(({ member, transfer, ...rest }) => ({ member, transferMs: transfer, ...rest }));
 
 /** Models a member that returns after hours: the entries it lacks have been compacted from every log. */
 export const FALL_BEHIND: BuiltInFault<FallBehind> = {
@@ -67,7 +79,7 @@ export const FALL_BEHIND: BuiltInFault<FallBehind> = {
   minMembers: () => 3,
   memberFlags: () => SHORT_LOG_FLAGS,
   validate: validateMember,
-  async inject({ member: choice, transferMs }, context) {
+  async inject({ member: choice, ...transfer }, context) {
     const { cluster } = context;
     const operator = new Operator(context);
     const member = await chooseMember(choice, context, lastingMemberNames(cluster));
@@ -75,7 +87,7 @@ export const FALL_BEHIND: BuiltInFault<FallBehind> = {
       members: [member],
       consequence: { demands: "floor", members: [member] },
       description: `${memberText(choice, member)} stopped until it needs a snapshot`,
-      sustain: () => forceSnapshot(member, transferMs, operator, context),
+      sustain: () => forceSnapshot(member, transfer, operator, context),
     };
   },
 };
@@ -83,7 +95,7 @@ export const FALL_BEHIND: BuiltInFault<FallBehind> = {
 /** Resolves when the member is back and has received a snapshot, or when the run is interrupted. */
 async function forceSnapshot(
   member: string,
-  transferMs: number,
+  { transferMs, interrupt }: Omit<FallBehind, "member">,
   operator: Operator,
   context: FaultContext,
 ): Promise<void> {
@@ -99,7 +111,8 @@ async function forceSnapshot(
     if (!isMember(cluster, member)) throw new Error(`${member} has left the cluster`);
     const start = await keepDown(cluster, [member]);
     undo(start);
-    await cluster.terminate(member);
+    // Go etcd takes up to 7 s to shut down while clients are watching, and a missed interruption repeats this.
+    await (interrupt === undefined ? cluster.terminate(member) : cluster.kill(member));
     metric({
       name: "entries behind",
       value: await appendEntries(operator, others, behind, { untilMs }, context),
@@ -112,16 +125,19 @@ async function forceSnapshot(
     const startMs = performance.now();
     await start();
     unlock();
+    const wasMissed =
+      interrupt !== undefined && !(await interruptTransfer(member, interrupt, INTERRUPTED_AT * transferMs, context));
     const back = waitUntilServing(member, context);
     // Lift the bandwidth limit in time: the load may exceed it, and the member would then never catch up.
-    await atMost(START_MS + transferMs, back);
+    if (interrupt === undefined) await atMost(START_MS + transferMs, back);
     await removeToxics(context.toxiproxy, toxics);
     await back;
     metric({ name: "back after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
     if (context.interrupted.aborted) return;
     const isReceived = await hasSnapshot();
-    if (isReceived === true) return;
+    if (isReceived === true && !wasMissed) return;
     if (performance.now() <= untilMs) continue;
+    if (isReceived === true) throw new Error(`no sender counted an interrupted snapshot transfer to ${member}`);
     if (isReceived === null) throw new Error(`cannot read ${member}'s metrics to tell whether it received a snapshot`);
     throw new Error(`${member} came back without a snapshot`);
   }

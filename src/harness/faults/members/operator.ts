@@ -152,6 +152,11 @@ export class Operator {
     return await work().finally(() => interrupted.removeEventListener("abort", cancel));
   }
 
+  /** Cancels all requests. Later ones get new connections, and so do not wait out the backoff after a restart. */
+  reconnect(): void {
+    this.#closeClients();
+  }
+
   #closeClients(): void {
     for (const client of this.#clients.values()) client.close();
     this.#clients.clear();

@@ -30,7 +30,7 @@ export async function rollingRestart(
   context: Pick<FaultContext, "cluster" | "durationMs" | "interrupted" | "undo" | "recordStanding">,
   ended: AbortSignal,
 ): Promise<number> {
-  const { cluster, durationMs, interrupted, undo, recordStanding } = context;
+  const { cluster, durationMs, interrupted } = context;
   const beganMs = performance.now();
   let longestMs = 0;
   for (const [i, { member, between, after }] of turns.entries()) {
@@ -38,17 +38,26 @@ export async function rollingRestart(
     await delay(Math.max(0, dueMs - performance.now()), undefined, { signal: ended }).catch(() => undefined);
     if (interrupted.aborted) break;
     const downMs = performance.now();
-    const start = await keepDown(cluster, [member]);
-    undo(start);
-    if (isMember(cluster, member)) recordStanding(member, "changing");
-    await cluster.terminate(member);
-    await between?.();
-    await start();
-    await waitUntilServing(member, context);
+    await restartAfter(member, () => cluster.terminate(member).then(between), context);
     longestMs = Math.max(longestMs, performance.now() - downMs);
     if (!interrupted.aborted && isMember(cluster, member)) await after?.();
   }
   return Math.round(longestMs * 1e6);
+}
+
+/** Starts the member again once `end` has ended its process, and waits as `waitUntilServing` does. */
+export async function restartAfter(
+  member: string,
+  end: () => Promise<void>,
+  context: Pick<FaultContext, "cluster" | "interrupted" | "undo" | "recordStanding">,
+): Promise<void> {
+  const { cluster, undo, recordStanding } = context;
+  const start = await keepDown(cluster, [member]);
+  undo(start);
+  if (isMember(cluster, member)) recordStanding(member, "changing");
+  await end();
+  await start();
+  await waitUntilServing(member, context);
 }
 
 /**

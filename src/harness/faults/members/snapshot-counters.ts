@@ -1,9 +1,11 @@
-/** Tells from the members' metrics whether one of them has received a snapshot. */
+/** Tells from the members' metrics whether a snapshot is under way to one of them, has failed, or has arrived. */
 import { Exposition } from "../../../base/exposition.ts";
 import { type LaunchedCluster, memberOf } from "../../cluster/cluster.ts";
 
 const RECEIVED = "etcd_network_snapshot_receive_success";
 const SENT = "etcd_network_snapshot_send_success";
+const FAILED = "etcd_network_snapshot_send_failures";
+const IN_FLIGHT = "etcd_network_snapshot_send_inflights_total";
 const METRICS_TIMEOUT_MS = 2000;
 
 /**
@@ -32,14 +34,26 @@ export async function expectSnapshot(
 }
 
 async function countSent(cluster: LaunchedCluster, sender: string, receiver: string): Promise<number | null> {
+  return (await readTransfers(cluster, sender, receiver))?.sent ?? null;
+}
+
+/** The sender's counts of its transfers to `receiver` since it started. Null if its metrics cannot be read. */
+export async function readTransfers(
+  cluster: LaunchedCluster,
+  sender: string,
+  receiver: string,
+): Promise<Readonly<Record<"sent" | "failed" | "inFlight", number>> | null> {
   const counters = await readCounters(cluster, sender);
   if (counters === null) return null;
   const ids = [...(cluster.nameOfId ?? [])].flatMap(([id, name]) => (name === receiver ? id.toString(16) : []));
-  return ids.reduce((sum, id) => sum + counters.sum(SENT, { To: id }), 0);
+  const total = (metric: string): number => ids.reduce((sum, id) => sum + counters.sum(metric, { To: id }), 0);
+  return { sent: total(SENT), failed: total(FAILED), inFlight: total(IN_FLIGHT) };
 }
 
 async function readCounters(cluster: LaunchedCluster, member: string): Promise<Exposition | null> {
   if (memberOf(cluster, member) === undefined) return null;
   const response = await cluster.httpGet(member, "/metrics", METRICS_TIMEOUT_MS);
-  return response?.status === 200 ? new Exposition(response.body.toString(), [RECEIVED, SENT]) : null;
+  return response?.status === 200
+    ? new Exposition(response.body.toString(), [RECEIVED, SENT, FAILED, IN_FLIGHT])
+    : null;
 }

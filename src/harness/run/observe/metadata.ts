@@ -12,7 +12,7 @@ import {
   whyNoMembershipChange,
 } from "../../cluster/cluster.ts";
 import { whyMustHaveCallsOf } from "../../cluster/implementation.ts";
-import { compareSection } from "../../cluster/metadata/compare.ts";
+import { compareSection, mergeComparisons, REREAD_PAUSE_MS } from "../../cluster/metadata/compare.ts";
 import { MEMBER_COUNT } from "../../cluster/metadata/entries.ts";
 import { expectedLeases } from "../../cluster/metadata/leases.ts";
 import type { MetadataLedger } from "../../cluster/metadata/ledger.ts";
@@ -31,8 +31,6 @@ import { isExternal, type Plan } from "../../model/plan.ts";
 import { firstMissing, traitsOf } from "../../model/store-traits.ts";
 import { hasPluginClients, type Registry } from "../../registry.ts";
 import type { Journal } from "../journal.ts";
-
-const PAUSE_MS = 250;
 
 export interface MetadataContext {
   readonly plan: Plan;
@@ -125,16 +123,11 @@ async function compareSections(
       read: (member) => readSection(clients.get(member) as EtcdClient, section, { signal }),
       expected: () => expectedIn(section, context, startNs),
       hasChanged: (entry) => ledger.hasChanged(entry, since),
-      pause: () => delay(signal.aborted ? 0 : PAUSE_MS),
+      pause: () => delay(signal.aborted ? 0 : REREAD_PAUSE_MS),
     });
   });
   try {
-    const results = await Promise.all(comparisons);
-    return {
-      mismatches: results.flatMap(({ mismatches }) => mismatches),
-      skipped: results.flatMap(({ skipped }) => skipped),
-      unread: results.flatMap(({ unread }) => unread),
-    };
+    return mergeComparisons(await Promise.all(comparisons));
   } finally {
     for (const client of clients.values()) client.close();
   }

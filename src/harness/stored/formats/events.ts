@@ -6,7 +6,7 @@ import { END_CAUSES, TRAFFIC_KINDS } from "../../apps/model/traffic.ts";
 import { ADMIN_RULES } from "../../model/admin.ts";
 import { EXPLAINABLE_ERRORS, EXPLAINABLE_EXITS, LINK_EFFECTS, STANDINGS } from "../../model/consequence.ts";
 import { AUDIT_PARTS, type FaultMetric, POWER_LOSSES, STOP_CAUSES } from "../../model/events.ts";
-import { METADATA_SECTIONS } from "../../model/metadata.ts";
+import { COMPARED_SECTIONS } from "../../model/metadata.ts";
 import type { StoredEvent } from "../upgrade/causes.ts";
 import { type Format, format, number, text, texts } from "./format.ts";
 import { WINDOW } from "./shared.ts";
@@ -37,7 +37,7 @@ const consequence = z
     exits,
   })
   .partial();
-const ofSection = z.object({ section: z.enum(METADATA_SECTIONS) });
+const ofSection = z.object({ section: z.enum(COMPARED_SECTIONS) });
 const expected = z.object({ values: texts, grantedNs: number.optional() });
 
 export const EVENT: Format<StoredEvent> = format(
@@ -134,6 +134,7 @@ export const EVENT: Format<StoredEvent> = format(
       kind: z.literal("metadata-compared"),
       isFinal: z.boolean(),
       sections: z.array(ofSection.shape.section),
+      restart: z.object({ method: text, killed: text, stopped: text }).optional(),
       mismatches: z.array(
         ofSection.extend({ entry: text, values: z.record(text, text), expected: expected.optional() }),
       ),

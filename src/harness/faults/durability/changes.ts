@@ -1,0 +1,125 @@
+/** The changes of the fault `change-and-restart`. Each group leaves the cluster as it was, apart from a compaction. */
+
+import { assert } from "../../../base/assert.ts";
+import { PermissionType } from "../../../proto/gen/authpb.ts";
+import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
+import { lastingMemberNames } from "../../cluster/cluster.ts";
+import type { ApiRow } from "../../model/api-rows.ts";
+import { UNUSED_KEY } from "../admin/sender.ts";
+import { Membership } from "../members/membership.ts";
+import { waitUntilServing } from "../members/rolling.ts";
+import type { ChangeSession } from "./session.ts";
+
+export const CHANGE_GROUPS = ["members", "alarms", "leases", "compaction", "auth"] as const;
+export type ChangeGroup = (typeof CHANGE_GROUPS)[number];
+
+/** The requests that each group sends. */
+export const GROUP_ROWS: Readonly<Record<ChangeGroup, readonly ApiRow[]>> = {
+  members: ["member.learner"],
+  alarms: ["maintenance.alarm"],
+  leases: ["lease.list", "lease.time-to-live"],
+  compaction: ["compact.physical", "compact.range"],
+  auth: ["auth.users", "auth.roles"],
+};
+
+/** The lease must outlive the fault. */
+const TTL_SECONDS = 3600;
+
+/** Makes the changes of these groups. The session verifies each before the next, which could store the same record. */
+export async function makeChanges(groups: readonly ChangeGroup[], session: ChangeSession): Promise<void> {
+  const switchesAuth = groups.includes("auth") && session.context.cluster.logins !== undefined;
+  // The learner joins while authentication is off, because Go etcd can crash on an authenticated request while it
+  // applies a snapshot: see the plan bugs/etcd-auth-snapshot.
+  if (switchesAuth) {
+    session.undoWith(({ auth }, options) => auth.enable(options));
+    await session.change("AuthDisable", ({ auth }, options) => auth.disable(options));
+  }
+  if (groups.includes("members")) await changeUnstartedLearner(session);
+  if (groups.includes("members")) await promoteAndRemove(session);
+  if (groups.includes("alarms")) await raiseAndDisarm(session);
+  if (groups.includes("leases")) await grantAndRevoke(session);
+  if (groups.includes("compaction")) await compact(session);
+  if (switchesAuth) await session.change("AuthEnable", ({ auth }, options) => auth.enable(options));
+  if (groups.includes("auth")) await changeUserAndRole(session);
+}
+
+/** A member that starts publishes its name, which stores it again. So this one never does. */
+async function changeUnstartedLearner(session: ChangeSession): Promise<void> {
+  const [first, second] = session.context.cluster.spares;
+  assert(first !== undefined && second !== undefined, "the fault has asked for two spares");
+  const added = await session.send("MemberAdd", ({ cluster }, options) =>
+    cluster.memberAdd({ peerUrls: [first.peerUrl], isLearner: true }, options),
+  );
+  const id = added.member?.id ?? 0n;
+  session.undoWith(({ cluster }, options) => cluster.memberRemove(id, options));
+  await session.verify("MemberAdd");
+  await session.change("MemberUpdate", ({ cluster }, options) => cluster.memberUpdate(id, [second.peerUrl], options));
+  await session.change("MemberRemove", ({ cluster }, options) => cluster.memberRemove(id, options));
+}
+
+async function promoteAndRemove(session: ChangeSession): Promise<void> {
+  const { context } = session;
+  const { cluster } = context;
+  const [spare] = cluster.spares;
+  assert(spare !== undefined, "the fault has asked for spares");
+  const membership = new Membership(context);
+  await membership.startSpare(spare, true);
+  // If the learner published its name only after its promotion, that would store the promotion too.
+  for (const voter of lastingMemberNames(cluster)) await membership.awaitAgreement(voter, spare.name);
+  await membership.promote(spare.name);
+  await waitUntilServing(spare.name, context);
+  try {
+    await session.verify("MemberPromote");
+  } finally {
+    // A Status request can crash a Go member that is removed while it runs (etcd issue 21966).
+    context.recordStanding(spare.name, "changing");
+    await cluster.terminate(spare.name);
+  }
+  await membership.removeSpares();
+  await session.verify("MemberRemove");
+}
+
+async function raiseAndDisarm(session: ChangeSession): Promise<void> {
+  const { header } = await session.send("Status", ({ maintenance }, options) => maintenance.status(options));
+  const raise = { action: AlarmAction.ACTIVATE, memberId: header?.memberId ?? 0n, alarm: AlarmType.NOSPACE };
+  const disarm = { ...raise, action: AlarmAction.DEACTIVATE };
+  session.undoWith(({ maintenance }, options) => maintenance.alarm(disarm, options));
+  await session.change("Alarm", ({ maintenance }, options) => maintenance.alarm(raise, options));
+  await session.change("Alarm", ({ maintenance }, options) => maintenance.alarm(disarm, options));
+}
+
+async function grantAndRevoke(session: ChangeSession): Promise<void> {
+  const { id } = await session.send("LeaseGrant", ({ lease }, options) => lease.grant({ ttl: TTL_SECONDS }, options));
+  session.state.expectLease(id, TTL_SECONDS);
+  await session.verify("LeaseGrant");
+  session.state.expectLease(id, null);
+  await session.change("LeaseRevoke", ({ lease }, options) => lease.revoke(id, options));
+}
+
+async function compact(session: ChangeSession): Promise<void> {
+  session.state.expectCompaction(await session.compact());
+  await session.verify("Compact");
+}
+
+/** The user may only use a key that no workload does, so its passwords protect nothing. */
+async function changeUserAndRole(session: ChangeSession): Promise<void> {
+  const { name } = session.context;
+  const key = new TextEncoder().encode(UNUSED_KEY);
+  const perm = { key, permType: PermissionType.READWRITE };
+  await session.change("RoleAdd", ({ auth }, options) => auth.addRole(name, options));
+  await session.change("RoleGrantPermission", ({ auth }, options) => auth.grantPermission({ name, perm }, options));
+  session.state.expectLogin(name, "first", true);
+  await session.change("UserAdd", ({ auth }, options) => auth.addUser({ name, password: "first" }, options));
+  await session.change("UserGrantRole", ({ auth }, options) => auth.grantRole(name, name, options));
+  session.state.expectLogin(name, "second", true);
+  await session.change("UserChangePassword", ({ auth }, options) => auth.changePassword(name, "second", options));
+  await session.change("RoleRevokePermission", ({ auth }, options) =>
+    auth.revokePermission({ role: name, key }, options),
+  );
+  await session.change("UserRevokeRole", ({ auth }, options) => auth.revokeRole(name, name, options));
+  // Deleting a role must also take it from its users.
+  await session.send("UserGrantRole", ({ auth }, options) => auth.grantRole(name, name, options));
+  await session.change("RoleDelete", ({ auth }, options) => auth.deleteRole(name, options));
+  session.state.expectLogin(name, "second", false);
+  await session.change("UserDelete", ({ auth }, options) => auth.deleteUser(name, options));
+}
