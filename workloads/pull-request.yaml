@@ -10,6 +10,8 @@ conformance: { gateway: true, differential: true, duration: 1s }
 plans:
   - operations
   - failover
+  - { plan: durability, skipIfUnsupported: true }
+  - { plan: interruptions, skipIfUnsupported: true }
   # Too short to measure growth, but it reaches compactions, snapshots and a restart from them.
   - plan: soak
     name: short soak

@@ -4,14 +4,16 @@ description: Conformance, fault tests, a short soak and a hunt on a build, which
 budget: 60m
 targets: [ts]
 # The entries of the suite `pull-request`. They run first, and no --budget leaves them out.
-core: [conformance, operations, failover, short soak]
+core: [conformance, operations, failover, durability, interruptions, short soak]
 
 conformance: { gateway: true, differential: true, duration: 1s }
-upgrades: [upgrade]
+upgrades: [{ plan: upgrade-aged, name: upgrade }]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
   - { plan: operations, comparePrevious: true }
   - { plan: failover, comparePrevious: true }
+  - { plan: durability, skipIfUnsupported: true }
+  - { plan: interruptions, skipIfUnsupported: true }
   - plan: soak
     name: short soak
     duration: 45s

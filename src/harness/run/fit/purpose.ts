@@ -57,10 +57,13 @@ export function whyOtherSize(plan: Plan, overridden: number | undefined, targets
 
 /**
  * A workload that the plan tests and has lost. A plan tests the workload that it is named after. It also tests the last
- * one that it loses, unless it has faults and lists checks, most of which remain: then it tests those.
+ * one that it loses, unless it has faults and lists checks, most of which remain: then it tests those. A plan that
+ * still upgrades to another build tests that.
  */
 function lostSubject({ plan, registry, hasDefaultChecks }: LoadedPlan, fit: Fit): string | undefined {
   if (fit.lostWorkloads.has(plan.name)) return plan.name;
+  const kept = plan.faults.filter(({ name }) => !fit.lostFaults.has(name));
+  if (kept.some(({ fault }) => kindOf(fault.kind, registry)?.programs !== undefined)) return undefined;
   const workloads = registry.workloads
     .filter((kind) => kind.name !== BACKGROUND_WORKLOAD && settingsOf(plan, kind) !== null)
     .map(({ name }) => name);
