@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../base/group-by.ts";
 import { BASELINE_MIN } from "../metrics/trends/baseline.ts";
+import { type RatioRegression, ratioRegressionsOf } from "../metrics/trends/paired-trends.ts";
 import {
   evaluateAgainstBaseline,
   findMetric,
@@ -21,6 +22,7 @@ import {
   runSubject,
   type SuiteEntry,
   type SuiteRun,
+  testedBuild,
 } from "../model/suite-run.ts";
 import type { Wording } from "../model/wording.ts";
 import { waive } from "../policy/waivers.ts";
@@ -67,6 +69,7 @@ export function historyEvidence(
     ...openLimitEvidence(current, gate, history),
     ...regressions,
     ...thresholds,
+    ...ratioWarning(ratioRegressionsOf(current, history, gate.accepted)),
     ...suspicionWarning(tracked),
     ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
@@ -107,6 +110,22 @@ export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
 /** The targets that those sentences name as replaced. */
 export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
   return notes.flatMap(({ replacedTargets = [] }) => replacedTargets);
+}
+
+/** One warning for all regressions in paired ratios. Only its limit can fail a paired metric. */
+function ratioWarning([largest, ...others]: readonly RatioRegression[]): readonly Evidence[] {
+  if (largest === undefined) return [];
+  const describe = ({ trend, before, after, last, first }: RatioRegression): string => {
+    const [from, to] = [last, first].map(
+      ({ run, suiteRun }) => `${testedBuild(run, suiteRun) ?? run.target} of ${dateOf(suiteRun)}`,
+    );
+    return `${seriesSubject(trend)} went from ${formatChange(before)} to ${formatChange(after)} against the pinned build, between ${from} and ${to}`;
+  };
+  const more = others.length === 0 ? "" : `; ${plural(others.length, "other metric")} got worse too`;
+  const summary = `Worse than before, although no limit failed: ${describe(largest)}${more}`;
+  const { plan, target } = largest.trend;
+  const details = [acceptanceText({ plan, target }, largest.first.suiteRun), ...others.map(describe)];
+  return [{ subject: "paired changes", kind: "warning", summary, details }];
 }
 
 /** One warning for all far values and probable steps, because a noisy host moves many metrics. */

@@ -2,12 +2,13 @@
 
 import { join } from "node:path";
 import { type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
+import { measuredChanges } from "../metrics/trends/paired-trends.ts";
 import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.ts";
 import { buildText } from "../model/build.ts";
 import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import { type Evidence, evidenceOf } from "../model/outcome.ts";
-import { runSubject, type SuiteRun } from "../model/suite-run.ts";
+import { type PairedChange, runSubject, type SuiteRun } from "../model/suite-run.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
 import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../report/document/result.ts";
@@ -77,7 +78,7 @@ export function suiteRunResult(
       { blocks: [builds === "" ? null : `Builds: ${builds}`] },
       // With --verbose, these sentences are among the evidence.
       { verbose: false, blocks: continuationsIn(outcome.notes) },
-      ...metricSections(baselineRows(standings)),
+      ...metricSections(baselineRows(standings), suiteRun),
       { only: ["terminal"], verbose: false, blocks: pairedBlocks(suiteRun, true) },
       { verbose: true, blocks: pairedBlocks(suiteRun) },
     ],
@@ -88,7 +89,16 @@ export function suiteRunResult(
 function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
   return runs
     .filter(({ part }) => part !== "search")
-    .flatMap(({ plan, target, figures }) => figures.map((metric) => ({ ...metric, plan, target })));
+    .flatMap(({ plan, target, figures, comparison }) => {
+      const ratios = comparison === undefined ? [] : measuredChanges(comparison).map(asRatio);
+      return [...figures, ...ratios].map((metric) => ({ ...metric, plan, target }));
+    });
+}
+
+/** A tracker's thresholds are relative to earlier values, which works for a ratio but not for a change around zero. */
+function asRatio({ metric, change, low, high }: PairedChange): Omit<ExportedMetric, "plan" | "target"> {
+  const interval = { ...(low !== null && { low: 1 + low }), ...(high !== null && { high: 1 + high }) };
+  return { name: metric, value: 1 + change, unit: "ratio", interval };
 }
 
 /** The open limits that fail the suite run. A shard lacks the history that tells when they began. */
@@ -144,13 +154,13 @@ function buildsText({ runs, label }: SuiteRun): string {
 }
 
 /** The largest changes, and the whole table for those who ask. */
-function metricSections(rows: readonly BaselineRow[]): readonly ResultSection[] {
+function metricSections(rows: readonly BaselineRow[], suiteRun: SuiteRun): readonly ResultSection[] {
   const brief = baselineBlocks(rows, BRIEF_ROWS);
   const isWhole = rows.length <= BRIEF_ROWS;
   return [
     { verbose: false, blocks: brief },
     { only: ["terminal"], verbose: true, blocks: baselineBlocks(rows, rows.length) },
-    { blocks: [coarseSeriesText(rows)] },
+    { blocks: [coarseSeriesText(rows, suiteRun)] },
     {
       title: "More metrics",
       only: ["markdown"],

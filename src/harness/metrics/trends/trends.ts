@@ -31,6 +31,8 @@ export interface TrendLine {
   /** The metric's values on this target, oldest first. */
   readonly points: readonly TrendPoint[];
   readonly steps: readonly TrendChange[];
+  /** What the latest suite run was compared with, and the suite run from which that holds. */
+  readonly baseline?: { readonly value: number; readonly suiteRun: Pick<SuiteRun, "startedAt"> };
 }
 
 export interface TrendPoint {

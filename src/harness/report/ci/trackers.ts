@@ -2,12 +2,12 @@
 
 import { assert } from "../../../base/assert.ts";
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { type MetricName, type MetricUnit, percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
+import { type MetricName, percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
 import { runSubject } from "../../model/suite-run.ts";
 import type { ExportedMetric } from "../document/result.ts";
 
 /** Each unit's label on perfdash's axis, and how many of ours make one of those. etcd's own results are in ms. */
-const PERFDASH_UNITS: Readonly<Record<MetricUnit, readonly [label: string, size: number]>> = {
+const PERFDASH_UNITS: Readonly<Record<ExportedMetric["unit"], readonly [label: string, size: number]>> = {
   ns: ["ms", 1e6],
   share: ["%", 0.01],
   "per-second": ["1/s", 1],
@@ -16,12 +16,13 @@ const PERFDASH_UNITS: Readonly<Record<MetricUnit, readonly [label: string, size:
   "bytes-per-hour": ["MiB/h", 2 ** 20],
   "count-per-hour": ["1/h", 1],
   "ns-per-hour": ["ms/h", 1e6],
+  ratio: ["ratio", 1],
 };
 
 interface BencherMetric {
   readonly value: number;
-  readonly lower_value?: number;
-  readonly upper_value?: number;
+  readonly lower_value?: number | undefined;
+  readonly upper_value?: number | undefined;
 }
 
 interface PerfdashItem {
@@ -57,7 +58,7 @@ export function perfdashJson(metrics: readonly ExportedMetric[]): string {
   const items = new Map<string, PerfdashItem>();
   for (const metric of metrics) {
     const parts = partsOf(metric);
-    const percentile = percentileOf(parts.measure);
+    const percentile = metric.unit === "ratio" ? null : percentileOf(parts.measure);
     const [unit, size] = PERFDASH_UNITS[metric.unit];
     const labels = {
       Plan: metric.plan,
@@ -68,6 +69,7 @@ export function perfdashJson(metrics: readonly ExportedMetric[]): string {
     };
     const { data } = getOrAdd(items, JSON.stringify(labels), (): PerfdashItem => ({ data: {}, unit, labels }));
     data[percentile === null ? "Value" : percentileKey(percentile)] = metric.value / size;
+    if (metric.unit === "ratio") Object.assign(data, { Low: metric.interval?.low, High: metric.interval?.high });
   }
   return jsonText({ version: "v1", dataItems: [...items.values()] });
 }
@@ -78,10 +80,11 @@ function percentileKey(percentile: number): string {
 }
 
 /** A suite's history keeps the spelling of the suite file, and a tracker must not take another for a new series. */
-function partsOf({ name }: ExportedMetric): MetricName {
+function partsOf({ name, unit }: ExportedMetric): MetricName {
   const parts = splitMetricName(standardName(name));
   assert(parts !== null, "a metric's name has three parts", { name });
-  return parts;
+  // A ratio needs a measure of its own, because a tracker has one unit for each.
+  return unit === "ratio" ? { ...parts, measure: `${parts.measure}-ratio` } : parts;
 }
 
 function subjectOf({ what, place }: MetricName): string {

@@ -2,26 +2,18 @@
 
 import { methodKey } from "../../metrics/method.ts";
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
-import type { MetricPoint } from "../../metrics/trends/standing.ts";
 import { conditionsOf, type Trend, type TrendLine, type TrendPoint } from "../../metrics/trends/trends.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { type Html, html } from "../document/html.ts";
 import { plotGroup } from "../plot/figure.ts";
-import { type Axis, type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
-import { DAY_MS } from "../plot/scale.ts";
+import { type LinePlot, type Mark, type PlotSeries, seriesColour } from "../plot/model.ts";
 import { MARK, withCaveat } from "../text/indicative.ts";
 import { methodChangeText } from "../text/method.ts";
 import { planChangeText } from "../text/regression.ts";
 import { stateNote } from "./change-points.ts";
+import { between, DOTS_MAX, dateAxis, dayOf, RECENT_RUNS } from "./date-axis.ts";
 import type { OpenRegression } from "./regressions.ts";
 import { noiseOf, shortLabel } from "./text.ts";
-
-/** A line with at most this many points has a dot at each. As many of the latest points can have a halo. */
-const DOTS_MAX = 30;
-/** The number of suite runs that a chart in the head covers. */
-const RECENT_RUNS = 60;
-/** The room on each side of the points, as a share of their range. */
-const MARGIN = 0.02;
 
 /** One chart per metric and plan, with a line for each target. */
 export function chartsOf(trends: readonly Trend[], plotted: readonly Trend[]): Html {
@@ -88,16 +80,9 @@ function trendChart(
 ): Html | null {
   const { metric, plan, lines } = trend;
   const points = lines.flatMap((line) => line.points);
-  const days = points.map(dayOf).sort((a, b) => a - b);
-  const [first, last] = [days[0] ?? 0, days.at(-1) ?? 0];
-  const margin = MARGIN * (last - first) || 1;
   // A change of the host's speed moves every line at once.
   const steps = new Map(lines.flatMap(stepMarks).map((mark) => [`${mark.at} ${mark.label}`, mark]));
   const marks = [...editMarks(trend.metric.name, lines), ...steps.values(), ...ownMarks];
-  const labels = new Map<number, string>();
-  for (const point of points)
-    if (point.suiteRun.label !== undefined) labels.set(dayOf(point), shortLabel(point.suiteRun.label));
-  const axis: Axis = { id, unit: "date", from: first - margin, to: last + margin, marks, names: [...labels] };
   const latest = lines.map(({ target, points }) => {
     const { value = 0, suiteRun, caveat } = points.at(-1) ?? {};
     const text = `${formatMetric({ ...metric, value })}${labelNote(suiteRun?.label)}`;
@@ -113,11 +98,14 @@ function trendChart(
     log: points.every(({ value }) => value > 0),
     tight: true,
     dots: lines.every((line) => line.points.length <= DOTS_MAX),
-    series: lines.map((line) => ({
-      label: line.target,
-      colour: seriesColour(targets.indexOf(line.target)),
-      points: pointsOf(line),
-    })),
+    series: lines.flatMap((line) => {
+      const colour = seriesColour(targets.indexOf(line.target));
+      const baselineLabel = lines.length === 1 ? "baseline" : `baseline of ${line.target}`;
+      return [
+        { label: line.target, colour, points: pointsOf(line) },
+        { label: baselineLabel, colour, dashed: true, isReference: true, points: baselineOf(line) },
+      ];
+    }),
     halos: {
       label: "host speed",
       colour: "var(--unknown)",
@@ -127,7 +115,7 @@ function trendChart(
         .map(placeOf),
     },
   };
-  return plotGroup(axis, [plot], { compact: true });
+  return plotGroup(dateAxis(id, points, marks), [plot], { compact: true });
 }
 
 /** The line is broken wherever the plan, the method or the kind of host changed: those values are not comparable. */
@@ -137,6 +125,12 @@ function pointsOf({ points }: TrendLine): PlotSeries["points"] {
     const place = placeOf(point);
     return conditionsOf(last) === conditionsOf(point) ? [place] : [[between(last, point), null] as const, place];
   });
+}
+
+function baselineOf({ baseline, points }: TrendLine): PlotSeries["points"] {
+  if (baseline === undefined) return [];
+  const days = points.map(dayOf).filter((day) => day >= dayOf(baseline));
+  return [...days.slice(0, 1), ...days.slice(-1)].map((day) => [day, Number(baseline.value.toPrecision(3))]);
 }
 
 /** Rounded to the digits that a tooltip shows, to keep the page small for a year of suite runs. */
@@ -170,14 +164,4 @@ function stepMarks({ target, steps }: TrendLine): readonly Mark[] {
 
 function labelNote(label: string | undefined): string {
   return label === undefined ? "" : ` [${shortLabel(label)}]`;
-}
-
-type DatedPoint = Pick<MetricPoint, "suiteRun">;
-
-function dayOf({ suiteRun }: DatedPoint): number {
-  return Number((Date.parse(suiteRun.startedAt) / DAY_MS).toFixed(4));
-}
-
-function between(a: DatedPoint, b: DatedPoint): number {
-  return (dayOf(a) + dayOf(b)) / 2;
 }

@@ -2,7 +2,7 @@
 
 import { clip, formatChange, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
-import { ABOUT_RUN, classified, decideOutcome, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
+import { ABOUT_RUN, classified, decideOutcome, isFailure, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { asShown } from "../../model/wording.ts";
 import { nextStepsOf } from "../document/head.ts";
@@ -22,6 +22,7 @@ import {
 } from "../text/regression.ts";
 import { suiteCaveats } from "../text/suite-caveats.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
+import type { PairedStanding, ShownLimit } from "./paired.ts";
 import { type OpenRegression, regressionSubject, type SuiteStanding } from "./regressions.ts";
 import { type RunRow, type SuiteTable, streakText } from "./table.ts";
 import { countsOf, dayOf, durationOf, labelledTimeOf } from "./text.ts";
@@ -37,12 +38,23 @@ interface Lead {
   /** The entry that the head shows in full, so that it needs no card. */
   readonly row?: RunRow | undefined;
   readonly regression?: OpenRegression;
+  readonly limit?: ShownLimit;
 }
 
 /** The worst reason against a pass, or else the largest open regression that is certain. */
-export function leadOf({ suiteRuns, rows }: SuiteTable, { latest, open }: SuiteStanding, links: ReportLinks): Lead {
+export function leadOf(
+  { suiteRuns, rows }: SuiteTable,
+  { latest, open }: SuiteStanding,
+  paired: PairedStanding,
+  links: ReportLinks,
+): Lead {
   const outcome = outcomeOf(latest);
   const [reason] = outcome.reasons;
+  const limit = paired.limits.find(
+    ({ run, subject }) =>
+      reason === undefined || (reason.kind === "regression" && [subject, runSubject(run)].includes(reason.subject)),
+  );
+  if (limit !== undefined) return limitLead(limit, paired.steps, rows, links);
   const regression = open.find((one) =>
     reason === undefined ? doubtText(one.regression) === "" : regressionSubject(one) === reason.subject,
   );
@@ -72,6 +84,19 @@ function passText({ suite, shard }: SuiteRun): string {
   return `Shard ${shard.index} of ${shard.of} of the suite ${suite} passed`;
 }
 
+function limitLead(limit: ShownLimit, next: readonly NextStep[], rows: readonly RunRow[], links: ReportLinks): Lead {
+  const { run, text } = limit;
+  const isOnlyCause =
+    run.evidence?.every(({ kind }) => kind === "regression" || !isFailure(kind)) && run.outcome === "failed";
+  return {
+    sentence: text,
+    proof: html`${text.length > SENTENCE_MAX ? `${text}. ` : null}${reportLink(run, links, "Open the comparison's report.")}`,
+    next,
+    row: isOnlyCause ? rows.find(({ label }) => label === runSubject(run)) : undefined,
+    limit,
+  };
+}
+
 function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
   const { run, series, regression } = open;
   const { before, after, first } = regression;
@@ -97,8 +122,15 @@ function regressionLead(open: OpenRegression, preventsPass: boolean): Lead {
 }
 
 /** `chart` is that of the lead's regression. It is beside the text, and on a narrow screen below it. */
-export function suiteHead({ sentence, proof, next }: Lead, { latest, open }: SuiteStanding, chart: Html | null): Html {
-  const regressions = open.length === 0 ? "" : `; ${plural(open.length, "open regression")}`;
+export function suiteHead(
+  { sentence, proof, next }: Lead,
+  { latest, open }: SuiteStanding,
+  { limits }: PairedStanding,
+  chart: Html | null,
+): Html {
+  // A metric may have exceeded both a percentage and a factor.
+  const count = open.length + new Set(limits.map(({ chart }) => chart)).size;
+  const regressions = count === 0 ? "" : `; ${plural(count, "open regression")}`;
   const source = {
     outcome: outcomeOf(latest),
     headline: clip(sentence, SENTENCE_MAX),

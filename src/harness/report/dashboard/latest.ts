@@ -10,6 +10,7 @@ import { suiteCaveats } from "../text/suite-caveats.ts";
 import { isActionable } from "../text/warnings.ts";
 import { leadOf, suiteHead } from "./head.ts";
 import { issueLinks, type ReportLinks, reportLink } from "./links.ts";
+import { openLimitsCard, type PairedStanding, type ShownLimit } from "./paired.ts";
 import {
   type ChartOf,
   type OpenRegression,
@@ -23,6 +24,7 @@ interface SuiteCharts {
   readonly idOf: ChartOf;
   /** Draws a regression's chart once more, for the head. */
   readonly draw: (open: OpenRegression) => Html | null;
+  readonly drawLimit: (limit: ShownLimit) => Html | null;
   /** The trends that follow a head which is not about a regression. */
   readonly overview: Html | null;
 }
@@ -31,24 +33,26 @@ interface SuiteCharts {
 export function latestSuiteRun(
   table: SuiteTable,
   standing: SuiteStanding,
+  paired: PairedStanding,
   charts: SuiteCharts,
   links: ReportLinks,
 ): Html {
   const { suiteRuns, rows } = table;
-  const lead = leadOf(table, standing, links);
+  const lead = leadOf(table, standing, paired, links);
   const cardsOf = (outcome: SuiteEntry["outcome"]): readonly Html[] =>
     rows
       .filter((row) => row !== lead.row && row.runs[0]?.outcome === outcome)
       .map((row) => runCard(row, suiteRuns, links));
   const known = standing.latest.runs.filter(({ outcome }) => outcome === "known");
-  const findings = findingsOf(standing).filter(({ asCaveat }) => asCaveat === undefined);
+  const findings = findingsOf(standing, paired).filter(({ asCaveat }) => asCaveat === undefined);
   const caveats = caveatDetails(suiteCaveats(standing.latest));
   const reasons = findings.filter(({ kind }) => kind !== "warning");
   const notes = findings.filter((one) => one.kind === "warning" && !isActionable(one));
-  const chart = lead.regression === undefined ? null : charts.draw(lead.regression);
+  const limitChart = lead.limit === undefined ? null : charts.drawLimit(lead.limit);
+  const chart = lead.regression === undefined ? limitChart : charts.draw(lead.regression);
   return html`<header>
-${suiteHead(lead, standing, chart)}${chart === null ? charts.overview : null}
-${reasons.map(findingCard)}${cardsOf("failed")}${regressionsCard(standing, charts.idOf)}${cardsOf("inconclusive")}
+${suiteHead(lead, standing, paired, chart)}${chart === null ? charts.overview : null}
+${reasons.map(findingCard)}${cardsOf("failed")}${openLimitsCard(paired, lead.limit)}${regressionsCard(standing, paired, charts.idOf)}${cardsOf("inconclusive")}
 ${warningCards(findings.filter(isActionable))}
 ${known.length === 0 ? null : html`<details><summary>Known failures: ${known.length} ${issueLinks(known)}</summary>${cardsOf("known")}</details>`}
 ${caveats.length === 0 ? null : html`<details><summary>Caveats</summary>${caveats.map((text) => html`<p>${text}</p>`)}</details>`}
@@ -58,10 +62,17 @@ ${notes.length === 0 ? null : html`<details><summary>Notes: ${notes.length}</sum
 }
 
 /** The evidence that no other card shows: baseline thresholds, missing shards and warnings. */
-function findingsOf({ latest: { outcome, runs }, open }: SuiteStanding): readonly Evidence[] {
+function findingsOf(
+  { latest: { outcome, runs }, open }: SuiteStanding,
+  { limits }: PairedStanding,
+): readonly Evidence[] {
   const subjects = new Set(runs.filter((run) => run.outcome !== "skipped").map(runSubject));
   // The card of the regressions also says how many metrics were not checked.
-  const regressions = new Set([...open.map(regressionSubject), UNCHECKED_SUBJECT]);
+  const regressions = new Set([
+    ...open.map(regressionSubject),
+    ...limits.map(({ subject }) => subject),
+    UNCHECKED_SUBJECT,
+  ]);
   return (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(({ subject }) => !regressions.has(subject))
     .filter(({ kind, subject }) => kind === "warning" || (statusOf(kind) !== "PASS" && !subjects.has(subject)));

@@ -1,5 +1,6 @@
 /** Assembles the trend dashboard (index.html) from the suite history. */
 
+import type { SeriesStanding } from "../../metrics/trends/standing.ts";
 import { type Trend, trendsOf, withOpenRegression } from "../../metrics/trends/trends.ts";
 import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
@@ -7,15 +8,26 @@ import { htmlDocument } from "../document/document.ts";
 import { type Html, html } from "../document/html.ts";
 import { factTable } from "../document/table.ts";
 import { packed, plotScript } from "../plot/script.ts";
+import { baselineLevel } from "../text/baselines.ts";
 import { TargetNames, targetsOfSuiteRun } from "../text/target-names.ts";
 import { stepsTable } from "./change-points.ts";
 import { chartId, chartsOf, leadCharts, regressionChart, targetsOf } from "./charts.ts";
 import { dashboardData } from "./data.ts";
+import { RECENT_RUNS } from "./date-axis.ts";
 import { runsGrid } from "./grid.ts";
 import { latestSuiteRun } from "./latest.ts";
 import { latestMetrics } from "./latest-metrics.ts";
 import type { ReportLinks } from "./links.ts";
 import { suiteRunList } from "./list.ts";
+import {
+  changesOverTime,
+  latestChanges,
+  type PairedStanding,
+  pairedOverview,
+  pairedStanding,
+  type ShownLimit,
+} from "./paired.ts";
+import { pairedChart } from "./paired-chart.ts";
 import { plottedTrends } from "./plotted.ts";
 import { type OpenRegression, type SuiteStanding, suiteStanding } from "./regressions.ts";
 import { DASHBOARD_STYLE } from "./style.ts";
@@ -50,42 +62,40 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
     return htmlDocument({ title: "faultline: runs", script: null, style: DASHBOARD_STYLE, body });
   }
   const tables = suiteTables(suiteRuns);
-  const standings = tables.map(({ suite }) =>
-    shortenStanding(suiteStanding(history.findLast((one) => one.suite === suite) as SuiteRun, history), names),
+  const latestRuns = tables.map(({ suite }) => history.findLast((one) => one.suite === suite) as SuiteRun);
+  const standings = latestRuns.map((latest) => shortenStanding(suiteStanding(latest, history), names));
+  const comparisons = latestRuns.map((latest) => pairedStanding(latest, history, names));
+  const trends = trendsOf(suiteRuns).map((trend) =>
+    withBaselines(withOpenRegressions(trend, standings), standings, names),
   );
-  const trends = trendsOf(suiteRuns).map((trend) => withOpenRegressions(trend, standings));
   const trendOf = (suite: string, open: OpenRegression): Trend | undefined =>
     trends.find((trend) => isTrendOf(trend, suite, open));
   const regressed = standings.flatMap(({ latest, open }) => open.flatMap((one) => trendOf(latest.suite, one) ?? []));
   const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
   const headers = tables.map((table, i) => {
+    const id = `lead-chart-${i + 1}`;
+    const paired = comparisons[i] as PairedStanding;
     const idOf = (open: OpenRegression): string | null => chartId(plotted, trendOf(table.suite, open));
     const draw = (open: OpenRegression): Html | null => {
       const trend = trendOf(table.suite, open);
-      return trend === undefined ? null : regressionChart(trend, open, `lead-chart-${i + 1}`, targetsOf(trends));
+      return trend === undefined ? null : regressionChart(trend, open, id, targetsOf(trends));
     };
+    const drawLimit = ({ chart }: ShownLimit): Html | null => (chart ? pairedChart(chart, id, RECENT_RUNS) : null);
     const isOwn = ({ suite }: Trend): boolean => suite === table.suite;
     const leading = plottedTrends(trends.filter(isOwn), regressed.filter(isOwn), LEAD_CHARTS_MAX);
-    const overview = leadCharts(leading, `lead-chart-${i + 1}`, targetsOf(trends));
-    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, { idOf, draw, overview }, links)}</div>`;
+    const overview = pairedOverview(paired, id, LEAD_CHARTS_MAX) ?? leadCharts(leading, id, targetsOf(trends));
+    return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, paired, { idOf, draw, drawLimit, overview }, links)}</div>`;
   });
-  const metricsNote =
-    trends.length === 0
-      ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
-      : "A red line marks an open regression. A dashed one marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
+  const changes = changesOverTime(comparisons);
   const body = html`${suiteLinks(standings)}${tables.length === 0 ? html`<h1>No suite runs yet</h1>` : headers}
 <main>
 ${warnings}
-${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
+${latestChanges(comparisons)}${latestMetrics(standings, names)}<h2 id="runs">All runs</h2>
 <p class="legend soft"><span><b class="p">✓</b>passed</span> <span><b class="f">✗</b>failed</span> <span><b class="k">k</b>known failure</span> <span><b class="i">?</b>inconclusive</span> <span><b class="s">–</b>skipped</span> <span><b class="off">7</b>host speed changed, or shared node</span></p>
 <p class="hint">The latest suite run is on the right. Select a run to see its result, and a second one to compare them.</p>
 ${tables.map((table, i) => html`${suiteHeading(tables.length, table.suite)}${runsGrid(table, i)}`)}
 ${names.legend.length === 0 ? null : html`<details><summary>Targets</summary>${factTable(names.legend)}</details>`}
-<h2 id="metrics">Metrics over time</h2>
-<p class="soft">${metricsNote}</p>
-${chartsOf(trends, plotted)}
-<h2 id="changes">Change points</h2>
-${stepsTable(trends)}
+${changes}${changes !== null && trends.length === 0 ? null : metricsOverTime(trends, plotted)}
 <h2 id="suite-runs">All suite runs</h2>
 ${suiteRunList([...suiteRuns].reverse(), links)}
 ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${others}`}
@@ -99,7 +109,30 @@ ${others === null ? null : html`<h2 id="other-runs">Runs outside suites</h2>${ot
   });
 }
 
-function isTrendOf(trend: Trend, suite: string, { series }: OpenRegression): boolean {
+function metricsOverTime(trends: readonly Trend[], plotted: readonly Trend[]): Html {
+  const note =
+    trends.length === 0
+      ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
+      : "Each baseline is that of the latest kind of host. A red line marks an open regression. A dashed one marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
+  return html`<h2 id="metrics">Metrics over time</h2>
+<p class="soft">${note}</p>
+${chartsOf(trends, plotted)}
+<h2 id="changes">Change points</h2>
+${stepsTable(trends)}`;
+}
+
+function withBaselines(trend: Trend, standings: readonly SuiteStanding[], names: TargetNames): Trend {
+  const ofTrend = standings.flatMap(({ latest, all }) => all.filter((one) => isTrendOf(trend, latest.suite, one)));
+  const lines = trend.lines.map((line) => {
+    const standing = ofTrend.find(({ series }) => names.shorten(series.target) === line.target);
+    if (standing === undefined || standing.baselineFrom === null) return line;
+    const value = baselineLevel(standing);
+    return value === null ? line : { ...line, baseline: { value, suiteRun: standing.baselineFrom } };
+  });
+  return { ...trend, lines };
+}
+
+function isTrendOf(trend: Trend, suite: string, { series }: SeriesStanding): boolean {
   return trend.suite === suite && trend.plan === series.plan && trend.metric.name === standardName(series.metric);
 }
 

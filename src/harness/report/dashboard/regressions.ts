@@ -18,6 +18,7 @@ import {
   onsetText,
   regressionSize,
 } from "../text/regression.ts";
+import type { PairedStanding } from "./paired.ts";
 import { dayOf } from "./text.ts";
 
 /** Number of regressions that are shown expanded; the rest, up to `LISTED_MAX`, are collapsed. */
@@ -69,17 +70,16 @@ export function regressionSubject({ run, series }: OpenRegression): string {
 export type ChartOf = (open: OpenRegression) => string | null;
 
 /** Null if the suite tracks no metrics. */
-export function regressionsCard(standing: SuiteStanding, chartOf: ChartOf): Html | null {
+export function regressionsCard(standing: SuiteStanding, paired: PairedStanding, chartOf: ChartOf): Html | null {
   const { open, metrics, unchecked } = standing;
   if (metrics === 0) return null;
   const caveat = html`<span class="soft">${formatCount(unchecked)} of ${formatCount(metrics)} metrics could not be checked for regressions: not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host.</span>`;
   if (open.length === 0) {
-    const coarse = coarseSeriesText(standing.all);
-    const finding =
-      coarse === null
-        ? html`<b>No open regression.</b> `
-        : html`<b>No open regression, but a large one could go unnoticed.</b> ${coarse} `;
-    return html`<p class="no-regression">${unchecked === metrics ? null : finding}${unchecked === 0 ? null : caveat}</p>
+    const coarse = coarseSeriesText(standing.all, standing.latest);
+    const isPaired = paired.charts.some(({ isCurrent }) => isCurrent);
+    const isClear = unchecked < metrics && paired.limits.length === 0 && !paired.hasWorseRatio;
+    const finding = html`<b>No open regression${coarse === null || isPaired ? "" : ", but a large one could go unnoticed"}.</b> `;
+    return html`<p class="no-regression">${isClear ? finding : null}${coarse === null ? null : `${coarse} `}${unchecked === 0 ? null : caveat}</p>
 `;
   }
   const table = (some: readonly OpenRegression[]): Html => regressionsTable(some, chartOf);

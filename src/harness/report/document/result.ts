@@ -72,7 +72,11 @@ export interface ResultDocument {
 export type Success = "REPRODUCED" | "FOUND";
 
 /** A metric with the plan and the target that identify its series in a tracker. */
-export interface ExportedMetric extends Pick<Metric, "name" | "value" | "unit" | "interval"> {
+export interface ExportedMetric extends Pick<Metric, "name" | "value"> {
+  /** A `ratio` is a paired change: the target's value divided by the pinned build's. */
+  readonly unit: Metric["unit"] | "ratio";
+  /** An unbounded end is absent. */
+  readonly interval?: { readonly low?: number; readonly high?: number } | undefined;
   readonly plan: string;
   readonly target: string;
 }

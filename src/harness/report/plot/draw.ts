@@ -33,7 +33,11 @@ const WALL_CLOCK_TICKS_MAX = 7;
 export function keysOf(plot: Plot): readonly LegendKey[] {
   switch (plot.kind) {
     case "lines":
-      return [...drawnSeries(plot), ...(plot.halos?.points.length ? [plot.halos] : [])];
+      return [
+        ...drawnSeries(plot),
+        ...(plot.intervals === undefined ? [] : [plot.intervals]),
+        ...(plot.halos?.points.length ? [plot.halos] : []),
+      ];
     case "bars":
       return drawnBars(plot);
     case "heat":

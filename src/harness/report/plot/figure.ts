@@ -1,7 +1,7 @@
 /** Embeds plots in a page as static HTML, with the data from which the page's script redraws them. */
 import { type Html, html } from "../document/html.ts";
 import { drawPlot, keysOf, viewOf } from "./draw.ts";
-import type { Axis, Plot, PlotData } from "./model.ts";
+import type { Axis, LegendKey, Plot, PlotData } from "./model.ts";
 import { rangeText, widthOf } from "./scale.ts";
 import { packed } from "./script.ts";
 
@@ -43,11 +43,17 @@ function zoomBar(axis: Axis): Html {
 `;
 }
 
+function swatchOf(key: LegendKey, plot: Plot): "halo" | "interval" | "dashed" | null {
+  if (plot.kind === "lines" && key === plot.halos) return "halo";
+  if (plot.kind === "lines" && key === plot.intervals) return "interval";
+  return key.dashed ? "dashed" : null;
+}
+
 function figure(plot: Plot, axis: Axis, isCompact: boolean): Html {
   const scale = viewOf(axis);
   const view = isCompact ? { ...scale, measure: (text: string) => COMPACT_RATIO * widthOf(scale, text) } : scale;
   const keys = keysOf(plot).map((key) => {
-    const kind = plot.kind === "lines" && key === plot.halos ? "halo" : key.dashed ? "dashed" : null;
+    const kind = swatchOf(key, plot);
     return html`<li><span><i${kind === null ? null : html` class="${kind}"`} style="color:${key.colour}"></i>${key.label}</span></li>`;
   });
   return html`<figure class="plot of-${plot.kind}" id="${plot.id}"><figcaption><h3>${plot.title}</h3>${plot.caption === undefined ? null : html` ${plot.caption}`}</figcaption>

@@ -1,9 +1,21 @@
 /** Draws a line plot. */
+import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
-import { html } from "../document/html.ts";
-import { extent, type Layer, overlaps, type Stop, verticalAxis, WIDTH, xOf, yOf } from "./layer.ts";
-import type { LinePlot, PlotSeries } from "./model.ts";
-import { fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
+import { type Html, html } from "../document/html.ts";
+import {
+  box,
+  extent,
+  type Layer,
+  overlaps,
+  type Stop,
+  type TooltipLine,
+  verticalAxis,
+  WIDTH,
+  xOf,
+  yOf,
+} from "./layer.ts";
+import type { IntervalSpan, LinePlot, PlotSeries } from "./model.ts";
+import { clamp, fittedScale, positionOf, type Scale, valueText } from "./scale.ts";
 
 const HEIGHT = 150;
 /** In a line with more points, fractions of a pixel cannot be seen, and would take a fifth of its markup. */
@@ -33,7 +45,7 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
     plot.tight,
   );
   const axis = verticalAxis(scale, unit, height);
-  const paths = series.flatMap(({ points, colour, dashed }) => {
+  const paths = series.flatMap(({ points, colour, dashed, isReference }) => {
     const snap = (top: number): number => (points.length > SMOOTH_POINTS_MAX ? Math.round(top) : top);
     const places = points.map(([x, y]) =>
       isDrawn(plot, y) ? `${Math.round(WIDTH * positionOf(view, x))} ${snap(yOf(scale, height, y))}` : null,
@@ -43,10 +55,13 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
     const dots = places.filter((place, i) => place !== null && (plot.dots || !(places[i - 1] || places[i + 1])));
     return [
       html`<path class="curve${dashed ? " dashed" : ""}" stroke="${colour}" d="${line}"/>`,
-      ...(dots.length === 0 ? [] : [html`<path class="dots" stroke="${colour}" d="M${dots.join("h0M")}h0"/>`]),
+      ...(dots.length === 0 || isReference
+        ? []
+        : [html`<path class="dots" stroke="${colour}" d="M${dots.join("h0M")}h0"/>`]),
     ];
   });
-  const { halos } = plot;
+  const { halos, intervals } = plot;
+  const band = intervals === undefined || hidden.has(intervals.label) ? [] : bandOf(intervals, view, scale, height);
   const haloed = (halos === undefined || hidden.has(halos.label) ? [] : halos.points).filter(
     ([x]) => x >= view.from && x <= view.to,
   );
@@ -58,10 +73,34 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
   );
   return {
     height,
-    shapes: [...axis.shapes, ...behind, ...paths],
+    shapes: [...axis.shapes, ...band, ...behind, ...paths],
     labels: [...axis.labels, ...limitLabels],
     stops: () => stopsOf(plot, series, view),
   };
+}
+
+/** An unbounded interval reaches the plot's edge, as a wide one may, so it is paler. */
+function bandOf(
+  { spans, colour }: NonNullable<LinePlot["intervals"]>,
+  view: Scale,
+  scale: Scale,
+  height: number,
+): readonly Html[] {
+  const yAt = (value: number): number => yOf(scale, height, clamp(value, scale.from, scale.to));
+  const boxOf = (span: IntervalSpan): string => {
+    const top = yAt(span.high ?? scale.to);
+    return box(view, span, top, yAt(span.low ?? scale.from) - top);
+  };
+  const kindOf = ({ low, high }: IntervalSpan): string => (low === null || high === null ? "unbounded" : "interval");
+  const inView = spans.filter((span) => overlaps(span, view));
+  return [...groupBy(inView, kindOf)].map(
+    ([kind, same]) => html`<path class="${kind}" fill="${colour}" d="${same.map(boxOf).join("")}"/>`,
+  );
+}
+
+function intervalAt({ intervals }: LinePlot, x: number): readonly TooltipLine[] {
+  const span = intervals?.spans.find(({ from, to }) => from <= x && x <= to);
+  return intervals === undefined || span === undefined ? [] : [{ text: intervals.label, value: span.text }];
 }
 
 /** The points in view and one more on each side, so that the line reaches the edges. */
@@ -78,10 +117,13 @@ function stopsOf(plot: LinePlot, series: readonly PlotSeries[], view: Scale): re
     .map((x) => ({
       from: x,
       to: x,
-      lines: series.flatMap((key) => {
-        const y = nearest(key.points, x, plot.dots === true);
-        return isDrawn(plot, y) ? [{ key, text: key.label, value: valueText(plot.unit, y) }] : [];
-      }),
+      lines: [
+        ...series.flatMap((key) => {
+          const y = nearest(key.points, x, plot.dots === true && !key.isReference);
+          return isDrawn(plot, y) ? [{ key, text: key.label, value: valueText(plot.unit, y) }] : [];
+        }),
+        ...intervalAt(plot, x),
+      ],
     }));
 }
 

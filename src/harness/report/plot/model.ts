@@ -6,7 +6,8 @@
  */
 import type { MetricUnit } from "../../model/metric.ts";
 
-export type Unit = MetricUnit;
+/** A `ratio` is shown as a change: 1.1 is "+10 %". */
+export type Unit = MetricUnit | "ratio";
 
 /** The horizontal axis. All plots on a page whose axes have the same `id` share one zoom and one cursor. */
 export interface Axis {
@@ -87,11 +88,23 @@ export interface LinePlot extends Titled {
   /** A halo behind those points of the series that deserve less trust, in any order. */
   readonly halos?: LegendKey & { readonly points: readonly (readonly [x: number, y: number])[] };
   readonly limits?: readonly LimitLine[];
+  /** The confidence intervals of a plot's only line, as a band behind it. They do not extend the vertical axis. */
+  readonly intervals?: LegendKey & { readonly spans: readonly IntervalSpan[] };
+}
+
+/** The interval of the point within this range. A null end is unbounded. */
+export interface IntervalSpan extends Range {
+  readonly low: number | null;
+  readonly high: number | null;
+  /** For the tooltip. */
+  readonly text: string;
 }
 
 export interface PlotSeries extends LegendKey {
   /** In ascending order of x. A null breaks the line. */
   readonly points: readonly (readonly [x: number, y: number | null])[];
+  /** A level to compare with, such as a baseline. Its points are no measurements, and get no dots. */
+  readonly isReference?: boolean;
 }
 
 /** A horizontal line over a range of the axis: a threshold. */

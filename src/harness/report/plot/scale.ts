@@ -1,5 +1,5 @@
 /** Maps values to positions, and chooses and formats the ticks of an axis. */
-import { formatCount, formatMetric, formatTimestamp } from "../../model/format.ts";
+import { formatChange, formatCount, formatMetric, formatTimestamp } from "../../model/format.ts";
 import type { Axis, Range, Unit } from "./model.ts";
 
 export const DAY_MS = 86_400_000;
@@ -80,7 +80,7 @@ function multiples(from: number, to: number, step: number): readonly number[] {
   return Array.from({ length: Math.floor(to / step + 1e-9) - first + 1 }, (_, i) => (first + i) * step + 0);
 }
 
-const SUFFIXES: Readonly<Record<Exclude<Unit, "share">, readonly string[]>> = {
+const SUFFIXES: Readonly<Record<Exclude<Unit, "share" | "ratio">, readonly string[]>> = {
   ns: [" ns", " µs", " ms", " s"],
   bytes: [" B", " KB", " MB", " GB"],
   "per-second": ["/s", "k/s", "M/s"],
@@ -99,6 +99,7 @@ export function tickText(unit: Axis["unit"], value: number): string {
       ? utcText(value).slice(5, 11).replace(/^0/, "")
       : utcText(value).slice(17, 22);
   if (unit === "share") return `${short(100 * value)} %`;
+  if (unit === "ratio") return short(value) >= 2 ? `${short(value)}×` : formatChange(value, 0);
   if (value === 0) return "0";
   const suffixes = SUFFIXES[unit];
   const thousands = clamp(Math.floor(Math.log10(short(value)) / 3), 0, suffixes.length - 1);
@@ -136,6 +137,7 @@ export function wallClockText(epochMs: number, ns: number): string {
 export function valueText(unit: Axis["unit"], value: number): string {
   if (unit === "time") return formatTimestamp(value);
   if (unit === "date") return `${utcText(value).slice(5, 22)} UTC`;
+  if (unit === "ratio") return formatChange(value, 1);
   return unit === "count" ? formatCount(Number(value.toFixed(2))) : formatMetric({ value, unit });
 }
 

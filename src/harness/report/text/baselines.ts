@@ -54,11 +54,16 @@ function regressedFrom(regression: SeriesStanding["regression"]): number | null 
 }
 
 /** Says how many series are too coarse to rely on, and what to do. Null if none is. */
-export function coarseSeriesText(series: readonly Pick<SeriesStanding, "detectable">[]): string | null {
+export function coarseSeriesText(
+  series: readonly Pick<SeriesStanding, "detectable">[],
+  { runs }: SuiteRun,
+): string | null {
   const coarse = series.filter(({ detectable }) => 100 * Math.abs((detectable ?? 1) - 1) > COARSE_PERCENT).length;
   if (coarse === 0) return null;
-  const which = series.length === 1 ? "The series" : `${formatCount(coarse)} of ${formatCount(series.length)} series`;
-  return `${which} cannot detect a change of ${COARSE_PERCENT} % so far. For smaller ones, pair the build with a pinned one: use an entry under "compare", and --against.`;
+  const which = series.length === 1 ? "The" : `${formatCount(coarse)} of ${formatCount(series.length)}`;
+  const finding = `${which} unpaired series cannot detect a change of ${COARSE_PERCENT} % so far.`;
+  if (runs.some(({ part }) => part === "compare")) return finding;
+  return `${finding} To see smaller ones, pair the build with a pinned one, which takes --against and an entry under "compare".`;
 }
 
 function rowOf(standing: SeriesStanding): BaselineRow {
@@ -87,9 +92,7 @@ export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): r
     shown.some(({ isIndicative }) => isIndicative)
       ? `${MARK} marks a value that the load generator or the host may have distorted.`
       : "",
-    canDetect
-      ? `"detects" is the smallest lasting change that ${DETECTION_RUNS} suite runs are likely to confirm.`
-      : "",
+    canDetect ? `"detects" is the smallest step that ${DETECTION_RUNS} suite runs are likely to confirm.` : "",
   ];
   const columns = [
     { title: "metric", kind: "name" } as const,

@@ -1,11 +1,11 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
 
-import type { MetricPoint, MetricSeries, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
+import type { MetricPoint, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
 import { floorOf, hostKind } from "../../metrics/trends/trends.ts";
 import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
-import { runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
+import { type Acceptance, runSubject, type SuiteEntry, testedBuild } from "../../model/suite-run.ts";
 import { inWording, type Wording } from "../../model/wording.ts";
 
 /** The logarithmic size, for sorting. */
@@ -100,15 +100,15 @@ export function planChangeText(keys: readonly string[]): string {
 }
 
 /** The hint with the `accepted` entry that starts a new baseline at the given suite run. */
-export function acceptanceText(series: MetricSeries, since: SeriesRun): string {
+export function acceptanceText(series: Omit<Acceptance, "since">, since: SeriesRun): string {
   return `to accept it, add to \`accepted\`: ${acceptanceEntry(series, since)}`;
 }
 
 /** The entry of `acceptanceText`, as YAML. */
-export function acceptanceEntry({ plan, target, metric }: MetricSeries, { startedAt }: SeriesRun): string {
+export function acceptanceEntry({ plan, target, metric }: Omit<Acceptance, "since">, { startedAt }: SeriesRun): string {
   const fields = Object.entries({ plan, target, metric, since: startedAt.replace(/\.\d+Z$/, "Z") });
   const yaml = (text: string): string => (/^\w[\w./@=:-]*\w$/.test(text) ? text : JSON.stringify(text));
-  return `{ ${fields.map(([key, value]) => `${key}: ${yaml(value)}`).join(", ")} }`;
+  return `{ ${fields.flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${yaml(value)}`)).join(", ")} }`;
 }
 
 function buildOf({ run, suiteRun }: MetricPoint): string {

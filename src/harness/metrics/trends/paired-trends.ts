@@ -1,0 +1,108 @@
+/** The series of a suite's paired changes. Both builds share a host, so one series spans all kinds of host. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
+import { groupBy } from "../../../base/group-by.ts";
+import { standardName } from "../../model/metric.ts";
+import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
+import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
+import { isSamePin, isWorse, type LimitPoint, type OpenLimit, openLimitsOf } from "./open-limits.ts";
+import { earlierSuiteRuns, type MetricSeries, type SeriesRun } from "./standing.ts";
+import { Successions } from "./successions.ts";
+import { acceptanceCovers } from "./trends.ts";
+
+/** One metric of one comparison. Its target is the latest one, if paths or checkouts have replaced each other. */
+export interface PairedTrend extends MetricSeries {
+  /** Oldest first, and never empty. */
+  readonly points: readonly LimitPoint[];
+}
+
+/** A lasting change for the worse that no limit has caught. `before` and `after` are ratios to the pinned build. */
+export interface RatioRegression extends Pick<ConfirmedRegression, "before" | "after"> {
+  readonly trend: PairedTrend;
+  /** The last value at the earlier level, and the first at the present one. A drift lies between them. */
+  readonly last: LimitPoint;
+  readonly first: LimitPoint;
+}
+
+/** One change for each measured metric, with its tightest limit. It counts as failed if any of its limits did. */
+export function measuredChanges({ changes }: EntryComparison): readonly PairedChange[] {
+  const measured = changes.filter(({ pairs, change }) => pairs > 0 && change > -1);
+  return [...groupBy(measured, ({ metric }) => standardName(metric))].map(([metric, same]) => {
+    const tightest = same.reduce((a, b) => (Math.abs(b.limit.share) < Math.abs(a.limit.share) ? b : a));
+    const failed = [tightest, ...same].find(({ status }) => status === "FAIL");
+    return { ...(failed ?? tightest), metric, limit: tightest.limit };
+  });
+}
+
+/** The trends of one suite up to `current`. `history` holds every suite run of the reports directory. */
+export function pairedTrendsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly PairedTrend[] {
+  // A shard result that was merged twice counts as one measurement.
+  const distinct = new Map(earlierSuiteRuns(current, history).map((one) => [one.startedAt, one]));
+  const suiteRuns = [...distinct.values(), current];
+  const successions = new Successions(suiteRuns);
+  const trends = new Map<string, MetricSeries & { readonly points: LimitPoint[] }>();
+  for (const suiteRun of suiteRuns)
+    for (const run of suiteRun.runs) {
+      const { plan, comparison } = run;
+      if (comparison === undefined) continue;
+      const target = successions.latestTarget(suiteRun.suite, run);
+      for (const change of measuredChanges(comparison)) {
+        const series = { plan, target, metric: change.metric };
+        const { points } = getOrAdd(trends, JSON.stringify(series), () => ({ ...series, points: [] as LimitPoint[] }));
+        points.push({ suiteRun, run, comparison, change });
+      }
+    }
+  return [...trends.values()];
+}
+
+export function isTrendOfLimit({ plan, target, metric }: PairedTrend, { run, lastBad }: OpenLimit): boolean {
+  return plan === run.plan && target === run.target && metric === standardName(lastBad.change.metric);
+}
+
+/**
+ * The regressions in the ratios that `current` measured, largest first. After an improvement, a build can lose all of
+ * it again and stay within its limit. A metric with an open limit is left out, because that is reported already.
+ */
+export function ratioRegressionsOf(
+  current: SeriesRun,
+  history: readonly SuiteRun[],
+  accepted: readonly Acceptance[],
+): readonly RatioRegression[] {
+  if (current.runs.every(({ comparison }) => comparison === undefined)) return [];
+  const open = openLimitsOf(current, history);
+  const successions = new Successions([...earlierSuiteRuns(current, history), current]);
+  const size = ({ before, after }: RatioRegression): number => Math.abs(Math.log(after / before));
+  return pairedTrendsOf(current, history)
+    .filter((trend) => trend.points.at(-1)?.suiteRun === current && !open.some((one) => isTrendOfLimit(trend, one)))
+    .flatMap((trend) => {
+      const restartsMs = accepted
+        .filter(
+          (one) => acceptanceCovers(one, trend) && successions.isAcceptedBy(one, { ...trend, suite: current.suite }),
+        )
+        .map(({ since }) => Date.parse(since))
+        .filter((sinceMs) => sinceMs <= Date.parse(current.startedAt));
+      return regressionIn(trend, Math.max(0, ...restartsMs)) ?? [];
+    })
+    .sort((a, b) => size(b) - size(a));
+}
+
+/** Watches the values from `sinceMs` on that have the latest pin and the latest version of the plan. */
+function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | null {
+  const latest = trend.points.at(-1) as LimitPoint;
+  const points = trend.points.filter(
+    ({ suiteRun, run, comparison }) =>
+      Date.parse(suiteRun.startedAt) >= sinceMs &&
+      isSamePin(comparison, latest.comparison) &&
+      run.fingerprint?.id === latest.run.fingerprint?.id,
+  );
+  const tracker = new BaselineTracker(latest.change.limit.share > 0 ? "lower" : "higher");
+  for (const [i, point] of points.entries()) {
+    const { change, limit } = point.change;
+    // Raising a limit is how a paired change is accepted.
+    if (isWorse(limit.share, (points[i - 1] ?? point).change.limit.share, limit)) tracker.restart();
+    tracker.add(1 + change);
+  }
+  if (tracker.regression === null) return null;
+  const { since, before, after, driftRuns } = tracker.regression;
+  const [last, first] = points.slice(since - 1) as [LimitPoint, LimitPoint];
+  return { trend, before, after, last, first: driftRuns === null ? first : latest };
+}

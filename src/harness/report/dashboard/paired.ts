@@ -1,0 +1,134 @@
+/** The dashboard's paired changes: which charts come first, the open limits, and the sections that show them. */
+import { type LimitPoint, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
+import {
+  isTrendOfLimit,
+  type PairedTrend,
+  pairedTrendsOf,
+  ratioRegressionsOf,
+} from "../../metrics/trends/paired-trends.ts";
+import { seriesSubject } from "../../metrics/trends/standing.ts";
+import { formatChange, plural } from "../../model/format.ts";
+import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { type Html, html } from "../document/html.ts";
+import { blockHtml, stepHtml } from "../document/page.ts";
+import type { NextStep } from "../document/result.ts";
+import type { Mark } from "../plot/model.ts";
+import { openLimitSteps, openLimitSubject, openLimitText } from "../text/open-limit.ts";
+import { pairedBlocks } from "../text/paired-change.ts";
+import type { TargetNames } from "../text/target-names.ts";
+import { between, RECENT_RUNS } from "./date-axis.ts";
+import { type PairedChart, pairedChart } from "./paired-chart.ts";
+
+const CHARTS_MAX = 24;
+/** Beyond half a year of nights, a point's interval is narrower than two pixels. */
+const RUNS_MAX = 180;
+
+/** An open limit, with the short names of targets. */
+export interface ShownLimit {
+  readonly run: SuiteEntry;
+  /** That of its evidence, unless it has failed in the latest suite run: then it is among that of `run`. */
+  readonly subject: string;
+  readonly text: string;
+  readonly chart: PairedChart | undefined;
+}
+
+/** How a suite's comparisons stand after its latest run. */
+export interface PairedStanding {
+  readonly latest: SuiteRun;
+  /** The most important first. */
+  readonly charts: readonly PairedChart[];
+  /** The largest first. */
+  readonly limits: readonly ShownLimit[];
+  /** How to find or accept them. These name whole targets, because users paste them. */
+  readonly steps: readonly NextStep[];
+  /** Whether a ratio has regressed without failing a limit. */
+  readonly hasWorseRatio: boolean;
+}
+
+/** `latest` and `history` are as they are stored. */
+export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], names: TargetNames): PairedStanding {
+  const open = openLimitsOf(latest, history);
+  const worse = ratioRegressionsOf(latest, history, latest.gate?.accepted ?? []);
+  const marksOf = (trend: PairedTrend): readonly Mark[] =>
+    worse
+      .filter((one) => seriesSubject(one.trend) === seriesSubject(trend))
+      .map(({ last, first, before, after }) => ({
+        at: between(last, first),
+        kind: "note",
+        label: `${formatChange(before)} to ${formatChange(after)}`,
+      }));
+  const isCurrent = ({ points }: PairedTrend): boolean => points.at(-1)?.suiteRun === latest;
+  const rankOf = (trend: PairedTrend): number => {
+    const { limit, status } = (trend.points.at(-1) as LimitPoint).change;
+    if (open.some((one) => isTrendOfLimit(trend, one))) return 0;
+    if (!isCurrent(trend)) return 5;
+    if (marksOf(trend).length > 0 || (limit.required && status === "INCONCLUSIVE")) return 1;
+    if (limit.factor !== undefined) return 4;
+    return limit.required ? 2 : 3;
+  };
+  const trends = pairedTrendsOf(latest, history).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const charts = trends.map((trend) => ({
+    ...trend,
+    target: names.shorten(trend.target),
+    marks: marksOf(trend),
+    isCurrent: isCurrent(trend),
+  }));
+  const shown = (one: OpenLimit): ShownLimit => ({
+    ...names.shorten({ run: one.run, subject: openLimitSubject(one), text: openLimitText(one) }),
+    chart: charts[trends.findIndex((trend) => isTrendOfLimit(trend, one))],
+  });
+  return {
+    latest: names.shorten(latest),
+    charts,
+    limits: open.map(shown),
+    steps: openLimitSteps(open),
+    hasWorseRatio: worse.length > 0,
+  };
+}
+
+/** The first few charts, for the head of a suite. Null unless its latest run has a comparison. */
+export function pairedOverview({ latest, charts }: PairedStanding, id: string, chartsMax: number): Html | null {
+  if (charts.length === 0 || !latest.runs.some(({ part }) => part === "compare")) return null;
+  const drawn = charts
+    .slice(0, chartsMax)
+    .flatMap((chart, i) => pairedChart(chart, `${id}-${i + 1}`, RECENT_RUNS) ?? []);
+  return html`<div class="charts">${drawn}</div><p class="legend"><a href="#paired">All changes against the pinned build</a> <a href="#runs">All runs</a></p>`;
+}
+
+/** The open limits except `lead`, which the head shows together with the steps for all of them. */
+export function openLimitsCard({ limits, steps }: PairedStanding, lead: ShownLimit | undefined): Html | null {
+  const others = limits.filter((limit) => limit !== lead);
+  if (others.length === 0) return null;
+  return html`<section class="regressions"><h2>${plural(others.length, lead === undefined ? "exceeded limit" : "more exceeded limit")}</h2>
+${others.map(({ text }) => html`<p>${text}.</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
+`;
+}
+
+/** The table of each suite's latest comparisons. Null if there are none. */
+export function latestChanges(standings: readonly PairedStanding[]): Html | null {
+  const tables = standings.flatMap(({ latest }) => {
+    const blocks = pairedBlocks(latest, true).map(blockHtml);
+    return blocks.length === 0 ? [] : html`${headingOf(latest, standings)}${blocks}`;
+  });
+  return tables.length === 0 ? null : html`<h2>Latest paired changes</h2>${tables}`;
+}
+
+/** Null if no suite has compared anything. */
+export function changesOverTime(standings: readonly PairedStanding[]): Html | null {
+  const sections = standings.flatMap(({ latest, charts }, suite) => {
+    if (charts.length === 0) return [];
+    const drawn = charts
+      .slice(0, CHARTS_MAX)
+      .flatMap((chart, i) => pairedChart(chart, `paired-${suite + 1}-${i + 1}`, RUNS_MAX) ?? []);
+    const omitted = charts.length - drawn.length;
+    return html`${headingOf(latest, standings)}<div class="charts">${drawn}</div>${omitted === 0 ? null : html`<p class="soft">Omitted: ${plural(omitted, "more chart")}.</p>`}`;
+  });
+  if (sections.length === 0) return null;
+  return html`<h2 id="paired">Paired changes over time</h2>
+<p class="soft">Each point compares a suite run's build with the pinned one on the same host, so 0 % is the pinned build. The band is the confidence interval, and is pale where too few pairs left it unbounded.</p>
+${sections}`;
+}
+
+function headingOf({ suite }: SuiteRun, standings: readonly PairedStanding[]): Html | null {
+  return standings.length === 1 ? null : html`<h3>${suite}</h3>`;
+}
