@@ -21,7 +21,7 @@ import {
   shownStandings,
 } from "../report/text/baselines.ts";
 import { openLimitSteps, openLimitSubject } from "../report/text/open-limit.ts";
-import { pairedBlocks } from "../report/text/paired-change.ts";
+import { MORE_PAIRS, pairedBlocks } from "../report/text/paired-change.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { suiteCaveats } from "../report/text/suite-caveats.ts";
@@ -34,10 +34,6 @@ import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
 /** GitHub rejects a comment of more than 65,536 characters. */
 const MARKDOWN_ROWS_MAX = 200;
-
-const MORE_PAIRS: NextStep = {
-  text: "If it is often undecided, use a quieter host, widen the limit, or raise the entry's `budget`: 30m allows 40 pairs.",
-};
 
 /** `reportsDir` holds the suite run, and `baselineDir` the history with which it was compared. */
 export function suiteRunResult(

@@ -10,6 +10,7 @@ import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { metricWords } from "../text/metric-change.ts";
+import { MORE_PAIRS, signed } from "../text/paired-change.ts";
 import {
   acceptanceEntry,
   doubtText,
@@ -51,10 +52,11 @@ export function leadOf(
   const outcome = outcomeOf(latest);
   const [reason] = outcome.reasons;
   const limit = paired.limits.find(
-    ({ run, subject }) =>
-      reason === undefined || (reason.kind === "regression" && [subject, runSubject(run)].includes(reason.subject)),
+    ({ run, subject, hasFailedNow }) =>
+      reason === undefined ||
+      (reason.kind === "regression" && reason.subject === (hasFailedNow ? runSubject(run) : subject)),
   );
-  if (limit !== undefined) return limitLead(limit, paired.steps, rows, links);
+  if (limit !== undefined) return limitLead(limit, reason !== undefined, paired.steps, rows, links);
   const regression = open.find((one) =>
     reason === undefined ? doubtText(one.regression) === "" : regressionSubject(one) === reason.subject,
   );
@@ -70,7 +72,8 @@ export function leadOf(
   const sentence = `${row.label}: ${asShown(run).headline}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
-  const advice = steps.slice(0, 1).map(({ text }) => text);
+  const lacksPairs = run.comparison !== undefined && reason.cause === "too-few-samples";
+  const advice = (lacksPairs ? [MORE_PAIRS] : steps.slice(0, 1)).map(({ text }) => text);
   return {
     sentence,
     proof: html`${streakText(row, suiteRuns)} ${reportLink(run, links, "Open its report.")} ${issueLinks([run])}`,
@@ -84,13 +87,21 @@ function passText({ suite, shard }: SuiteRun): string {
   return `Shard ${shard.index} of ${shard.of} of the suite ${suite} passed`;
 }
 
-function limitLead(limit: ShownLimit, next: readonly NextStep[], rows: readonly RunRow[], links: ReportLinks): Lead {
-  const { run, text } = limit;
+function limitLead(
+  limit: ShownLimit,
+  preventsPass: boolean,
+  next: readonly NextStep[],
+  rows: readonly RunRow[],
+  links: ReportLinks,
+): Lead {
+  const { run, text, failure, hasFailedNow } = limit;
+  const finding = hasFailedNow ? "has regressed" : "has not shown that a regression is fixed";
+  const change = `${metricWords(failure.metric)} ${hasFailedNow ? "is" : "was"} ${signed(failure.change)} against the pinned build`;
   const isOnlyCause =
     run.evidence?.every(({ kind }) => kind === "regression" || !isFailure(kind)) && run.outcome === "failed";
   return {
-    sentence: text,
-    proof: html`${text.length > SENTENCE_MAX ? `${text}. ` : null}${reportLink(run, links, "Open the comparison's report.")}`,
+    sentence: `${preventsPass ? "" : "The suite passed, but "}${runSubject(run)} ${finding}: ${change}`,
+    proof: html`${text}. ${reportLink(run, links, "Open the comparison's report.")}`,
     next,
     row: isOnlyCause ? rows.find(({ label }) => label === runSubject(run)) : undefined,
     limit,

@@ -38,9 +38,10 @@ function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden:
     outcome === undefined
       ? suiteRun.headline
       : qualifiedText(headlineOf(outcome, "", "shown"), outcome.reasons[0]?.qualifiers);
+  const isRepeatedBelow = failed.some((run) => `${runSubject(run)}: ${shownHeadline(run, run.evidence)}` === headline);
   const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; ${noise}`}</span>
-${suiteRun.exitCode === 0 ? null : html`<p>${headline}</p>`}${failed.map(
+${suiteRun.exitCode === 0 || isRepeatedBelow ? null : html`<p>${headline}</p>`}${failed.map(
   (
     run,
   ) => html`<p>${runSubject(run)}: ${shownHeadline(run, run.evidence)} ${reportLink(run, links)}</p><pre>${run.command}</pre>

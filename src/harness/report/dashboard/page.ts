@@ -68,9 +68,12 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
   const trends = trendsOf(suiteRuns).map((trend) =>
     withBaselines(withOpenRegressions(trend, standings), standings, names),
   );
-  const trendOf = (suite: string, open: OpenRegression): Trend | undefined =>
-    trends.find((trend) => isTrendOf(trend, suite, open));
-  const regressed = standings.flatMap(({ latest, open }) => open.flatMap((one) => trendOf(latest.suite, one) ?? []));
+  const trendOf = (suite: string, standing: SeriesStanding): Trend | undefined =>
+    trends.find((trend) => isTrendOf(trend, suite, standing));
+  const regressed = standings.flatMap(({ latest, open, all }) => {
+    const suspected = all.filter(({ suspicion }) => suspicion !== null);
+    return [...open, ...suspected].flatMap((one) => trendOf(latest.suite, one) ?? []);
+  });
   const plotted = plottedTrends(trends, regressed, CHARTS_MAX);
   const headers = tables.map((table, i) => {
     const id = `lead-chart-${i + 1}`;

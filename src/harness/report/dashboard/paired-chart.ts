@@ -63,6 +63,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
       { label: "change", colour, points: lineOf(points) },
       {
         label: "failed",
+        isDot: true,
         colour: "var(--invalid)",
         points: placesOf("FAIL").flatMap((place) => [place, [place[0], null] as const]),
       },

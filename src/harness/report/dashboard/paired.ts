@@ -8,7 +8,7 @@ import {
 } from "../../metrics/trends/paired-trends.ts";
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { formatChange, plural } from "../../model/format.ts";
-import type { SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import type { PairedChange, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { type Html, html } from "../document/html.ts";
 import { blockHtml, stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
@@ -29,6 +29,9 @@ export interface ShownLimit {
   /** That of its evidence, unless it has failed in the latest suite run: then it is among that of `run`. */
   readonly subject: string;
   readonly text: string;
+  /** Its last failure, and whether that is from the latest suite run. */
+  readonly failure: PairedChange;
+  readonly hasFailedNow: boolean;
   readonly chart: PairedChart | undefined;
 }
 
@@ -55,7 +58,7 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
       .map(({ last, first, before, after }) => ({
         at: between(last, first),
         kind: "note",
-        label: `${formatChange(before)} to ${formatChange(after)}`,
+        label: `from ${formatChange(before)} to ${formatChange(after)}`,
       }));
   const isCurrent = ({ points }: PairedTrend): boolean => points.at(-1)?.suiteRun === latest;
   const rankOf = (trend: PairedTrend): number => {
@@ -75,6 +78,8 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
   }));
   const shown = (one: OpenLimit): ShownLimit => ({
     ...names.shorten({ run: one.run, subject: openLimitSubject(one), text: openLimitText(one) }),
+    failure: one.lastBad.change,
+    hasFailedNow: one.current?.status === "FAIL",
     chart: charts[trends.findIndex((trend) => isTrendOfLimit(trend, one))],
   });
   return {

@@ -35,6 +35,8 @@ pre { white-space: pre-wrap; overflow-wrap: anywhere; }
 header, .suite-runs { overflow-wrap: anywhere; } figure:target { outline: 3px solid var(--get-linearizable); }
 .charts { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 380px), 1fr)); gap: 12px; }
 header .charts { grid-template-columns: repeat(auto-fit, minmax(min(100%, 380px), 1fr)); margin: 10px 0 6px; }
+/* The latest points, which matter most, are at the right end. */
+.canvas .limit { justify-content: unsafe center; } .plot h3 { display: block; margin: 0; }
 .charts .plots { margin: 0; } .charts figcaption { overflow-wrap: anywhere; }
 .other-runs { margin-top: 12px; } .other-runs .data { max-width: none; } .other-runs .name, .other-runs li { overflow-wrap: anywhere; } .other-runs div.soft { font-size: 13px; font-weight: 400; }
 .host { color: var(--soft); }

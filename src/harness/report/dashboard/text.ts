@@ -65,7 +65,7 @@ export function countsOf({ runs }: SuiteRun): string {
   return [...counts].map(([outcome, count]) => `${count} ${outcome}`).join(", ");
 }
 
-/** The host probes that differ by over 10% from earlier suite runs, such as "sync 12 % slower"; empty if there are none. */
+/** The host probes that differ by over 10% from earlier suite runs, such as "sync 12 % slower"; else empty. */
 function hostNoise({ machine }: SuiteRun): string {
   return machine.probes
     .flatMap(({ name, ratio }) => (ratio !== null && isLarge(ratio) ? [`${name} ${speedText(ratio)}`] : []))

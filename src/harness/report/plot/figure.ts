@@ -43,9 +43,10 @@ function zoomBar(axis: Axis): Html {
 `;
 }
 
-function swatchOf(key: LegendKey, plot: Plot): "halo" | "interval" | "dashed" | null {
+function swatchOf(key: LegendKey, plot: Plot): "halo" | "interval" | "dot" | "dashed" | null {
   if (plot.kind === "lines" && key === plot.halos) return "halo";
   if (plot.kind === "lines" && key === plot.intervals) return "interval";
+  if (key.isDot) return "dot";
   return key.dashed ? "dashed" : null;
 }
 

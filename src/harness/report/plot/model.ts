@@ -66,6 +66,8 @@ export interface LegendKey {
   readonly label: string;
   readonly colour: string;
   readonly dashed?: boolean;
+  /** For a series of separate points, which has no line. */
+  readonly isDot?: boolean;
 }
 
 /** Lines over a vertical axis that fits the visible values. */

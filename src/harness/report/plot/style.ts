@@ -32,6 +32,7 @@ export const PLOT_STYLE: string = `
 .of-lines .keys .dashed { border-top-style: dotted; } .of-lanes .keys .dashed { background: none; border: 1px dashed; }
 .of-lines .keys .halo { width: 13px; height: 13px; border: 0; border-radius: 50%; background: currentColor; opacity: .3; vertical-align: -2px; }
 .of-lines .keys .interval { height: 11px; border: 0; background: currentColor; vertical-align: -1px; } .plot .interval { opacity: .22; } .plot .unbounded { opacity: .08; }
+.of-lines .keys .dot { width: 7px; height: 7px; border: 0; border-radius: 50%; background: currentColor; vertical-align: 1px; }
 .keys [role=button] { cursor: pointer; } .keys [aria-pressed=false] { opacity: .45; text-decoration: line-through; }
 .canvas { padding-left: var(--gutter); font-size: 11px; line-height: 16px; color: var(--soft); font-variant-numeric: tabular-nums; }
 .scripted .canvas { cursor: crosshair; touch-action: pan-y pinch-zoom; user-select: none; -webkit-user-select: none; }

@@ -2,7 +2,12 @@
 import { buildText } from "../../model/build.ts";
 import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
 import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
-import { statusText, type Text, type TextBlock } from "../document/result.ts";
+import { type NextStep, statusText, type Text, type TextBlock } from "../document/result.ts";
+
+/** The advice for a suite's comparison that stayed undecided. */
+export const MORE_PAIRS: NextStep = {
+  text: "If it is often undecided, use a quieter host, widen the limit, or raise the entry's `budget`: 30m allows 40 pairs.",
+};
 
 /** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
 export function signed(share: number): string {

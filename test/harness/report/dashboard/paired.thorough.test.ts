@@ -55,7 +55,10 @@ test("the head is about an exceeded limit, also on an undecided night, and claim
   for (const night of [{ cpu: 1.1 }, { pairs: 2 }]) {
     await runPaired(fake, [{ ...night, more: UNPAIRED }]);
     const head = partOf(fake, /<header>.*<\/header>/s);
-    assert.match(head, /<h1>Regression in request\.steady\.cpu of paired on ts=…/);
+    assert.match(
+      head,
+      /<h1>paired on .* against the pinned build<\/h1>.*Regression in request\.steady\.cpu of paired on ts=…/s,
+    );
     assert.match(head, /1 open regression.*2\.0 \(c7\).*2\.0 \(c9\).*<h3>request\.steady\.cpu/s);
     assert.doesNotMatch(head, /No open regression|class="run failed"/);
   }
