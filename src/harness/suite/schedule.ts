@@ -124,8 +124,9 @@ export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[
 
 /** The estimated duration of the remaining runs, when `leftMs` of the budget is left. A search uses all of it. */
 export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
-  if (jobsOf(suite, attempts).some(({ part }) => part === "search")) return leftMs;
-  const open = jobsOf(suite, attempts).filter(needsRun);
+  const jobs = jobsOf(suite, attempts);
+  if (jobs.some(({ part, entry }) => part === "search" && !entry.isBugPlan)) return leftMs;
+  const open = jobs.filter((job) => needsRun(job) || job.ended.length === 0);
   const needsMs = open.reduce(
     (total, { entry, ended }) => total + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
     0,
