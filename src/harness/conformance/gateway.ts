@@ -18,6 +18,9 @@ const GRPC_ONLY: readonly string[] = [
   "watch.progress-request",
   "delivery.progress-not-ahead",
   "delivery.progress-not-behind",
+  // These would wait for seconds, and send nothing that the other rows do not.
+  "lease.expiry",
+  "lease.renewal",
 ];
 
 /** While authentication is enabled, etcd's gateway refuses a caller whose certificate has a common name. */
@@ -59,8 +62,11 @@ export function whyRefusedByGateway({ original }: Row, hasCertificate: boolean):
 
 /** Why a copy would only repeat the failure of another row, or null. A crash always counts. */
 export function whyRedundant(copy: Row, observations: ReadonlyMap<Row, RowObservation>): string | null {
-  const hasFailed = (one: Row): boolean => (observations.get(one)?.status ?? "supported") !== "supported";
   if (copy.original === undefined || observations.get(copy)?.crashes !== undefined) return null;
-  if (hasFailed(GATEWAY_SERVED)) return `${GATEWAY_SERVED.id} does not pass`;
-  return hasFailed(copy.original) ? "the same row does not pass over gRPC" : null;
+  // A row that never ran shows nothing. On a previous build, it would otherwise excuse the new one's failures.
+  const served = observations.get(GATEWAY_SERVED)?.status;
+  if (served === "unsupported" || served === "wrong") return `${GATEWAY_SERVED.id} does not pass`;
+  const original = observations.get(copy.original);
+  const hasFailed = original !== undefined && original.status !== "supported" && original.cause !== "stopped";
+  return hasFailed ? "the same row does not pass over gRPC" : null;
 }
