@@ -8,17 +8,26 @@ import { saveConformance } from "../../harness/conformance/document.ts";
 import type { Row } from "../../harness/conformance/row.ts";
 import { subjectPlanText } from "../../harness/conformance/subject.ts";
 import { EXIT } from "../../harness/model/exit.ts";
+import { isExternal } from "../../harness/model/plan.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
-import { type LoadedPlan, loadPlanText, type PlanFileOptions } from "../../harness/run/plan-file.ts";
+import { type LoadedPlan, loadPlanText, type PlanFileOptions, randomSeed } from "../../harness/run/plan-file.ts";
 import { whyTargetMissing } from "../../harness/targets/missing.ts";
 import { CLIENT_TLS, targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
 import { OPEN } from "../shared/open-page.ts";
 import { choice, option, repeatable, toggle, type Values } from "../shared/option.ts";
-import { ACCESS_OPTIONS, membersOption, outOption, parsePrefix, RUNTIME, timeBetween } from "../shared/options.ts";
+import {
+  ACCESS_OPTIONS,
+  membersOption,
+  outOption,
+  parsePrefix,
+  RUNTIME,
+  seedOption,
+  timeBetween,
+} from "../shared/options.ts";
 import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
@@ -27,6 +36,8 @@ import { formatTable } from "../shared/table.ts";
 const OPTIONS = {
   targets: targetsOption("ts"),
   against: option("<target>", "the previous build: a row fails only if it has become worse"),
+  differential: toggle("also compare its responses to random requests with those of --against"),
+  seed: seedOption("the seed of those requests (default: random)"),
   profile: choice("<profile>", "the profile that decides the exit code (default: the target's)", [
     "etcd",
     "kubernetes",
@@ -76,6 +87,8 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   const [against] =
     options.against === undefined ? [] : await targetsOf({ ...options, targets: [options.against] }, load);
   if (against !== undefined) await requirePresent(against);
+  if (options.differential) requireComparable(targets, against);
+  const differentialSeed = options.differential ? (options.seed ?? randomSeed()) : undefined;
   let folder: string | undefined;
   const reportFolder = (): string => {
     folder ??= join(options.out, makeRunFolder(options.out, "conformance", new Date()));
@@ -84,6 +97,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   const settings = {
     targets,
     against,
+    differentialSeed,
     rows,
     complete: completeRows(options),
     profile: options.profile,
@@ -93,7 +107,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     reportsDir: options.out,
     reportFolder,
   };
-  const command = line.repeat();
+  const command = line.repeat(differentialSeed === undefined ? {} : { seed: differentialSeed });
   return await withSeriesContext("stopping, and reporting the rows so far", async (context) => {
     const names = targets.concat(against ?? []).map(({ name }) => name);
     const result = await testConformance(settings, namingTargets(context, names));
@@ -105,6 +119,14 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
 async function requirePresent({ name, plan, registry }: BenchTarget): Promise<void> {
   const reason = await whyTargetMissing(plan, registry.targets, process.env);
   if (reason !== null) throw new CommandError(`--against ${name} is missing: ${reason}`, EXIT.environment);
+}
+
+function requireComparable(targets: readonly BenchTarget[], against: BenchTarget | undefined): void {
+  if (against === undefined)
+    throw new CommandError("--differential needs the previous build: pass --against", EXIT.usage);
+  const external = [...targets, against].find(({ plan }) => isExternal(plan.target));
+  if (external !== undefined)
+    throw new CommandError(`--differential launches new clusters, but ${external.name} is external`, EXIT.usage);
 }
 
 /** The rows as `--list` prints them. */

@@ -21,6 +21,9 @@ import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/ser
 import { RUN_FILES } from "../stored/run-files.ts";
 import { withPrerequisites } from "./catalogue.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
+import { buildOf } from "./differential/build.ts";
+import { type DifferentialResult, testDifferential } from "./differential/differential.ts";
+import { evidenceOfDifferential } from "./differential/evidence.ts";
 import { whyRedundant } from "./gateway.ts";
 import { isEtcd, observeTarget, whyNotRun } from "./observe.ts";
 import { exemptNewlyApplicable, exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
@@ -41,6 +44,8 @@ interface ConformanceOptions extends SubjectOptions {
   readonly targets: readonly BenchTarget[];
   /** The previous build of every target. It runs only the rows that a target does not pass. */
   readonly against?: BenchTarget | undefined;
+  /** The seed of the differential test with `against`. Default: no such test. */
+  readonly differentialSeed?: number | undefined;
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];
   readonly complete: readonly Row[];
@@ -80,6 +85,8 @@ export interface TargetConformance {
   readonly rows: readonly RowResult[];
   /** The selected rows that are not among `rows`. Absent if there are none. */
   readonly inapplicable?: readonly InapplicableRow[];
+  /** Present if the differential test has run. */
+  readonly differential?: DifferentialResult;
 }
 
 export interface ConformanceResult {
@@ -113,13 +120,29 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     const compared = await series.run(null, () => withPreviousBuild(result, options, context));
     if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
     const final = compared.result ?? result;
-    targets.push(final);
+    const { result: differential, error: untested } = await series.run(null, () =>
+      compareResponses(target, options, context),
+    );
+    if (untested !== null) evidence.push(evidenceOfFailure("--differential", untested));
+    targets.push(differential ? { ...final, differential } : final);
     evidence.push(...evidenceOfConcessions(target, options.against));
     evidence.push(...evidenceOfTarget(final, options.targets.length > 1));
+    if (differential) evidence.push(...evidenceOfDifferential(target.name, differential));
   }
   const expected = options.targets.map(({ name }) => name);
   const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
   return { outcome, targets };
+}
+
+async function compareResponses(
+  target: BenchTarget,
+  options: ConformanceOptions,
+  context: SeriesContext,
+): Promise<DifferentialResult | undefined> {
+  const { against, differentialSeed: seed } = options;
+  if (against === undefined || seed === undefined || context.interruption.by !== null) return undefined;
+  const previous = await buildOf(against, options, context);
+  return await testDifferential(previous, await buildOf(target, options, context), { seed }, context);
 }
 
 /** Several targets each have a folder, which is named after their position. */

@@ -10,6 +10,7 @@ import { TargetNames } from "../report/text/target-names.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import { redact } from "../secrets/known.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { differenceTable, differentialSections } from "./differential/sections.ts";
 import { conformanceHead, failedRows } from "./head.ts";
 import {
   cellText,
@@ -66,6 +67,9 @@ export function conformanceDocument(result: ConformanceResult, command: string):
   const { outcome } = result;
   const written = result.targets.map(({ target }) => target);
   const targets = new TargetNames(written).shorten(result.targets);
+  const differences = targets.map(({ target, differential }) =>
+    differential ? differenceTable(differential, target) : null,
+  );
   const only = ["page"] as const;
   return {
     name: "conformance",
@@ -74,9 +78,16 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     command,
     json: { command, report: null, targets: result.targets },
     targets: written,
-    page: { about: "conformance test", proof: [failureTable(targets), ...targets.map(card)], style: STYLE },
+    page: {
+      about: "conformance test",
+      proof: [failureTable(targets), ...differences, ...targets.map(card)],
+      style: STYLE,
+    },
     sections: [
       ...matrixSections(targets),
+      ...targets.flatMap(({ target, differential }) =>
+        differential ? differentialSections(differential, target) : [],
+      ),
       ...targets.flatMap((one) => declarationSection(one, only)),
       { only, title: "All rows", blocks: [targets.length > 1 ? matrix(targets) : null] },
       ...targets.map((one, i) => ({ only, title: one.target, blocks: [details(one, i)] })),

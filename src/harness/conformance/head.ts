@@ -1,8 +1,9 @@
 /** The head of a conformance result: the targets that differ from etcd, the first such rows, and what to do next. */
 import { plural } from "../model/format.ts";
-import { headlineOf, isFailure } from "../model/outcome.ts";
+import { type Evidence, headlineOf, isFailure, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { changeText, DIFFERENTIAL_CHECK, differentialText } from "./differential/evidence.ts";
 import { countsText } from "./matrix.ts";
 import { stateOf, statusText } from "./result.ts";
 import { byHarm, detailOf, evidenceOfRow, isHarmless, type RowResult } from "./verdict.ts";
@@ -14,6 +15,7 @@ export function conformanceHead(
 ): Pick<ResultDocument, "headline" | "proof" | "next" | "evidence"> {
   const { outcome, targets } = result;
   if (outcome.status === "PASS") return headOfPass(result);
+  if (outcome.reasons[0] !== undefined && isDifference(outcome.reasons[0])) return headOfDifferences(result);
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
     return { headline: headlineOf(outcome, "", "shown"), ...stepsAfterDoubt(result) };
@@ -32,7 +34,31 @@ export function conformanceHead(
     next: [
       { text: "Compare the expected and the actual response in the report. After a fix, test that row with `--only`." },
     ],
-    evidence: outcome.reasons.filter(({ source }) => source?.type !== "row"),
+    evidence: outcome.reasons.filter((evidence) => evidence.source?.type !== "row" && !isDifference(evidence)),
+  };
+}
+
+function isDifference(evidence: Evidence): boolean {
+  return sourceName(evidence, "check") === DIFFERENTIAL_CHECK && isFailure(evidence.kind);
+}
+
+function headOfDifferences({ outcome, targets }: ConformanceResult): ReturnType<typeof conformanceHead> {
+  const changed = targets.flatMap(({ target, differential }) =>
+    differential?.isSameStore && differential.differences.length > 0 ? { target, ...differential } : [],
+  );
+  const counts = changed.map(
+    ({ target, against, differences }) =>
+      `${target} responds differently from ${against} in ${plural(differences.length, "field")}`,
+  );
+  return {
+    headline: counts.join("; "),
+    proof: changed.flatMap(({ differences }) => differences.map(changeText)).slice(0, ROWS_MAX),
+    next: [
+      {
+        text: "The report has the requests that show each difference. Accept an intended one under a suite's `known`.",
+      },
+    ],
+    evidence: outcome.reasons.filter((evidence) => !isDifference(evidence)),
   };
 }
 
@@ -54,7 +80,9 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
   const unknown = isPartial ? `, but ${plural(untested.size, "row was", "rows were")} not tested` : "";
   return {
     headline: `All selected rows of the profile ${profiles} are supported${apart}${unknown}`,
-    proof: targets.map((one) => `${one.target}: ${countsText(one)}.`),
+    proof: targets.map(
+      (one) => `${one.target}: ${countsText(one)}.${one.differential ? ` ${differentialText(one.differential)}.` : ""}`,
+    ),
     next: isPartial ? [{ text: "Run all rows before you call the store compatible." }] : [],
     evidence: [],
   };

@@ -15,7 +15,7 @@ interface ObservedTarget {
 }
 
 /** Whether the target is a build of Go etcd or etcd-ts that faultline launches without a target file. */
-export function isEtcd({ plan: { target }, registry }: BenchTarget): boolean {
+export function isEtcd({ plan: { target }, registry }: Pick<BenchTarget, "plan" | "registry">): boolean {
   const kind = registry.targets.find(({ name }) => name === target.kind);
   return kind?.implementation !== undefined && BUILT_IN.targets.includes(kind);
 }

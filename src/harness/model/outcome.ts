@@ -62,6 +62,7 @@ export type WaiverName =
   | "measured-again"
   | "exempt-row"
   | "unchanged-row"
+  | "different-stores"
   | "outside-profile"
   | "ungated-metric"
   | "changed-conditions"

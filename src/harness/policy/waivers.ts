@@ -387,6 +387,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit:
       "A crash still fails, and so does a wrong response where there was a refusal or only another wording. Some row must pass.",
   },
+  "different-stores": {
+    shown: "a response in which two different stores differ",
+    scope: "conformance",
+    covers: ["violation"],
+    becomes: "warning",
+    needs: "`conformance --differential` compared two stores, such as etcd-ts and Go etcd, and not two builds of one.",
+    limit: "Two target files with the same profile count as one store. The rows still count.",
+  },
   "outside-profile": {
     shown: "a result outside the store's profile",
     scope: "conformance",

@@ -42,6 +42,7 @@ export function argumentsOf(
       ...(against === null ? [] : ["--against", against]),
       ...(entry.conformance?.gateway ? ["--gateway"] : []),
       ...(entry.conformance?.duration === undefined ? [] : ["--duration", `${entry.conformance.duration / 1000}s`]),
+      ...(against !== null && entry.conformance?.differential ? ["--differential", "--seed", String(seed)] : []),
       ...(runtime === undefined ? [] : ["--runtime", runtime]),
       // It reads no plan, so there is nothing to trust.
       ...pluginArguments.filter((word) => word !== "--trust"),

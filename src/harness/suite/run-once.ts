@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { Comparison } from "../bench/compare/comparison.ts";
+import { differentialText } from "../conformance/differential/evidence.ts";
 import { countsText } from "../conformance/matrix.ts";
 import { SIGNAL_EXITS } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
@@ -190,8 +191,9 @@ function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
 }
 
 function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
+  const compared = targets.flatMap(({ differential }) => (differential ? differentialText(differential) : []));
   return {
-    headline: headlineOf(outcome, `Rows: ${targets.map(countsText).join("; ")}`, "stored"),
+    headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`, "stored"),
     folder: report === null ? null : basename(dirname(report)),
   };
 }

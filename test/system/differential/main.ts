@@ -1,80 +1,65 @@
 /**
- * Compares etcd-ts with Go etcd, response by response:
+ * Compares etcd-ts with Go etcd, using the harness's differential test:
  *
- *   npm run test:differential -- [--requests N] [--seed S] [--lanes N] [--against etcd,VERSION]
+ *   npm run test:differential -- [--seed S] [--seeds N] [--against etcd,VERSION] [--scenarios keys,auth]
  *
- * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Exits with 1 if any responses differ.
- * Each lane has its own seed, counting up from --seed. In a lane with an odd seed, etcd-ts runs with tiny knobs.
+ * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Unlike `conformance`, this fails for a
+ * difference between the two stores. With an odd seed, etcd-ts runs with tiny knobs.
  */
-
 import { randomInt } from "node:crypto";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { nodeClock } from "../../../src/env/node/clock.ts";
+import { withSeriesContext } from "../../../src/commands/shared/series-context.ts";
+import { type Build, buildOf } from "../../../src/harness/conformance/differential/build.ts";
+import type { Tolerance } from "../../../src/harness/conformance/differential/compare.ts";
+import { testDifferential } from "../../../src/harness/conformance/differential/differential.ts";
+import { evidenceOfDifferential } from "../../../src/harness/conformance/differential/evidence.ts";
 import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
-import { findGoEtcd } from "../../../src/harness/targets/go-etcd.ts";
-import { compareServers } from "./compare.ts";
-import { type Kind, WEIGHTS } from "./generate.ts";
-import type { ServerVersion } from "./target.ts";
-import { compareUsers } from "./users.ts";
+import { clusterPlanText } from "../../../src/harness/run/managed-cluster.ts";
+import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
+import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
 
-/** The number of calls in the auth comparison, as a fraction of --requests. */
-const USERS_SHARE = 0.02;
-/** Fewer calls would miss its rare methods, each of which has several callers. */
-const USERS_CALLS_MIN = 600;
+/** etcd-ts follows the newest release, and the differences of older ones are listed only for these. */
+const OLDER_SCENARIOS = ["keys"];
+const NEWEST_SCENARIOS = ["keys", "auth", "coordination", "alarms"];
 
 const { values } = parseArgs({
   options: {
-    requests: { type: "string", default: "100000" },
-    seed: { type: "string" },
-    lanes: { type: "string", default: "2" },
+    seed: { type: "string", default: String(randomInt(2 ** 31)) },
+    seeds: { type: "string", default: "10" },
     against: { type: "string", default: `etcd,${NEWEST_ETCD}` },
-    kinds: { type: "string" },
+    scenarios: { type: "string" },
   },
 });
+const reportsDir = mkdtempSync(join(tmpdir(), "faultline-differential-"));
 
-async function versionOf(name: string): Promise<ServerVersion> {
-  const source =
-    name === "etcd" ? { kind: "binary" as const, binary: name } : { kind: "version" as const, version: name };
-  const { binary, version } = await findGoEtcd(source, {
-    environment: process.env,
-    log: (text) => console.error(text),
-    signal: new AbortController().signal,
-  });
-  return { name: `etcd ${version}`, binary, release: version.startsWith("3.4.") ? "3.4" : "newest" };
+async function find(name: string, env: object, context: SeriesContext): Promise<Build> {
+  const loaded = await loadPlanText(clusterPlanText({ target: name, env }), "differential", ".", { trust: true });
+  return await buildOf({ name, ...loaded }, { reportsDir, timeoutMs: 20_000 }, context);
 }
 
-const seed = values.seed === undefined ? randomInt(2 ** 32) : Number(values.seed);
-const lanes = Number(values.lanes);
-const others = await Promise.all(values.against.split(",").map(versionOf));
-const kinds = (values.kinds?.split(",") ?? Object.keys(WEIGHTS)) as readonly Kind[];
-const startedMs = nodeClock.monotonicMs();
-const results = await Promise.all(
-  Array.from({ length: lanes }, (_, lane) =>
-    compareServers({
-      seed: seed + lane,
-      requests: Math.ceil(Number(values.requests) / lanes),
-      kinds,
-      versions: [
-        { name: "etcd-ts", binary: null, release: "newest", ...((seed + lane) % 2 === 1 && { knobSeed: seed + lane }) },
-        ...others,
-      ],
-      log: (text) => console.error(text),
-    }),
-  ),
-);
-const requests = results.reduce((sum, result) => sum + result.requests, 0);
-const seconds = (nodeClock.monotonicMs() - startedMs) / 1000;
-const newest = others.filter(({ release }) => release === "newest");
-const calls = Math.max(USERS_CALLS_MIN, Math.ceil(Number(values.requests) * USERS_SHARE));
-const differences = results.flatMap(({ difference }) => difference ?? []);
-for (const { binary } of newest) {
-  const difference = binary === null ? null : await compareUsers({ seed, calls, binary });
-  if (difference !== null) differences.push(difference);
+async function isSame(go: Build, seed: number, context: SeriesContext): Promise<boolean> {
+  const hasTinyKnobs = seed % 2 === 1;
+  const ours = await find(hasTinyKnobs ? "mutant:tiny-knobs" : "ts", { FAULTLINE_KNOBS: seed }, context);
+  const isNewest = go.goEtcdVersion?.split(".")[1] === NEWEST_ETCD.split(".")[1];
+  const only = values.scenarios?.split(",") ?? (isNewest ? NEWEST_SCENARIOS : OLDER_SCENARIOS);
+  // The knobs decide where a stream's chunks and fragments end. Go etcd gives every error of a lock or an
+  // election the code UNKNOWN.
+  const ignores: Tolerance["ignores"] = (_step, { call, field }) =>
+    (/^(Lock|Election)\./.test(call) && field === "error.code") ||
+    (hasTinyKnobs && ["chunks", "watchers.fragment"].includes(field));
+  const result = await testDifferential(go, ours, { seed, only, ignores, shrinkMs: 60_000 }, context);
+  const evidence = evidenceOfDifferential(ours.name, { ...result, isSameStore: true, lostMetrics: [] });
+  for (const { summary, details = [] } of evidence) console.log([`seed ${seed}: ${summary}`, ...details].join("\n  "));
+  return evidence.every(({ kind }) => kind === "pass");
 }
-for (const difference of differences) console.log(difference);
-console.log(
-  `${requests} requests in ${seconds.toFixed(1)} s, etcd-ts against ${others.map(({ name }) => name).join(" and ")}: ${
-    differences.length === 0 ? "no difference" : "DIFFERENT"
-  } (seed ${seed}, ${lanes} lanes)`,
-);
-process.exitCode = differences.length === 0 ? 0 : 1;
+
+await withSeriesContext("stopping", async (context) => {
+  for (const name of values.against.split(",")) {
+    const go = await find(name === "etcd" ? name : `etcd@${name}`, {}, context);
+    for (let i = 0; i < Number(values.seeds); i++)
+      if (!(await isSame(go, Number(values.seed) + i, context))) process.exitCode = 1;
+  }
+}).finally(() => rmSync(reportsDir, { recursive: true, force: true }));

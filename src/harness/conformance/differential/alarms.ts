@@ -1,5 +1,5 @@
 /** Tracks the active alarms from the servers' replies, and which alarm type etcd 3.4 enforces. */
-import { AlarmAction, type AlarmRequest, AlarmType } from "../../../src/proto/gen/etcdserverpb.ts";
+import { AlarmAction, type AlarmRequest, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
 
 export class RaisedAlarms {
   readonly #members = new Map<AlarmType, Set<bigint>>();
@@ -9,7 +9,7 @@ export class RaisedAlarms {
     return this.#of(kind).size > 0;
   }
 
-  /** The alarm type that etcd 3.4 enforces. It enforces at most one: see `differences.ts`. */
+  /** The alarm type that etcd 3.4 enforces. It enforces at most one: see go-releases.ts. */
   get enforcedByOld(): AlarmType {
     return this.#enforcedByOld;
   }

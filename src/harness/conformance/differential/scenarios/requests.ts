@@ -2,36 +2,26 @@
  * Generates random request sequences over a key space small enough for requests to collide. Most requests are valid,
  * and every kind of invalid request occurs. The same seed gives the same sequence.
  */
-import type { Prng } from "../../../src/base/prng.ts";
+import type { Prng } from "../../../../base/prng.ts";
 import {
-  AlarmRequest,
-  CompactionRequest,
+  type AlarmRequest,
   type Compare,
   Compare as CompareMessage,
   DeleteRangeRequest,
-  HashKVRequest,
-  LeaseGrantRequest,
-  LeaseKeepAliveRequest,
-  LeaseLeasesRequest,
-  LeaseRevokeRequest,
-  LeaseTimeToLiveRequest,
-  MoveLeaderRequest,
   PutRequest,
   RangeRequest,
   type RequestOp,
-  StatusRequest,
   TxnRequest,
   WatchCreateRequest,
-} from "../../../src/proto/gen/etcdserverpb.ts";
-import { near, rawField, type Step } from "./step.ts";
-
-export type Kind = Step["kind"];
+} from "../../../../proto/gen/etcdserverpb.ts";
+import { KV, Lease, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
+import { call, near, rawField, type Step, whileOpen } from "../step.ts";
 
 /**
  * The relative frequency of each kind of step. Watches of past revisions are rare because they wait for a server's sync
  * interval.
  */
-export const WEIGHTS: Readonly<Record<Kind, number>> = {
+const WEIGHTS = {
   put: 300,
   range: 280,
   txn: 200,
@@ -48,8 +38,10 @@ export const WEIGHTS: Readonly<Record<Kind, number>> = {
   alarm: 4,
   status: 8,
   moveLeader: 2,
-  watch: 2,
-};
+  watch: 8,
+} as const;
+type Kind = keyof typeof WEIGHTS;
+const KINDS = Object.keys(WEIGHTS) as readonly Kind[];
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 /** At most twelve keys: up to that length Go's sort is stable, so etcd breaks ties the way etcd-ts does. */
@@ -66,37 +58,37 @@ const REQUEST_TOO_LARGE = new Uint8Array(1_600_000);
 const MESSAGE_TOO_LARGE = new Uint8Array(2_200_000);
 const OPERATIONS_MAX = 128;
 
-export class Generator {
+export class RandomRequests {
   readonly #prng: Prng;
   readonly #kinds: readonly Kind[];
 
-  constructor(prng: Prng, kinds: readonly Kind[]) {
+  constructor(prng: Prng, kinds: readonly Kind[] = KINDS) {
     this.#prng = prng;
     this.#kinds = kinds.flatMap((kind) => new Array<Kind>(WEIGHTS[kind]).fill(kind));
   }
 
   sequence(length: number): readonly Step[] {
-    return Array.from({ length }, () => this.#step(this.#prng.pick(this.#kinds)));
+    return Array.from({ length }, () => this.#step(this.#prng.pick(this.#kinds))).flat();
   }
 
   #oneIn(of: number): boolean {
     return this.#prng.below(of) === 0;
   }
 
-  #step(kind: Kind): Step {
+  #step(kind: Kind): Step | readonly Step[] {
     switch (kind) {
       case "range":
-        return this.#oneIn(100) ? this.#extremeRange() : { kind, request: this.#range() };
+        return this.#oneIn(100) ? this.#extremeRange() : call(KV.Range, this.#range());
       case "rangeStream":
-        return { kind, request: this.#streamed(this.#range()) };
+        return call(KV.RangeStream, this.#streamed(this.#range()));
       case "put":
-        return { kind, request: this.#oneIn(2000) ? this.#oversized() : this.#put() };
+        return call(KV.Put, this.#oneIn(300) ? this.#oversized() : this.#put());
       case "deleteRange":
-        return { kind, request: this.#deleteRange() };
+        return call(KV.DeleteRange, this.#deleteRange());
       case "txn":
-        return { kind, request: this.#oneIn(150) ? this.#manyOperations() : this.#txn(3) };
+        return call(KV.Txn, this.#oneIn(50) ? this.#manyOperations() : this.#txn(3));
       case "watch":
-        return { kind, request: { creates: this.#some(6, () => this.#watch()) } };
+        return this.#watchWrites();
       default:
         return this.#administration(kind);
     }
@@ -104,42 +96,51 @@ export class Generator {
 
   #administration(kind: Exclude<Kind, "range" | "rangeStream" | "put" | "deleteRange" | "txn" | "watch">): Step {
     const prng = this.#prng;
+    const unsafeRevision = () => (this.#oneIn(15) ? { extra: rawField(1, prng.pick(UNSAFE_INTEGERS)) } : {});
     switch (kind) {
-      case "compact": {
-        const request = CompactionRequest.create({ revision: this.#oldRevision(), physical: this.#oneIn(3) });
-        return this.#oneIn(10) ? { kind, request, extra: rawField(1, prng.pick(UNSAFE_INTEGERS)) } : { kind, request };
-      }
-      case "hashKv": {
-        const request = HashKVRequest.create({ revision: this.#oneIn(2) ? 0 : this.#oldRevision() });
-        return this.#oneIn(20) ? { kind, request, extra: rawField(1, prng.pick(UNSAFE_INTEGERS)) } : { kind, request };
-      }
+      case "compact":
+        return call(KV.Compact, { revision: this.#oldRevision(), physical: this.#oneIn(3) }, unsafeRevision());
+      case "hashKv":
+        return call(Maintenance.HashKV, { revision: this.#oneIn(2) ? 0 : this.#oldRevision() }, unsafeRevision());
       case "leaseGrant": {
         const ttl = this.#oneIn(8) ? prng.pick([9_000_000_001, 2 ** 53 - 1]) : 600 + prng.below(100_000);
-        return { kind, request: LeaseGrantRequest.create({ id: prng.pick(LEASES), ttl }) };
+        return call(Lease.LeaseGrant, { id: prng.pick(LEASES), ttl });
       }
       case "briefLease": {
         const ttl = prng.pick([0, -1, 1, 2, 3, 5, 9_000_000_000, -(2 ** 53 - 1)]);
-        return { kind, request: LeaseGrantRequest.create({ id: this.#oneIn(2) ? 0n : 99n, ttl }) };
+        return call(Lease.LeaseGrant, { id: this.#oneIn(2) ? 0n : 99n, ttl }, { isUndone: true });
       }
       case "leaseRevoke":
-        return { kind, request: LeaseRevokeRequest.create({ id: this.#lease() }) };
+        return call(Lease.LeaseRevoke, { id: this.#lease() });
       case "leaseTimeToLive":
-        return { kind, request: LeaseTimeToLiveRequest.create({ id: this.#lease(), keys: !this.#oneIn(3) }) };
+        return call(Lease.LeaseTimeToLive, { id: this.#lease(), keys: !this.#oneIn(3) });
       case "leaseLeases":
-        return { kind, request: LeaseLeasesRequest.create() };
+        return call(Lease.LeaseLeases, {});
       case "keepAlive":
-        return { kind, request: LeaseKeepAliveRequest.create({ id: this.#lease() }) };
+        return call(Lease.LeaseKeepAlive, { id: this.#lease() });
       case "alarm":
         // Never activate an alarm of type NONE: it crashes etcd 3.4.
-        return {
-          kind,
-          request: AlarmRequest.create(this.#oneIn(2) ? this.#alarmChange() : { alarm: prng.pick([0, 1, 2]) }),
-        };
+        return call(Maintenance.Alarm, this.#oneIn(2) ? this.#alarmChange() : { alarm: prng.pick([0, 1, 2]) });
       case "status":
-        return { kind, request: StatusRequest.create() };
+        return call(Maintenance.Status, {});
       case "moveLeader":
-        return { kind, request: MoveLeaderRequest.create({ targetId: prng.pick([0n, 1n, 5n]) }) };
+        return call(Maintenance.MoveLeader, { targetId: prng.pick([0n, 1n, 5n]) });
     }
+  }
+
+  /** Several watchers on one stream, and writes for them to see. A compaction would race with their events. */
+  #watchWrites(): readonly Step[] {
+    const isLive = this.#oneIn(2);
+    const creates = this.#some(8, () => {
+      const value = { ...this.#watch(), ...(isLive && { startRevision: this.#oneIn(6) ? near(2) : 0 }) };
+      return { requestUnion: { kind: "createRequest", value } } as const;
+    });
+    // A watcher that is cancelled while it catches up gets an arbitrary part of its events.
+    const cancel = {
+      requestUnion: { kind: "cancelRequest", value: { watchId: BigInt(this.#prng.below(3)) } },
+    } as const;
+    const writes = new RandomRequests(this.#prng, ["put", "txn", "deleteRange", "leaseRevoke"]).sequence(12);
+    return whileOpen(Watch.Watch, isLive ? [...creates, cancel] : creates, writes);
   }
 
   #alarmChange(): Pick<AlarmRequest, "action" | "memberId" | "alarm"> {
@@ -209,7 +210,7 @@ export class Generator {
   /** Returns a range whose limit, revision or revision filter is outside the safe integer range. */
   #extremeRange(): Step {
     const field = this.#prng.pick([3, 4, 10, 11, 12, 13]);
-    return { kind: "range", request: this.#range(), extra: rawField(field, this.#prng.pick(UNSAFE_INTEGERS)) };
+    return call(KV.Range, this.#range(), { extra: rawField(field, this.#prng.pick(UNSAFE_INTEGERS)) });
   }
 
   #put(mayIgnore = true): PutRequest {

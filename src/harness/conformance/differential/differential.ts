@@ -1,0 +1,137 @@
+/** The differential test: sends the same random requests to two builds, and reports what differs. */
+import { clip } from "../../model/format.ts";
+import { allEnded } from "../../run/launch/with-cluster.ts";
+import type { SeriesContext } from "../../run/series/series.ts";
+import { redact } from "../../secrets/known.ts";
+import type { Json } from "../result.ts";
+import type { Build } from "./build.ts";
+import { type Change, ruleOf, type Tolerance } from "./compare.ts";
+import { toleranceBetween } from "./go-releases.ts";
+import { isNewOrLostMetric, type LostMetric, lostMetrics } from "./metrics.ts";
+import { scenariosFor } from "./scenarios/catalogue.ts";
+import { DifferenceSearch, type Finding, type ScenarioResult } from "./search.ts";
+import { formatStep, type Scenario } from "./step.ts";
+
+export interface ChangedField {
+  /** The call and the field, as a `known` entry names them. */
+  readonly rule: string;
+  readonly call: string;
+  readonly field: string;
+  /** The field's values in one example, as text. */
+  readonly previous: string;
+  readonly actual: string;
+}
+
+export interface BuildDifference extends ChangedField {
+  /** The new cluster on which `steps` lead to the difference. */
+  readonly scenario: Omit<Scenario, "steps">;
+  readonly steps: readonly string[];
+  /** How many steps come before those, if the time did not suffice to shrink them. */
+  readonly omittedSteps: number;
+}
+
+export interface DifferentialResult {
+  readonly against: string;
+  readonly seed: number;
+  /** If false, differences only warn. */
+  readonly isSameStore: boolean;
+  readonly scenarios: readonly ScenarioResult[];
+  /** The scenarios that one of the builds does not offer. */
+  readonly unoffered: readonly string[];
+  /** The calls that the previous build does not implement. */
+  readonly unimplemented: readonly string[];
+  readonly differences: readonly BuildDifference[];
+  /** The rules in which two runs of the previous build differ. */
+  readonly noise: readonly string[];
+  /** The changes that a replay did not repeat. */
+  readonly unrepeated: readonly ChangedField[];
+  readonly lostMetrics: readonly LostMetric[];
+  readonly durationMs: number;
+}
+
+interface DifferentialOptions {
+  readonly seed: number;
+  /** The names of the scenarios to play. Default: all. */
+  readonly only?: readonly string[] | undefined;
+  /** Further changes that are not differences. */
+  readonly ignores?: Tolerance["ignores"];
+  /** The time for shrinking. Default: 30 s, or none between different stores. */
+  readonly shrinkMs?: number;
+}
+
+/** A scenario mostly waits: for one response, a sync or a start. */
+const LANES = 3;
+const SEARCH_TIMEOUT_MS = 8 * 60_000;
+const SHRINK_MS = 30_000;
+const SHOWN_STEPS_MAX = 20;
+const VALUE_MAX_CHARACTERS = 300;
+
+export async function testDifferential(
+  previous: Build,
+  actual: Build,
+  options: DifferentialOptions,
+  { progress, interruption }: SeriesContext,
+): Promise<DifferentialResult> {
+  const startedMs = performance.now();
+  const isSameStore = previous.store === actual.store;
+  const { seed, only, shrinkMs = isSameStore ? SHRINK_MS : 0 } = options;
+  const known = toleranceBetween([previous.goEtcdVersion, actual.goEtcdVersion]);
+  const ignores: Tolerance["ignores"] = (step, change) =>
+    [known.ignores, isNewOrLostMetric, options.ignores].some((applies) => applies?.(step, change));
+  const isStopped = (): boolean => interruption.signal.aborted || performance.now() - startedMs > SEARCH_TIMEOUT_MS;
+  const search = new DifferenceSearch(previous, actual, { ...known, ignores }, isStopped);
+  const { offered, unoffered } = scenariosFor([previous, actual], seed, only);
+  const scenarios = await inLanes(offered, (scenario, i) => {
+    progress.status(`${actual.name}: differential test, scenario ${i + 1} of ${offered.length}, ${scenario.name}`);
+    return search.run(scenario);
+  });
+
+  // The shortest come first, so that the time suffices for most.
+  const found = [...search.findings.values()].sort((a, b) => a.change.at - b.change.at);
+  const deadlineMs = performance.now() + shrinkMs;
+  if (found.length > 0) progress.status(`${actual.name}: shrinking the differences`);
+  const shrunk = await inLanes(found, (finding) => search.shrink(finding, () => performance.now() < deadlineMs));
+  const isUnexplained = (rule: string): boolean => !search.findings.has(rule) && !search.noise.has(rule);
+  return {
+    against: previous.name,
+    seed,
+    isSameStore,
+    scenarios,
+    unoffered,
+    unimplemented: [...search.unimplemented].sort(),
+    differences: shrunk.toSorted((a, b) => a.change.at - b.change.at).map(differenceOf),
+    noise: [...search.noise].sort(),
+    unrepeated: [...search.unrepeated.values()].map(changedField).filter(({ rule }) => isUnexplained(rule)),
+    lostMetrics: lostMetrics(search.metrics.previous, search.metrics.actual),
+    durationMs: Math.round(performance.now() - startedMs),
+  };
+}
+
+async function inLanes<Item, Result>(
+  items: readonly Item[],
+  work: (item: Item, index: number) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const results: Result[] = [];
+  const queue = items.entries();
+  const lane = async (): Promise<void> => {
+    for (const [index, item] of queue) results[index] = await work(item, index);
+  };
+  await allEnded(Array.from({ length: LANES }, lane));
+  return results;
+}
+
+function changedField(change: Change): ChangedField {
+  const { call, field, previous, actual } = change;
+  return { rule: ruleOf(change), call, field, previous: valueText(previous), actual: valueText(actual) };
+}
+
+function valueText(value: Json): string {
+  if (value === null) return "none";
+  const text = clip(JSON.stringify(redact(value)), VALUE_MAX_CHARACTERS);
+  return Array.isArray(value) ? `a list of ${value.length}: ${text}` : text;
+}
+
+function differenceOf({ change, scenario: { steps, ...scenario } }: Finding): BuildDifference {
+  const shown = steps.slice(-SHOWN_STEPS_MAX).map(formatStep);
+  return { ...changedField(change), scenario, steps: shown, omittedSteps: steps.length - shown.length };
+}

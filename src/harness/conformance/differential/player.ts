@@ -1,0 +1,251 @@
+/** Plays steps on one cluster, one at a time, and waits wherever the next reply would otherwise depend on timing. */
+import { GrpcError } from "../../../grpc/status.ts";
+import { gatewayPathOf } from "../../../proto/gateway-paths.ts";
+import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
+import { Election, KV, Lease, Lock, Maintenance, Watch } from "../../../proto/gen/rpc.ts";
+import { toJson } from "../../../proto/json.ts";
+import type { MessageCodec } from "../../../proto/wire.ts";
+import type { LaunchedCluster } from "../../cluster/cluster.ts";
+import { Connections, isIndefinite } from "./connections.ts";
+import { httpReply } from "./http.ts";
+import { Identities } from "./identities.ts";
+import { readMetrics } from "./metrics.ts";
+import { NoResponse, normalized, type Reply, replyOf } from "./reply.ts";
+import { StoreState, startRevisions } from "./state.ts";
+import {
+  type AnyMethod,
+  type CallStep,
+  type HttpStep,
+  isCallOf,
+  type OpenStep,
+  type Route,
+  requestsTo,
+  resolve,
+  type Step,
+} from "./step.ts";
+import { type OpenCall, poll, readWatch } from "./streams.ts";
+
+/** How long members may take to start, a lease to expire, and an automatic compaction to run. */
+const SETTLE_TIMEOUT_MS = 20_000;
+const STALE_TOKEN = /invalid auth token|auth store is old/;
+
+export class Player {
+  readonly state: StoreState = new StoreState();
+  readonly metrics: Map<string, boolean> = new Map();
+  readonly #cluster: LaunchedCluster;
+  readonly #connections: Connections;
+  readonly #identities: Identities;
+  readonly #signal: AbortSignal;
+  readonly #startedMs = performance.now();
+  readonly #down = new Set<number>();
+  #open: { readonly step: OpenStep; readonly call: OpenCall }[] = [];
+  #lastVia = 0;
+  #hasRestarted = false;
+
+  constructor(cluster: LaunchedCluster, spareUrls: readonly string[], timeoutMs: number, signal: AbortSignal) {
+    this.#cluster = cluster;
+    this.#connections = new Connections(cluster, timeoutMs);
+    this.#identities = new Identities(spareUrls);
+    this.#signal = signal;
+  }
+
+  /** Call before the first step. Rejects with `NoResponse`. */
+  async begin(): Promise<void> {
+    await this.#awaitService();
+    await this.#identities.learn(this.#connections, this.#cluster.members.length);
+    await this.#electFirstMember();
+  }
+
+  /** Resolves with null if the step does not apply, as when its member is down. Rejects with `NoResponse`. */
+  async play(step: Step): Promise<Reply | null> {
+    const reply = await orRefusal(this.#dispatch(step));
+    if (reply === null) return null;
+    this.state.record(step, reply);
+    this.#identities.record(reply);
+    if (isCallOf(step, KV.Compact) && !("error" in reply)) await this.#noteEmptyCompaction();
+    const elapsedSeconds = (performance.now() - this.#startedMs) / 1000;
+    return normalized(reply, { names: this.#identities.names, elapsedSeconds });
+  }
+
+  close(): void {
+    this.#open = [];
+    this.#connections.close();
+  }
+
+  async #dispatch(step: Step): Promise<Reply | null> {
+    if (step.kind === "stop") return await this.#stop(step);
+    if (step.kind === "start") return await this.#start();
+    if (step.kind === "close") return await this.#finish(step.method);
+    const { via = 0 } = step;
+    if (via >= this.#cluster.members.length || this.#down.has(via)) return null;
+    await this.#connections.logIn(step);
+    // After a linearizable read, this member has applied what the last one acknowledged. The leader serves leases.
+    if (via !== this.#lastVia) await this.#read(step);
+    if (via !== 0 && isCallOf(step, Lease.LeaseTimeToLive, Lease.LeaseKeepAlive)) await this.#read({});
+    this.#lastVia = via;
+    if (step.kind === "http") return await this.#http(step);
+    if (step.kind === "open") return await this.#openCall(step);
+    const reply = await orRefusal(this.#call(step));
+    if (step.user === undefined || !STALE_TOKEN.test(JSON.stringify(reply["error"] ?? ""))) return reply;
+    this.#connections.logOut(step);
+    await this.#connections.logIn(step);
+    return { ...(await orRefusal(this.#call(step))), login: "(the earlier token was rejected)" };
+  }
+
+  async #call(written: CallStep): Promise<Reply> {
+    const step = { ...written, request: resolve(this.#identities.requestOf(written), this.state.newest) };
+    if (isCallOf(step, KV.Compact, Maintenance.HashKV, Maintenance.Alarm)) await this.#awaitCompaction(step);
+    if (step.isGateway) {
+      const body = toJson(step.method.request as MessageCodec<unknown>, step.request);
+      return await this.#http({ ...step, kind: "http", verb: "POST", path: gatewayPathOf(step.method) ?? "", body });
+    }
+    if (step.untilGone) await this.#settle(async () => !("kvs" in (await orRefusal(this.#connections.call(step)))));
+    const reply = await this.#connections.call(step);
+    // This hash covers the members' IDs.
+    if (isCallOf(step, Maintenance.Hash)) return { ...reply, hash: "hash" in reply };
+    if (!step.isUndone) return reply;
+    await this.#connections.ask(Lease.LeaseRevoke, { id: BigInt(String(reply["ID"] ?? 0)) }, step);
+    const isChosen = requestsTo(Lease.LeaseGrant, step).some(({ id }) => id === 0n) && Number(reply["ID"]) > 0;
+    return isChosen ? { ...reply, ID: "(a positive number)" } : reply;
+  }
+
+  async #http(step: HttpStep): Promise<Reply> {
+    const result = await this.#connections.http(step);
+    if (step.path !== "/metrics" || result.status !== 200) return httpReply(step, result);
+    return readMetrics(result.text, this.metrics, this.#hasRestarted);
+  }
+
+  /** Opens a call, and waits until the server has registered it. */
+  async #openCall(written: OpenStep): Promise<Reply> {
+    const step = { ...written, requests: resolve(written.requests, this.state.newest) };
+    const call = this.#connections.open(step.method, step.requests, step);
+    this.#open.push({ step, call });
+    if (isCallOf(step, Watch.Watch)) await awaitWatchers(step, call as OpenCall<WatchResponse>);
+    else if (step.method.responseStream) await call.untilQuiet(() => call.responses.length > 0);
+    else await call.until(() => this.#isQueued(step));
+    return {};
+  }
+
+  async #finish(method: AnyMethod): Promise<Reply | null> {
+    const open = this.#open.find(({ step }) => isCallOf(step, method));
+    if (open === undefined) return null;
+    this.#open = this.#open.filter((other) => other !== open);
+    const { step, call } = open;
+    await this.#read(step);
+    const isEager = this.#cluster.builds.initial.knownIssues.includes("progress-overtakes-events");
+    const isAhead = startRevisions(step, this.state).some((start) => start > this.state.newest);
+    if (isCallOf(step, Watch.Watch)) return await readWatch(call as OpenCall<WatchResponse>, isEager, isAhead);
+    await call.untilQuiet(() => false);
+    const responses = call.finish().map((response) => {
+      // Its revision depends on when the server noticed the change.
+      const { header, ...rest } = replyOf(method.response, response);
+      return { ...rest, header: header !== undefined };
+    });
+    if (responses.length > 0) return { responses };
+    return { responses, dequeued: await this.#settle(async () => !(await this.#isQueued(step))) };
+  }
+
+  /** Whether a waiter for a lock or an election has its key. */
+  async #isQueued(step: OpenStep): Promise<boolean> {
+    const [request] = [...requestsTo(Lock.Lock, step), ...requestsTo(Election.Campaign, step)];
+    if (request === undefined) return false;
+    const key = `${Buffer.from(request.name)}/${request.lease.toString(16)}`;
+    const response = await this.#connections.ask(KV.Range, { key }, step);
+    return !(response instanceof GrpcError) && response.count > 0;
+  }
+
+  async #stop({ signal, member }: Extract<Step, { kind: "stop" }>): Promise<Reply> {
+    this.close();
+    for (const [via, { name }] of this.#cluster.members.entries()) {
+      if ((member ?? via) !== via || this.#down.has(via)) continue;
+      this.#down.add(via);
+      await (signal === "SIGKILL" ? this.#cluster.kill(name) : this.#cluster.terminate(name));
+    }
+    return {};
+  }
+
+  async #start(): Promise<Reply> {
+    for (const [via, { name }] of this.#cluster.members.entries()) {
+      if (!this.#down.delete(via)) continue;
+      this.#hasRestarted = true;
+      await this.#cluster.restart(name);
+    }
+    await this.#awaitService();
+    await this.#electFirstMember();
+    return {};
+  }
+
+  async #awaitService(): Promise<void> {
+    for (const [via, { name }] of this.#cluster.members.entries()) {
+      const serves = async (): Promise<boolean> => {
+        // A channel that has failed to connect backs off.
+        this.close();
+        const response = await this.#read({ via });
+        return !(response instanceof GrpcError && isIndefinite(response));
+      };
+      if (!(await this.#settle(serves))) throw new NoResponse(`${name} serves no reads`);
+    }
+  }
+
+  /** Makes the same member the leader in every launch, if the store lets its leadership be moved. */
+  async #electFirstMember(): Promise<void> {
+    const { members } = this.#cluster;
+    const targetId = this.#identities.idOf(0);
+    if (members.length === 1 || targetId === undefined) return;
+    const leads = async (): Promise<boolean> => {
+      const status = await this.#connections.ask(Maintenance.Status, {}, {});
+      if (status instanceof GrpcError || status.leader === targetId) return true;
+      const via = members.findIndex((_, i) => this.#identities.idOf(i) === status.leader);
+      if (via < 0) return true;
+      const moved = await this.#connections.ask(Maintenance.MoveLeader, { targetId }, { via });
+      return moved instanceof GrpcError && !isIndefinite(moved);
+    };
+    if (!(await this.#settle(leads))) throw new NoResponse("MoveLeader has no effect");
+    await this.#awaitService();
+  }
+
+  /**
+   * Waits for any running compaction, which a rejected physical one does. Until then, etcd's hash may include the
+   * revisions to be removed, and another compaction keeps no hash. Under a CORRUPT alarm this would not wait, so it
+   * also precedes alarm requests.
+   */
+  async #awaitCompaction(route: Route): Promise<void> {
+    await this.#connections.ask(KV.Compact, { revision: -1, physical: true }, route);
+  }
+
+  async #noteEmptyCompaction(): Promise<void> {
+    const revision = this.state.compacted;
+    const all = await this.#connections.ask(KV.Range, { key: "\0", rangeEnd: "\0", revision, countOnly: true }, {});
+    if (revision === 0 || all instanceof GrpcError || all.count === 0) this.state.unstableHashes.add(revision);
+  }
+
+  #read(route: Route): Promise<unknown> {
+    return this.#connections.ask(KV.Range, { key: "ping" }, route);
+  }
+
+  #settle(isDone: () => Promise<boolean>): Promise<boolean> {
+    return poll(() => (this.#signal.aborted ? Promise.reject(new NoResponse("stopped")) : isDone()), SETTLE_TIMEOUT_MS);
+  }
+}
+
+/** Waits for the response to each creation, and to each cancellation of a watcher that exists. */
+async function awaitWatchers(step: OpenStep, call: OpenCall<WatchResponse>): Promise<void> {
+  const requests = requestsTo(Watch.Watch, step).flatMap(({ requestUnion }) => requestUnion ?? []);
+  const creations = requests.filter(({ kind }) => kind === "createRequest").length;
+  await call.until(() => call.responses.filter(({ created }) => created).length >= creations);
+  for (const { kind, value } of requests) {
+    if (kind !== "cancelRequest") continue;
+    await call.until(() => call.responses.findLast(({ watchId }) => watchId === value.watchId)?.canceled !== false);
+  }
+}
+
+/** Turns a definite error into a reply, and any other into `NoResponse`. */
+async function orRefusal<Result>(pending: Promise<Result>): Promise<Result | Reply> {
+  try {
+    return await pending;
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    if (isIndefinite(error)) throw new NoResponse(error.message);
+    return { error: { code: error.code, message: error.message } };
+  }
+}

@@ -1,0 +1,72 @@
+/** The differential test's part of a conformance result. */
+import { clip, formatCount, plural } from "../../model/format.ts";
+import type { Fact, ResultSection, TextBlock } from "../../report/document/result.ts";
+import type { BuildDifference, DifferentialResult } from "./differential.ts";
+import { differentialText, stepLines } from "./evidence.ts";
+
+const CELL_MAX_CHARACTERS = 40;
+/** The terminal shows the requests of further differences only with `--verbose`. */
+const EXPANDED_MAX = 3;
+
+/** Null if there is no difference. */
+export function differenceTable({ differences, against }: DifferentialResult, target: string): TextBlock | null {
+  if (differences.length === 0) return null;
+  return {
+    columns: ["call and field", against, target].map((title) => ({ title, kind: "text" }) as const),
+    rows: differences.map(({ rule, previous, actual }) => [
+      rule,
+      ...[previous, actual].map((value) => clip(value, CELL_MAX_CHARACTERS)),
+    ]),
+  };
+}
+
+export function differentialSections(result: DifferentialResult, target: string): readonly ResultSection[] {
+  const { differences, isSameStore, scenarios, lostMetrics } = result;
+  const listed = (name: string, items: readonly string[]): readonly Fact[] =>
+    items.length === 0 ? [] : [[name, items.join(", ")]];
+  const facts: readonly Fact[] = [
+    ["seed", String(result.seed)],
+    ...listed(
+      "requests by scenario",
+      scenarios.map(({ name, compared }) => `${name} ${formatCount(compared)}`),
+    ),
+    ...listed("not offered by both", [...result.unoffered, ...result.unimplemented]),
+    ...listed("ignored as noise", result.noise),
+    ...listed(
+      "lost metrics",
+      lostMetrics.map(({ name }) => name),
+    ),
+  ];
+  return [
+    ...differences.map(
+      (difference, i): ResultSection => ({
+        title: `Changed on ${target}: ${difference.rule}`,
+        folded: true,
+        ...((i >= EXPANDED_MAX || !isSameStore) && { verbose: true }),
+        blocks: reproduction(difference),
+      }),
+    ),
+    { only: ["terminal", "markdown"], blocks: [differenceTable(result, target)] },
+    { title: `Differential test of ${target}`, verbose: true, blocks: [`${differentialText(result)}.`, { facts }] },
+  ];
+}
+
+function reproduction(difference: BuildDifference): readonly TextBlock[] {
+  const {
+    scenario: { members, flags = {} },
+    previous,
+    actual,
+  } = difference;
+  const size = members === undefined ? "" : ` of ${plural(members, "member")}`;
+  const settings = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+  return [
+    { text: `On a new cluster${size}${settings.length === 0 ? "" : `, with ${settings.join(" ")}`}:`, style: "soft" },
+    { text: stepLines(difference).join("\n"), style: "code" },
+    {
+      facts: [
+        ["before", previous],
+        ["now", { text: actual, style: "bad" }],
+      ],
+    },
+  ];
+}
