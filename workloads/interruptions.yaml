@@ -30,4 +30,5 @@ faults:
   - { name: lost-receiver, fall-behind: { member: follower, transfer: 4s, interrupt: receiver }, phase: receiver }
   - { defragment: { every: 1600ms, interrupt: true }, phase: defragmentation }
   - { kill: { member: all }, phase: restart, at: 300ms, duration: 100ms }
-  - { name: lost-connection, fall-behind: { member: follower, transfer: 4s, interrupt: connection }, phase: connection }
+  # A slow host may not have a leader yet, and so no follower.
+  - { name: lost-connection, fall-behind: { member: n2, transfer: 4s, interrupt: connection }, phase: connection }

@@ -18,20 +18,24 @@ phases:
   # At this rate, a member that restarts needs no snapshot, which would replace the files that are being tested.
   - name: steady
     open: { ratePerSecond: 200 }
-    duration: 32s
+    duration: 29s
     mix: { get-linearizable: 35, get-serializable: 30, put: 20, update: 10, delete: 3, remove: 2 }
   # The new build compacts and rewrites the old one's data, and then starts from the result.
-  - name: maintenance
+  - name: compaction
     open: { ratePerSecond: 100 }
-    duration: 4s
+    duration: 7s
+    mix: { get-linearizable: 2, get-serializable: 2, put: 1 }
+  - name: defragmentation
+    open: { ratePerSecond: 100 }
+    duration: 2s
     mix: { get-linearizable: 2, get-serializable: 2, put: 1 }
   - name: restart
     open: { ratePerSecond: 100 }
-    duration: 6s
+    duration: 4s
     mix: { get-linearizable: 2, get-serializable: 2, put: 1 }
 faults:
   - { name: old-compactions, compact: { every: 3s, keep: 20000 }, phase: aging }
   - { name: upgrade, upgrade: { to: ts }, phase: steady, at: 4s, duration: 24s }
-  - { name: new-compaction, compact: { every: 5s, keep: 5000 }, phase: maintenance }
-  - { defragment: { every: 1s }, phase: maintenance, at: 1s }
+  - { name: new-compaction, compact: { every: 2s, keep: 15000 }, phase: compaction }
+  - { defragment: { every: 700ms }, phase: defragmentation }
   - { kill: { member: all }, phase: restart, at: 500ms, duration: 100ms }
