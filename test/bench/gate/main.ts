@@ -10,6 +10,7 @@ import { writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { Interrupt, stoppedBy } from "../../../src/commands/shared/interrupt.ts";
+import { lockDirectory } from "../../../src/env/node/disk.ts";
 import { contextFile, drawFile, extendDraw, labelledMutations } from "./draw.ts";
 import { type Entry, entriesOf, resultText, subsumes } from "./entries.ts";
 import { placeOf } from "./mutation.ts";
@@ -52,9 +53,15 @@ async function main(): Promise<void> {
   const work = new WorkFolder(values.work);
   const commit = work.freeze(resolve(values.from));
   console.error(`measuring the build of ${commit} that is frozen in ${work.path}`);
-  if (step === "draw") return await draw(work, commit, seed, count);
-  const suites = await chooseSuites(work, values.suite, values.only, values.skip);
-  await (step === "reach" ? reach(work, suites) : rate(work, suites, seed));
+  // A second command would replace the mutant under a running entry.
+  const lock = await lockDirectory(work.path);
+  try {
+    if (step === "draw") return await draw(work, commit, seed, count);
+    const suites = await chooseSuites(work, values.suite, values.only, values.skip);
+    await (step === "reach" ? reach(work, suites) : rate(work, suites, seed));
+  } finally {
+    await lock.release();
+  }
 }
 
 function positiveInteger(option: string, text: string): number {
