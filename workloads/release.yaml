@@ -59,8 +59,8 @@ compare:
 # The soak and the hunt fit even if the comparison takes all of its time, and a difference from the last release has to
 # be measured again. They are optional for a smaller --budget.
 hunts:
-  - { budget: 6m, optional: true }
-# Uses the rest of the budget.
+  - { budget: 3m, optional: true }
+# Shares the rest of the budget with `bugs`: about 12 minutes, and what the comparison does not need.
 search:
   - { plan: faults, name: faults again }
 # Old bugs come back. Add a plan only once it has passed on etcd-ts.

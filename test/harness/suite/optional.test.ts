@@ -20,6 +20,8 @@ const CORE = namesOf(RELEASE.entries.filter(({ isCore }) => isCore));
 const BUG_PLANS = namesOf(RELEASE.entries.filter(({ isBugPlan }) => isBugPlan));
 /** A run's time beside its load, less the 15 s that the schedule estimates for that. */
 const [USUAL_RUNNER_MS, SLOW_RUNNER_MS] = [-9000, 10_000];
+/** The faults of these entries outlast their phases, which the estimates do not know. */
+const UNFORESEEN_MS = { durability: 15_000, upgrade: 40_000 };
 
 interface Circumstances {
   readonly runnerMs?: number;
@@ -41,7 +43,7 @@ async function release(t: TestContext, minutes: number, circumstances: Circumsta
     const isUnlucky = plan === unlucky && !plans.includes(plan);
     plans.push(plan);
     return {
-      tookMs: expectedMs(entry, []) + runnerMs,
+      tookMs: expectedMs(entry, []) + runnerMs + (UNFORESEEN_MS[plan] ?? 0),
       exitCode: entry.part === "mustFail" ? 2 : 0,
       ...withOutages({ election: isUnlucky ? 9 : 2.5 }),
       ...results[plan],
