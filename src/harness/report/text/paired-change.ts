@@ -50,10 +50,12 @@ export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false):
 }
 
 function cellsOf(result: PairedChange): readonly Text[] {
-  const { metric, pairs, change, limit, status } = result;
+  const { metric, pairs, change, limit, status, low, high } = result;
+  // A limit fails without an interval only if the build is several times worse in all pairs.
+  const interval = status === "FAIL" && low === null && high === null ? "in every pair" : intervalText(result);
   return [
     metric,
-    ...(pairs === 0 ? [NO_VALUE, "too few samples"] : [signed(change), intervalText(result)]),
+    ...(pairs === 0 ? [NO_VALUE, "too few samples"] : [signed(change), interval]),
     limitText(limit),
     status === "INCONCLUSIVE" ? { text: "undecided", style: "warning" } : statusText(status),
   ];
