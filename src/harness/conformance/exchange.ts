@@ -1,8 +1,8 @@
 /** Classifies one response or error of the store, and renders the exchange that shows it. */
 import type { Method } from "../../base/codec.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
-import { MalformedResponse } from "../cluster/gateway-response.ts";
 import { isUnimplemented } from "../cluster/unimplemented.ts";
+import { MalformedResponse } from "../load/gateway-response.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
 import { type Difference, type Exchange, type Json, RowEnded } from "./result.ts";

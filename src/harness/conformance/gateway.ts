@@ -1,7 +1,7 @@
 /** The rows of `--gateway`: one that finds the JSON gateway, and a copy of each row that can go through it. */
 import { GrpcError } from "../../grpc/status.ts";
 import { KV } from "../../proto/gen/rpc.ts";
-import { MalformedResponse } from "../cluster/gateway-response.ts";
+import { MalformedResponse } from "../load/gateway-response.ts";
 import { errorText } from "./exchange.ts";
 import { RowEnded, type RowObservation } from "./result.ts";
 import { groupOf, type Row, row } from "./row.ts";

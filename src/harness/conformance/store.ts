@@ -16,7 +16,7 @@ import type { ClientStreamHandler } from "../../grpc/client-call.ts";
 import type { LeaseGrantResponse } from "../../proto/gen/etcdserverpb.ts";
 import { Auth, Lease, Watch } from "../../proto/gen/rpc.ts";
 import type { MessageCodec } from "../../proto/wire.ts";
-import { GatewayChannel } from "../cluster/gateway-channel.ts";
+import { GatewayChannel } from "../load/gateway-channel.ts";
 import type { WriteBudget } from "../load/write-budget.ts";
 import type { Scope } from "./scope.ts";
 

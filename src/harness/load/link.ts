@@ -30,6 +30,8 @@ export interface LinkOptions {
   readonly accountant?: Accountant | undefined;
   /** Absent if no request is to be cancelled in flight. */
   readonly canceller?: Canceller | undefined;
+  /** Carries the calls of each lasting connection in another way. It is closed with that connection. */
+  readonly transport?: ((connection: Calls) => Calls) | undefined;
   /** Called each time a connection becomes ready. */
   readonly opened?: (connection: Connection) => void;
 }
@@ -42,6 +44,7 @@ export class Link {
   readonly #options: LinkOptions;
   #dialled: GrpcConnection | null = null;
   #connection: Connection | null = null;
+  #transport: Calls | null = null;
   #timer: Timer | null = null;
   #backoffMs = BACKOFF_FIRST_MS;
   /** Whether the first dial has succeeded or failed. */
@@ -84,7 +87,7 @@ export class Link {
     return new GrpcConnection(network.connect(address), { clock, scheme });
   }
 
-  #wrap(connection: GrpcConnection): Connection {
+  #wrap(connection: Calls): Connection {
     const { login, clock, accountant, canceller, address } = this.#options;
     const loggedIn = login === undefined ? connection : new LoggedInChannel(connection, login, clock);
     const channel = cancelling(loggedIn, canceller);
@@ -102,7 +105,8 @@ export class Link {
       this.#timer?.cancel();
       this.#backoffMs = BACKOFF_FIRST_MS;
       this.#hasDialled = true;
-      this.#connection = this.#wrap(connection);
+      this.#transport = this.#options.transport?.(connection) ?? null;
+      this.#connection = this.#wrap(this.#transport ?? connection);
       this.#options.opened?.(this.#connection);
     });
   }
@@ -111,6 +115,8 @@ export class Link {
     this.#hasDialled = true;
     this.#connection = null;
     this.#dialled = null;
+    this.#transport?.close();
+    this.#transport = null;
     this.#timer?.cancel();
     if (this.#closed) return;
     const delayMs = this.#backoffMs * (0.5 + this.#options.prng.float() / 2);

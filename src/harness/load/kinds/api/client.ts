@@ -36,7 +36,7 @@ export type ApiContext = Pick<
   WorkloadContext,
   "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs"
 > &
-  Pick<LinkOptions, "accountant" | "canceller">;
+  Pick<LinkOptions, "accountant" | "canceller" | "transport">;
 
 type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;
 type Outcome<Response> = { readonly kind: "ok"; readonly response: Response; readonly revision: number } | Unsuccessful;

@@ -62,6 +62,12 @@ const settings: z.ZodType<ApiPlan> = z
       .describe(
         "Whether requests also have 0, -1 and the maximum as limits, revisions, operands and TTLs, negative lease ids, and empty or inverted ranges. Not for external clusters.",
       ),
+    gateway: z
+      .boolean()
+      .optional()
+      .describe(
+        "Whether the clients send their requests through the JSON gateway. Watches and keepalives stay on gRPC.",
+      ),
   })
   .transform(({ leaseTtl, ...rest }) => ({ ...rest, leaseTtlMs: leaseTtl }));
 
@@ -117,7 +123,7 @@ export const API: WorkloadKind<ApiPlan> = {
   open: (plan, context) => ApiWorkload.open(plan, context),
 };
 
-function validate({ permissions, edgeValues }: ApiPlan, plan: Plan): readonly ValidationError[] {
+function validate({ permissions, edgeValues, gateway }: ApiPlan, plan: Plan): readonly ValidationError[] {
   const errors: ValidationError[] = [];
   if (hasOperation(plan, "rewrite"))
     errors.push({
@@ -130,6 +136,11 @@ function validate({ permissions, edgeValues }: ApiPlan, plan: Plan): readonly Va
     errors.push({
       path: ["api", "edgeValues"],
       message: "needs a cluster that faultline launches, since such requests can damage a store",
+    });
+  if (gateway === true && plan.clientTls === "mutual" && (plan.clients.users ?? 0) > 0)
+    errors.push({
+      path: ["api", "gateway"],
+      message: "takes no login from a client with a certificate: use `clientTls: true`, or no users",
     });
   return errors;
 }

@@ -67,9 +67,10 @@ export interface ApiPlan {
   readonly mix: ApiMix;
   readonly leaseTtlMs: number;
   readonly watchAll: boolean;
-  /** These two are absent unless a plan sets them, so that other plans keep their fingerprints. */
+  /** These three are absent unless a plan sets them, so that other plans keep their fingerprints. */
   readonly permissions?: "fixed" | "changing" | undefined;
   readonly edgeValues?: boolean | undefined;
+  readonly gateway?: boolean | undefined;
 }
 
 /** The steps of `permissions` through all members together, which come on top of `ratePerSecond`. */

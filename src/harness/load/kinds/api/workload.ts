@@ -7,6 +7,7 @@ import type { Call, RecordedKeyValue } from "../../../model/calls.ts";
 import { formatCount } from "../../../model/format.ts";
 import { LoadError, type LoadMember, type Workload, type WorkloadContext } from "../../kind.ts";
 import { Pauses } from "../../pause.ts";
+import { throughGateway } from "../../through-gateway.ts";
 import { ApiClient } from "./client.ts";
 import { EdgeWatches } from "./edge-watches.ts";
 import { Generator } from "./generator.ts";
@@ -58,7 +59,7 @@ export class ApiWorkload implements Workload {
     this.#plan = plan;
     this.#context = context;
     this.#space = new ApiSpace(keyPrefix, plan.keys, (value) => recorder.admit(value));
-    this.#clients = Array.from({ length: plan.clients }, (_, client) => new ApiClient(memberOf(client), context));
+    this.#clients = Array.from({ length: plan.clients }, (_, client) => this.#newClient(memberOf(client)));
     this.#observers = members.map((member) => new ApiClient(member, { ...context, deadlineMs }));
     this.#prngs = this.#clients.map(() => prng.fork());
     this.#leases = new ApiLeases(this.#clients, this.#space, plan, prng.fork());
@@ -66,6 +67,16 @@ export class ApiWorkload implements Workload {
     this.#permissions = plan.permissions === undefined ? null : new ApiPermissions(plan, this.#space, context);
     const hasEdgeWatches = plan.edgeValues === true && hasStep(plan.mix, "watch", "watch-past");
     this.#edgeWatches = hasEdgeWatches ? new EdgeWatches(this.#space, context) : null;
+  }
+
+  /** The observers and watches stay on gRPC, so the checks hold each protocol against the other. */
+  #newClient(member: LoadMember): ApiClient {
+    const context = this.#context;
+    if (this.#plan.gateway !== true) return new ApiClient(member, context);
+    return new ApiClient(member, {
+      ...context,
+      transport: (connection) => throughGateway(connection, context.resolve?.(member) ?? member, context.tls ?? {}),
+    });
   }
 
   get #allClients(): readonly ApiClient[] {

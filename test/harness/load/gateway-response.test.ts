@@ -1,7 +1,7 @@
 /** Reading what the JSON gateway sends. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { errorOfBody, MalformedResponse, responseOfLine } from "../../../src/harness/cluster/gateway-response.ts";
+import { errorOfBody, MalformedResponse, responseOfLine } from "../../../src/harness/load/gateway-response.ts";
 import { WatchResponse } from "../../../src/proto/gen/etcdserverpb.ts";
 
 test("a response may have further fields, but no other spelling", () => {

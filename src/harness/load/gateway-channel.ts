@@ -4,7 +4,7 @@ import { request as requestHttps } from "node:https";
 import { assert } from "../../base/assert.ts";
 import type { Method } from "../../base/codec.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
-import type { CallOptions, ClientCall, ClientStream, ClientStreamHandler } from "../../grpc/client-call.ts";
+import type { CallOptions, ClientCall, ClientStream, ClientStreamHandler, UnaryDone } from "../../grpc/client-call.ts";
 import { GrpcError, StatusCode } from "../../grpc/status.ts";
 import { gatewayPathOf } from "../../proto/gateway-paths.ts";
 import { Lease } from "../../proto/gen/rpc.ts";
@@ -24,6 +24,21 @@ export class GatewayChannel {
     this.#endpoint = endpoint;
     this.#agent = isSecure ? httpsAgentOf(tls) : new Agent({ keepAlive: true });
     this.#request = isSecure ? requestHttps : requestHttp;
+  }
+
+  unary<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options: CallOptions,
+    done: UnaryDone<Response>,
+  ): ClientCall {
+    let received: Response | null = null;
+    return this.#post(method, request, options, {
+      message(response) {
+        received = response;
+      },
+      closed: (error) => (error === null ? done(null, received as Response) : done(error, null)),
+    });
   }
 
   callUnary<Request, Response>(
@@ -97,7 +112,8 @@ export class GatewayChannel {
     };
     const expire = (): void => closed(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"));
     const timer = timeoutMs === undefined ? undefined : setTimeout(expire, timeoutMs);
-    const disconnect = (error: Error): void => closed(new GrpcError(StatusCode.UNAVAILABLE, error.message));
+    const disconnect = (error: Error): void =>
+      closed(new GrpcError(StatusCode.UNAVAILABLE, `connection failed: ${error.message}`));
     outgoing.on("error", disconnect);
     outgoing.on("response", (incoming) => readResponses(method, incoming.on("error", disconnect), { message, closed }));
     outgoing.end(toJson(method.request as MessageCodec<Request>, request));
