@@ -17,6 +17,7 @@ import { etcdFlags } from "./command-line.ts";
 import { OWN_ROOT, packageIdentity } from "./package-identity.ts";
 import { buildTsSource } from "./source/build-ts.ts";
 import { pinned } from "./source/pinned.ts";
+import { readSourceFile } from "./source/read-file.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import {
   type BuildName,
@@ -34,6 +35,8 @@ import { resolveUserPath } from "./user-path.ts";
 import { ETCD_TS_ACTIVITIES, ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
+/** The first release with this version has no TLS, users or gateway, and few flags. */
+const FIRST_VERSION = /"version":\s*"0\.1\.0"/;
 const MUTANT_PREFIX = "mutant:";
 /**
  * The mutant without a bug. Only the mutants' program has disk hooks, failpoints, a controlled clock and small WAL
@@ -58,6 +61,7 @@ const ANY_PACKAGE = {
     "force-new-cluster",
     "revision-bump",
     "health",
+    "peer-tls",
     "client-tls",
     "jwt",
     "revocation-list",
@@ -72,15 +76,7 @@ const ANY_PACKAGE = {
 /** A build that has the mutants' program too. */
 const WITH_HOOKS = {
   ...ANY_PACKAGE,
-  capabilities: [
-    ...ANY_PACKAGE.capabilities,
-    "disk-hooks",
-    "catch-up-entries",
-    "failpoints",
-    "clock",
-    "wal-segments",
-    "peer-tls",
-  ],
+  capabilities: [...ANY_PACKAGE.capabilities, "disk-hooks", "catch-up-entries", "failpoints", "clock", "wal-segments"],
   variations: { flags: variedFlags(7, 0), features: ETCD_TS_FEATURES, activities: ETCD_TS_ACTIVITIES },
 } as const satisfies Partial<ServerBuild>;
 /** Go etcd's suffixes are accepted, and change nothing: the hooks are used whenever a plan needs them. */
@@ -116,6 +112,11 @@ export const ETCD_TS: TargetKind<EtcdTsTarget> = {
     const folder = source?.repository ?? directory;
     return folder === undefined || existsSync(resolveUserPath(folder, environment)) ? null : `${folder} does not exist`;
   },
+  async flagSupport({ directory, source }, context) {
+    const sources = directory === undefined ? source : { repository: directory };
+    const manifest = sources === undefined ? "" : await readSourceFile(sources, "package.json", context);
+    return () => !FIRST_VERSION.test(manifest);
+  },
   describe({ directory, source }) {
     if (source) return sourceBuild(source);
     return directory === undefined ? ownBuild(null) : packageBuild(directory);
@@ -141,6 +142,7 @@ export const MUTANT: TargetKind<MutantTarget> = {
   },
   format: ({ name }) => `${MUTANT_PREFIX}${name}`,
   resolve: ({ name }, context) => ownExecutable(name, context),
+  flagSupport: () => () => true,
   describe: ({ name }) => ownBuild(name),
 };
 
@@ -177,6 +179,8 @@ function ownBuild(mutant: string | null): Partial<ServerBuild> {
 function packageBuild(directory: string): Partial<ServerBuild> {
   return {
     ...ANY_PACKAGE,
+    // The package may be of any release.
+    variations: { flags: [], peerTls: false },
     hasLocalImage: true,
     findRestoreTool: async (context, builder) => restoreToolOf(builder, (await findInPackage(directory, context)).root),
     async image(context, builder) {

@@ -13,19 +13,22 @@ import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
 import { HTTP_LISTENER_SINCE, hasChange, knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
-import { architectureOptIn, raceBuildFlags } from "./command-line.ts";
+import { architectureOptIn, goEtcdFlags, raceBuildFlags } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { argumentsInRelease } from "./go-etcd-flags.ts";
 import { OFFICIAL_PROGRAM } from "./go-etcd-image.ts";
 import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource, buildGoTool } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
+import { readSourceFile } from "./source/read-file.ts";
 import type { SourceIdentity } from "./source/snapshot.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
 import {
   type BuildName,
   type ContainerImage,
   type ImageBuilder,
+  type MemberSettings,
   type ResolveContext,
   type RestoreTool,
   type ServerCapability,
@@ -45,6 +48,9 @@ const WITH_RACE_DETECTOR = "+race";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const NO_FAILPOINTS = "failpoints need etcd 3.6 or newer";
+const OLDEST_RELEASE = "3.4.0";
+/** Where the sources state their version: since 3.5, and before. */
+const VERSION_FILES = ["api/version/version.go", "version/version.go"];
 const VERSION_TIMEOUT_MS = 20_000;
 const ADVICE = `name another with --target etcd=BINARY, or build one with --target etcd@${NEWEST_ETCD}`;
 
@@ -106,6 +112,10 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     return { command: [etcd.binary], ...nameOf(etcd, target, context) };
   },
   whyMissing: (target, context) => whyGoEtcdMissing(target.source, context, target),
+  async flagSupport({ source }, context, mayRun) {
+    const version = (await versionWithoutBuild(source, context, mayRun)) ?? OLDEST_RELEASE;
+    return (argument) => argumentsInRelease(version, argument) !== null;
+  },
   describe(target, identity) {
     const { source, failpoints, instrumented, race } = target;
     const version = identity?.version ?? (source.kind === "version" ? source.version : undefined);
@@ -134,7 +144,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       ...(version !== undefined && source.kind !== "git" && { release: version }),
       // Without the detector, no race could show there.
       ...(instrumented && { stock: { kind: "etcd", source, ...(race && { race }) } }),
-      ...(race && { flags: raceBuildFlags }),
+      flags: (member) => (race ? raceBuildFlags : goEtcdFlags)(withFlagsOfRelease(member, version)),
       capabilities,
       knownIssues: knownIssuesOf(version),
       variations: {
@@ -149,6 +159,28 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     };
   },
 };
+
+/** A flag that the release lacks is passed on, so that the member's refusal names what the plan has. */
+function withFlagsOfRelease(member: MemberSettings, version: string | undefined): MemberSettings {
+  if (version === undefined) return member;
+  return { ...member, extraFlags: member.extraFlags.flatMap((flag) => argumentsInRelease(version, flag) ?? flag) };
+}
+
+/** Undefined if it cannot be told. The first run then reports what is wrong with the target. */
+async function versionWithoutBuild(
+  source: EtcdSource,
+  context: ResolveContext,
+  mayRun: boolean,
+): Promise<string | undefined> {
+  if (source.kind === "version") return source.version;
+  if (source.kind === "git") {
+    const texts = await Promise.all(VERSION_FILES.map((file) => readSourceFile(source, file, context)));
+    return /^\s*Version\s*=\s*"(\d[^"]*)"/m.exec(texts.join("\n"))?.[1];
+  }
+  if (!mayRun && source.binary !== "etcd") return undefined;
+  const found = await findBinary(source.binary, context).catch(() => null);
+  return found?.version;
+}
 
 /** Parses a target and its suffixes, whether or not they can be combined. */
 function parseVariant(text: string): GoEtcdTarget | null {

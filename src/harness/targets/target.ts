@@ -23,11 +23,19 @@ export interface TargetKind<Stored extends Target = PluginTarget> extends Target
   /** @internal Why `resolve` is sure to fail on this machine, or null. It must not build or run the target. */
   whyMissing?(target: Stored, context: ResolveContext): string | null | Promise<string | null>;
   /**
+   * @internal The flags that the target's version has. It must not build the target, and runs its program only if
+   * `mayRun`. Default: they are unknown.
+   */
+  flagSupport?(target: Stored, context: ResolveContext, mayRun: boolean): FlagSupport | Promise<FlagSupport>;
+  /**
    * Returns what differs from the defaults. Must be quick and have no effects: it is called while a plan is validated,
    * and again with the `identity` of the server that was found.
    */
   describe?(target: Stored, identity?: BuildIdentity): Partial<ServerBuild>;
 }
+
+/** Whether a build should accept one of today's flags of etcd, written as `--name=value`. */
+export type FlagSupport = (argument: string) => boolean;
 
 export interface ResolveContext {
   /** The environment of faultline itself, for PATH, HOME and XDG_CACHE_HOME. */
@@ -132,6 +140,8 @@ export interface ServerVariations {
   readonly flags: readonly (readonly PlanFlags[])[];
   /** Like `flags`, for its optional features, which fewer plans get. Values of `feature-gates` are joined. */
   readonly features?: readonly (readonly PlanFlags[])[];
+  /** Whether random plans may have `peerTls`, if the server is capable of it. Default: true. */
+  readonly peerTls?: boolean;
   /** What its members do without being asked. Hunts aim at these as at the activities of faults. Default: none. */
   readonly activities?: readonly OwnActivity[];
 }

@@ -45,7 +45,9 @@ export function randomSetup(
     variations?.seedVariable === undefined ? {} : { [variations.seedVariable]: seed },
   ]);
   const env = Object.assign({}, ...variables);
-  const hasTls = draw.members > 1 && builds.every(({ capabilities }) => capabilities.includes("peer-tls"));
+  const hasTls =
+    draw.members > 1 &&
+    builds.every(({ capabilities, variations }) => capabilities.includes("peer-tls") && variations?.peerTls !== false);
   return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
 }
 
