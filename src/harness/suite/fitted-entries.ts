@@ -34,7 +34,7 @@ function withOwnChanges(entry: SuitePlan, all: readonly SuitePlan[]): SuitePlan 
   return own.length === 0 ? rest : { ...rest, changes: own };
 }
 
-function fittedEntry(entry: SuitePlan, { plan, settings, changes, whyUnfit }: TargetFit): SuitePlan {
+function fittedEntry(entry: SuitePlan, { plan, dropped = [], settings, changes, whyUnfit }: TargetFit): SuitePlan {
   const isRun = whyUnfit === null;
   const hasMetric = (name: string): boolean => isRun && knownMetrics(plan).has(name) && isMeasurable(name, plan);
   const onBaseline = new Map(baselineThresholds(entry).map(({ text, metric }) => [text, metric]));
@@ -53,7 +53,7 @@ function fittedEntry(entry: SuitePlan, { plan, settings, changes, whyUnfit }: Ta
   return {
     ...entry,
     plan,
-    set: isRun ? [...entry.set, ...settings] : entry.set,
+    set: isRun ? [...entry.set.filter((text) => !dropped.includes(text)), ...settings] : entry.set,
     thresholds,
     limits,
     metrics,

@@ -5,6 +5,7 @@ import { assert } from "../../base/assert.ts";
 import { pathArgument } from "../../base/shell-word.ts";
 import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
+import type { PlanChange } from "../model/fit.ts";
 import { isFileTarget, type PlannedFault, type Target } from "../model/plan.ts";
 import { whyPromisesLess } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
@@ -15,7 +16,7 @@ import { isFile } from "../plugins/files.ts";
 import type { Registry } from "../registry.ts";
 import { EMPTY_PLAN } from "../reproduce/hunt/generate/search-space.ts";
 import { exitCodeOfError } from "../run/error.ts";
-import { loadFitted, orRefusal } from "../run/fit/load.ts";
+import { loadFitted, orRefusal, REFERENCE } from "../run/fit/load.ts";
 import type { Purpose } from "../run/fit/purpose.ts";
 import { accessOf } from "../run/launch/access.ts";
 import { kindOf } from "../run/launch/extra-targets.ts";
@@ -31,6 +32,7 @@ import {
 } from "../run/plan-file.ts";
 import { withBudget } from "./budget.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
+import { acceptedSettings, type Prospect, type Side, settingName } from "./fit-settings.ts";
 import { withFittedEntries } from "./fitted-entries.ts";
 import { withKnownFile } from "./known-file.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
@@ -125,7 +127,9 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
     // The run gets this as an argument, and a file may be named like an option, such as `--trust`.
     const argument = pathArgument(isFile(beside) ? beside : request.argument);
     try {
-      const all = await Promise.all(request.targets.map((target) => loadOn(target, { ...request, argument }, options)));
+      const all = await Promise.all(
+        request.targets.map((target) => loadWithAcceptedSettings(target, { ...request, argument }, options)),
+      );
       if (all[0] === undefined) return "no target";
       const shipped = shippedFile(argument);
       // The releases without fingerprints could not override the runtime, so their runs are no baseline for these.
@@ -145,12 +149,61 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
   };
 }
 
-/** The entry's plan as it was written, and what the target gets of it. Rejects as `load` does. */
-async function loadOn(
+/** An entry's plan as it was written, and what one target gets of it. */
+interface PlanOnTarget {
+  readonly written: LoadedPlan;
+  readonly fit: TargetFit;
+}
+
+/** Like `loadOn`, but first applies `fitSettings`. */
+async function loadWithAcceptedSettings(
   target: string,
   request: PlanRequest,
   options: LoadSuiteOptions,
-): Promise<{ readonly written: LoadedPlan; readonly fit: TargetFit }> {
+): Promise<PlanOnTarget> {
+  if (request.fitSettings !== true || request.set.length === 0) return await loadOn(target, request, options);
+  const onReference = async (set: readonly string[]): Promise<LoadedPlan | null> => {
+    const anywhere = { ...options, runtime: undefined };
+    const loaded = await orRefusal(load(REFERENCE, { ...request, set, against: REFERENCE }, anywhere, whyImpossible));
+    return loaded instanceof Error ? null : loaded;
+  };
+  const written = await onReference(request.set);
+  if (written === null) return await loadOn(target, request, options);
+  const against = options.isAgainstUnknown === true ? null : request.against;
+  const names = [...new Set(sidesOf(target, request, options))];
+  const set = await acceptedSettings({
+    set: request.set,
+    plan: written.plan,
+    sides: await Promise.all(names.map((name) => sideOf(name, request, options))),
+    previous: against === null ? null : await sideOf(against, request, options),
+    planWith: async (some) => (await onReference(some))?.plan ?? null,
+  });
+  const loaded = await loadOn(target, { ...request, set }, options);
+  const dropped = request.set.filter((text) => !set.includes(text));
+  if (dropped.length === 0) return loaded;
+  const changes = dropped.map((text): PlanChange => ({ kind: "setting", name: settingName(text) }));
+  return { written, fit: { ...loaded.fit, dropped, changes: [...changes, ...loaded.fit.changes] } };
+}
+
+/** A build on its own: in an upgrade or a comparison, it is also the previous one. */
+async function sideOf(name: string, request: PlanRequest, options: LoadSuiteOptions): Promise<Side> {
+  const kinds = options.registry.targets;
+  const target = readTarget(name, kinds, "suite");
+  const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+  // Loading a suite runs no program that only its file names.
+  const mayRun = options.trust === true || [...(options.target ?? []), options.against].includes(name);
+  const acceptsFlag = await kinds.find((kind) => kind.name === target.kind)?.flagSupport?.(target, context, mayRun);
+  const prospectWith = async (set: readonly string[]): Promise<Prospect> => {
+    const alone = { ...request, set, targets: [name], against: name };
+    const loaded = await orRefusal(loadOn(name, alone, { ...options, refusesImpossible: true }));
+    if (loaded instanceof Error) return "refused";
+    return loaded.fit.whyUnfit === null ? "runs" : "skipped";
+  };
+  return { name, target, acceptsFlag: acceptsFlag ?? null, prospectWith };
+}
+
+/** Rejects as `load` does. */
+async function loadOn(target: string, request: PlanRequest, options: LoadSuiteOptions): Promise<PlanOnTarget> {
   const { registry, runtime, refusesImpossible = false } = options;
   // A plan that was changed to fit would no longer provoke its bug.
   if (request.isBugPlan) {

@@ -32,7 +32,8 @@ export type PlanRequest = Pick<
   | "skipsIfUnsupported"
   | "isBugPlan"
 > &
-  Pick<Suite, "against">;
+  Pick<Suite, "against"> &
+  Partial<Pick<SuiteSettings, "fitSettings">>;
 
 /** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
 export type PlanFinder = (
@@ -76,12 +77,15 @@ export async function parseSuite(
   const invalid = targetErrors(data, targetKinds);
   if (invalid.length > 0) throw written.toError(invalid);
   const against = overrides.against ?? data.against ?? null;
+  const findFitted: PlanFinder = (request) => find({ ...request, fitSettings: data.fitSettings });
   const missing: ValidationError[] = [];
   const listed: SuitePlan[] = [];
   for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
     const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
     const found =
-      chosen.length === 0 ? await leftOutPlan(part, entry, find) : await planOf(part, entry, chosen, against, find);
+      chosen.length === 0
+        ? await leftOutPlan(part, entry, find)
+        : await planOf(part, entry, chosen, against, findFitted);
     if (typeof found === "string") missing.push({ path, message: found });
     else listed.push(found);
   }

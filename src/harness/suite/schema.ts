@@ -54,6 +54,7 @@ export interface SuiteSettings extends Readonly<Record<ListPart, readonly EntryS
   readonly against?: string | undefined;
   readonly reference?: string | undefined;
   readonly mustFail: { readonly plan: string; readonly target: string } | null;
+  readonly fitSettings: boolean;
   readonly conformance: boolean | ConformanceSettings;
   readonly thresholds: readonly string[];
   readonly metrics?: readonly string[] | undefined;
@@ -375,6 +376,10 @@ const suiteSchema = z
     conformance: z
       .union([z.boolean(), conformance])
       .describe("Runs `faultline conformance` on each target. With `against`, a row fails only if it has become worse.")
+      .default(false),
+    fitSettings: z
+      .boolean()
+      .describe("Leaves out, with a warning, each key of an entry's `set` that a build or the runtime rules out.")
       .default(false),
     upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
     plans: listOf(planned).describe(

@@ -133,14 +133,16 @@ export function usesPrevious({ part, comparesPrevious }: Pick<SuitePlan, "part" 
 export interface TargetFit {
   /** The plan that runs. If none does, the one that was written. */
   readonly plan: Plan;
+  /** Those of the entry's own values of `--set` that the target does not get. Default: none. */
+  readonly dropped?: readonly string[];
   /** Values of `--set`, after the entry's own. */
   readonly settings: readonly string[];
   readonly changes: readonly PlanChange[];
   readonly whyUnfit: string | null;
 }
 
-export function isChanged({ settings, whyUnfit }: TargetFit): boolean {
-  return settings.length > 0 || whyUnfit !== null;
+export function isChanged({ dropped = [], settings, whyUnfit }: TargetFit): boolean {
+  return dropped.length + settings.length > 0 || whyUnfit !== null;
 }
 
 /** The entry's plan as it was written, and as it was fitted. A threshold or a metric may refer to any of them. */

@@ -16,7 +16,7 @@ import { type Fit, fitPlan } from "./fit.ts";
 import { changesFor, type Purpose, whyOtherSize, whyPointless } from "./purpose.ts";
 
 /** A plan is fitted only if this target, which has all of etcd, runs it. So a mistake in a plan stays an error. */
-const REFERENCE = "ts";
+export const REFERENCE = "ts";
 
 interface FitRequest {
   /** The plan as `loadPlanFile` takes it. A plan from a pipe needs `options.text`. */
