@@ -5,18 +5,38 @@ description: The entries of the release suite that catch most per second; about 
 # The suite ends with its last entry. The rest is for retries, and for building a target.
 budget: 20m
 targets: [ts]
+fitSettings: true
 
 conformance: { gateway: true, differential: true, duration: 1s }
 plans:
   - operations
-  - failover
+  - plan: failover
+    set:
+      clientTls: mutual
+      peerTls: true
+      api.gateway: true
+      flags.snapshot-count: 100
+      flags.snapshot-catchup-entries: 100
   - { plan: durability, skipIfUnsupported: true }
   - { plan: interruptions, skipIfUnsupported: true }
   # Too short to measure growth, but it reaches compactions, snapshots and a restart from them.
   - plan: soak
     name: short soak
     duration: 45s
-    set: { thresholds: [], flags.snapshot-count: 1000, faults.0.at: 8s, faults.1.at: 20s, faults.2.at: 32s }
+    set:
+      thresholds: []
+      faults.0.at: 8s
+      faults.1.at: 20s
+      faults.2.at: 32s
+      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      clients.watchersPerMember: 2
+      clients.rewatchEvery: 200ms
+      phases.steady.mix.connect: 0.2
+      clients.users: 2
+      clients.tokens: jwt
+      flags.snapshot-count: 1000
+      flags.corrupt-check-time: 2s
+      flags.feature-gates: InitialCorruptCheck=true
 
 # Each applies to the plans that can measure it. They are wide, so that only a broken store misses them.
 thresholds:

@@ -5,39 +5,82 @@ budget: 60m
 targets: [ts]
 # The entries of the suite `pull-request`. They run first, and no --budget leaves them out.
 core: [conformance, operations, failover, durability, interruptions, short soak]
+# The entries share out the settings of real clusters. One with users or a periodic corruption check must keep the
+# default `snapshot-catchup-entries`, because Go etcd has bugs when it applies a snapshot with either.
+fitSettings: true
 
 conformance: { gateway: true, differential: true, duration: 1s }
 upgrades: [{ plan: upgrade-aged, name: upgrade }]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
   - { plan: operations, comparePrevious: true }
-  - { plan: failover, comparePrevious: true }
+  - plan: failover
+    comparePrevious: true
+    set:
+      clientTls: mutual
+      peerTls: true
+      api.gateway: true
+      flags.snapshot-count: 100
+      flags.snapshot-catchup-entries: 100
   - { plan: durability, skipIfUnsupported: true }
   - { plan: interruptions, skipIfUnsupported: true }
   - plan: soak
     name: short soak
     duration: 45s
-    set: { thresholds: [], flags.snapshot-count: 1000, faults.0.at: 8s, faults.1.at: 20s, faults.2.at: 32s }
+    set:
+      thresholds: []
+      faults.0.at: 8s
+      faults.1.at: 20s
+      faults.2.at: 32s
+      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      clients.watchersPerMember: 2
+      clients.rewatchEvery: 200ms
+      phases.steady.mix.connect: 0.2
+      clients.users: 2
+      clients.tokens: jwt
+      flags.snapshot-count: 1000
+      flags.corrupt-check-time: 2s
+      flags.feature-gates: InitialCorruptCheck=true
 
   - quickstart
-  - { plan: faults, comparePrevious: true }
-  - { plan: partial-partition, comparePrevious: true }
+  - plan: faults
+    comparePrevious: true
+    set: { flags.snapshot-count: 200, flags.snapshot-catchup-entries: 100, flags.backend-batch-interval: 1s }
+  - { plan: partial-partition, comparePrevious: true, set: { clientTls: true, peerTls: true } }
   # With `members`, a target file that fixes another count skips the entry.
-  - { plan: five-members, members: 5, comparePrevious: true }
+  - { plan: five-members, members: 5, comparePrevious: true, set: { flags.auto-compaction-retention: 10s } }
   # The plan's own rate saturates a runner with two slow cores.
-  - { plan: kubernetes, rate: 300, comparePrevious: true }
-  - api
-  - locks
-  - lease-churn
+  - plan: kubernetes
+    rate: 300
+    comparePrevious: true
+    set: { clientTls: mutual, flags.metrics: extensive }
+  - { plan: api, set: { clients.users: 2, clients.tokens: jwt, api.permissions: fixed } }
+  - plan: locks
+    set:
+      logLevel: debug
+      flags.feature-gates: CompactHashCheck=true
+      flags.compact-hash-check-time: 1s
+      flags.compaction-batch-limit: 10
+  - plan: lease-churn
+    set:
+      clientTls: true
+      clients.users: 2
+      api: { clients: 3, ratePerSecond: 60, gateway: true }
+      flags.feature-gates: LeaseCheckpoint=true
   - bugs/etcd-15247
   # Some builds, such as `ts@git:`, have no program that restores a backup.
-  - { plan: restore, skipIfUnsupported: true }
+  - { plan: restore, skipIfUnsupported: true, set: { clientTls: mutual } }
   # The plan's own limits allow for the noise of 20 minutes. In half the time, the same noise is twice the slope.
   # Only memory gates, because it needs no /metrics. Steady growth of anything else is a warning.
   - plan: soak
     duration: 10m
     optional: true
-    set: { thresholds: [member.run.memory-growth < 600MB/h, member.run.memory-rise <= 100%] }
+    set:
+      thresholds: [member.run.memory-growth < 600MB/h, member.run.memory-rise <= 100%]
+      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      clients.watchersPerMember: 2
+      clients.rewatchEvery: 200ms
+      phases.steady.mix.connect: 0.2
 compare:
   # Beside the default limits, no class of the mix may be several times slower in its median or its tail.
   - plan: classes
