@@ -27,6 +27,7 @@ import { evidenceOfDifferential } from "./differential/evidence.ts";
 import { whyRedundant } from "./gateway.ts";
 import { isEtcd, observeTarget, whyNotRun } from "./observe.ts";
 import { exemptNewlyApplicable, exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
+import { hangs } from "./result.ts";
 import type { Row } from "./row.ts";
 import { type InapplicableRow, whySecuresLess } from "./secured.ts";
 import type { Subject, SubjectOptions } from "./subject.ts";
@@ -153,6 +154,18 @@ function logsFolder({ reportFolder, targets }: ConformanceOptions, index: number
 
 /** The result, with an exemption for each row that the previous build does not pass either. */
 async function withPreviousBuild(
+  result: TargetConformance,
+  options: ConformanceOptions,
+  context: SeriesContext,
+): Promise<TargetConformance> {
+  const compared = await compareRows(result, options, context);
+  // A hang may depend on chance, such as which member leads, so it is new only if the previous build responds twice.
+  const newHangs = compared.rows.filter((row) => hangs(row) && row.exemption === undefined);
+  const retried = await compareRows({ ...compared, rows: newHangs }, options, context);
+  return { ...compared, rows: compared.rows.map((row) => retried.rows.find(({ id }) => id === row.id) ?? row) };
+}
+
+async function compareRows(
   result: TargetConformance,
   options: ConformanceOptions,
   context: SeriesContext,

@@ -217,7 +217,7 @@ function crashText(result: RowResult): string {
 function repeatText({ repeated }: RowResult): string {
   if (repeated === undefined) return "";
   const { length } = repeated.after;
-  return `, and again on a new cluster${length === 0 ? "" : `, but only after the ${plural(length, "row")} before it`}`;
+  return `, and again on a new cluster${length === 0 ? "" : ` that first ran the ${plural(length, "row")} before it`}`;
 }
 
 /** The detail of a row, with what excuses it. */

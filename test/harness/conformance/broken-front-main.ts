@@ -4,6 +4,7 @@ import { connect, createServer } from "node:net";
 import { parseEndpoint } from "../../../src/client/endpoints.ts";
 
 const [listen = "", backend = "", defect = "none", marker = ""] = process.argv.slice(2);
+const isFirstTry = !existsSync(marker);
 let hasSeenFirstRow = false;
 let isHung = false;
 
@@ -12,8 +13,8 @@ function inspect(request: Buffer): void {
   hasSeenFirstRow ||= request.includes("/range.key/");
   if (!request.includes("/range.missing/")) return;
   if (defect.endsWith("-later") && !hasSeenFirstRow) return;
-  if (defect.endsWith("-once") && existsSync(marker)) return;
   writeFileSync(marker, "");
+  if (defect.endsWith(isFirstTry ? "-second" : "-once")) return;
   if (defect.startsWith("crash")) {
     writeSync(2, "panic: no slot 17\n");
     process.exit(2);

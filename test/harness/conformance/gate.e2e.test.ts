@@ -77,8 +77,18 @@ describe("hangs and crashes", { concurrency: 2 }, () => {
     const against = (old: string) => conformance(storeWith("hang-later"), ...THREE_ROWS, "--against", storeWith(old));
     const { code, reasons } = await against("none");
     equal(code, 1);
-    match(reasons, /but only after the 1 row before it$/);
+    match(reasons, /that first ran the 1 row before it$/);
     equal((await against("hang-later")).code, 0);
+  });
+
+  nightlyTest("a hang is not new if the previous build has it on its second try", async () => {
+    const { code, reasons } = await conformance(
+      storeWith("hang"),
+      ...THREE_ROWS,
+      "--against",
+      storeWith("hang-second"),
+    );
+    equal(code, 0, reasons);
   });
 
   nightlyTest("a suite passes with an entry for its crash", async () => {
