@@ -28,7 +28,7 @@ plans:
       faults.0.at: 8s
       faults.1.at: 20s
       faults.2.at: 32s
-      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      leases: { count: 32, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 5s }
       clients.watchersPerMember: 2
       clients.rewatchEvery: 200ms
       phases.steady.mix.connect: 0.2

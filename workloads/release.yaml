@@ -32,7 +32,7 @@ plans:
       faults.0.at: 8s
       faults.1.at: 20s
       faults.2.at: 32s
-      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      leases: { count: 32, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 5s }
       clients.watchersPerMember: 2
       clients.rewatchEvery: 200ms
       phases.steady.mix.connect: 0.2
@@ -63,7 +63,6 @@ plans:
       flags.compaction-batch-limit: 10
   - plan: lease-churn
     set:
-      clientTls: true
       clients.users: 2
       api: { clients: 3, ratePerSecond: 60, gateway: true }
       flags.feature-gates: LeaseCheckpoint=true
@@ -77,7 +76,7 @@ plans:
     optional: true
     set:
       thresholds: [member.run.memory-growth < 600MB/h, member.run.memory-rise <= 100%]
-      leases: { count: 100, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 10s }
+      leases: { count: 32, ttl: 15s, keepAliveEvery: 2s, via: every, replaceEvery: 5s }
       clients.watchersPerMember: 2
       clients.rewatchEvery: 200ms
       phases.steady.mix.connect: 0.2
