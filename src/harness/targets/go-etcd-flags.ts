@@ -13,7 +13,8 @@ const EXPERIMENTAL_SINCE: ReadonlyMap<string, readonly string[]> = new Map([
   ["compaction-batch-limit", ["3.4.0"]],
   ["compaction-sleep-interval", ["3.5.16"]],
   ["corrupt-check-time", ["3.4.0"]],
-  ["enable-lease-checkpoint", ["3.4.0"]],
+  // 3.4.23 has this flag, but panics at its start with it.
+  ["enable-lease-checkpoint", ["3.5.0"]],
   ["initial-corrupt-check", ["3.4.0"]],
   ["snapshot-catchup-entries", []],
   ["watch-progress-notify-interval", ["3.4.23", "3.5.0"]],
