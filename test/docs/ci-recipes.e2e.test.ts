@@ -132,11 +132,11 @@ test("actionlint accepts our workflows, the documented ones, and their use of th
 }, () => {
   const folder = project("lint", {});
   cpSync(".github", join(folder, ".github"), { recursive: true });
-  for (const name of ["gate", "nightly"]) {
+  for (const name of ["gate", "release", "nightly"]) {
     const text = recipe(new RegExp(`^name: ${name}\n`)).replace(USES_ACTION, `./${ACTION}`);
     writeFileSync(join(folder, ".github/workflows", `recipe-${name}.yml`), text);
   }
-  assert.equal(readdirSync(join(folder, ".github/workflows")).length, readdirSync(".github/workflows").length + 2);
+  assert.equal(readdirSync(join(folder, ".github/workflows")).length, readdirSync(".github/workflows").length + 3);
   runOrFail("actionlint", folder);
 });
 

@@ -80,7 +80,7 @@ for (const minutes of [28, 40, ...nightlyCases(20, 34, 45, 50, 55)])
     }
   });
 
-slowTest("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
+test("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
   const reasonsOf = ({ outcome }) => outcome.reasons.map(({ subject }) => subject);
   const results = { conformance: { tookMs: 30 * MINUTE_MS } };
   assert.deepEqual(reasonsOf(await release(t, 60, { results })), ["compare steady on ts"]);
