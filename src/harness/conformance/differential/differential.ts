@@ -10,6 +10,7 @@ import { toleranceBetween } from "./go-releases.ts";
 import { isNewOrLostMetric, type LostMetric, lostMetrics } from "./metrics.ts";
 import { scenariosFor } from "./scenarios/catalogue.ts";
 import { DifferenceSearch, type Finding, type ScenarioResult } from "./search.ts";
+import { SHRINK_PASSES } from "./shrink.ts";
 import { formatStep, type Scenario } from "./step.ts";
 
 export interface ChangedField {
@@ -55,14 +56,14 @@ interface DifferentialOptions {
   readonly only?: readonly string[] | undefined;
   /** Further changes that are not differences. */
   readonly ignores?: Tolerance["ignores"];
-  /** The time for shrinking. Default: 30 s, or none between different stores. */
+  /** The time for shrinking. Default: a minute, or none between different stores. */
   readonly shrinkMs?: number;
 }
 
 /** A scenario mostly waits: for one response, a sync or a start. */
 const LANES = 3;
 const SEARCH_TIMEOUT_MS = 8 * 60_000;
-const SHRINK_MS = 30_000;
+const SHRINK_MS = 60_000;
 const SHOWN_STEPS_MAX = 20;
 const VALUE_MAX_CHARACTERS = 300;
 
@@ -86,11 +87,13 @@ export async function testDifferential(
     return search.run(scenario);
   });
 
-  // The shortest come first, so that the time suffices for most.
-  const found = [...search.findings.values()].sort((a, b) => a.change.at - b.change.at);
+  const shortestFirst = (): readonly Finding[] =>
+    [...search.findings.values()].sort((a, b) => a.change.at - b.change.at);
   const deadlineMs = performance.now() + shrinkMs;
-  if (found.length > 0) progress.status(`${actual.name}: shrinking the differences`);
-  const shrunk = await inLanes(found, (finding) => search.shrink(finding, () => performance.now() < deadlineMs));
+  const hasTime = (): boolean => performance.now() < deadlineMs;
+  if (search.findings.size > 0 && hasTime()) progress.status(`${actual.name}: shrinking the differences`);
+  for (const pass of SHRINK_PASSES)
+    await inLanes(shortestFirst(), ({ change }) => search.shrink(ruleOf(change), pass, hasTime));
   const isUnexplained = (rule: string): boolean => !search.findings.has(rule) && !search.noise.has(rule);
   return {
     against: previous.name,
@@ -98,8 +101,8 @@ export async function testDifferential(
     isSameStore,
     scenarios,
     unoffered,
-    unimplemented: [...search.unimplemented].sort(),
-    differences: shrunk.toSorted((a, b) => a.change.at - b.change.at).map(differenceOf),
+    unimplemented: [...search.implemented].flatMap(([call, isImplemented]) => (isImplemented ? [] : call)).sort(),
+    differences: shortestFirst().map(differenceOf),
     noise: [...search.noise].sort(),
     unrepeated: [...search.unrepeated.values()].map(changedField).filter(({ rule }) => isUnexplained(rule)),
     lostMetrics: lostMetrics(search.metrics.previous, search.metrics.actual),

@@ -8,8 +8,8 @@ import { UNSUPPORTED_TEXT } from "../../cluster/unimplemented.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import type { Build } from "./build.ts";
 import { type Change, compare, ruleOf, type Tolerance, type Transcript } from "./compare.ts";
-import { isObject } from "./reply.ts";
-import { shrink } from "./shrink.ts";
+import { isObject, type Reply } from "./reply.ts";
+import type { ShrinkPass } from "./shrink.ts";
 import { callName, type Scenario, type Step } from "./step.ts";
 
 export interface Finding {
@@ -45,8 +45,8 @@ export class DifferenceSearch {
   readonly noise: Set<string> = new Set();
   /** The other changes that a replay did not repeat. */
   readonly unrepeated: Map<string, Change> = new Map();
-  /** The calls that the previous build does not implement, in whole or in part. */
-  readonly unimplemented: Set<string> = new Set();
+  /** For each call, whether the previous build has implemented any of its requests. */
+  readonly implemented: Map<string, boolean> = new Map();
   readonly metrics: Record<"previous" | "actual", Transcript["metrics"][]> = { previous: [], actual: [] };
   readonly #previous: Playable;
   readonly #actual: Playable;
@@ -98,28 +98,33 @@ export class DifferenceSearch {
     return result;
   }
 
-  /** Shrinks a finding for as long as `mayContinue` allows. */
-  async shrink(found: Finding, mayContinue: () => boolean): Promise<Finding> {
-    let best = found;
-    const candidates = shrink(found.scenario.steps);
+  /** Applies one pass of shrinking to the finding of `rule`, for as long as `mayContinue` allows. */
+  async shrink(rule: string, pass: ShrinkPass, mayContinue: () => boolean): Promise<void> {
+    const candidates = pass((this.findings.get(rule) as Finding).scenario);
     for (let next = candidates.next(); !next.done && mayContinue() && !this.#isStopped(); ) {
-      const scenario = { ...found.scenario, steps: next.value };
+      const scenario = next.value;
       const [previous, actual] = await this.#playBoth(scenario, this.#tolerance.skips);
       const { changes } = compare(scenario.steps, previous, actual, this.#tolerance);
-      const change = changes.find((one) => ruleOf(one) === ruleOf(found.change));
-      if (change !== undefined) best = findingOf(scenario, change);
-      next = candidates.next(change === undefined ? null : best.scenario.steps);
+      // One cause often changes several fields, so a candidate may shorten other findings too.
+      for (const change of changes) {
+        const best = this.findings.get(ruleOf(change))?.change.at ?? -1;
+        if (change.at < best || (change.at === best && ruleOf(change) === rule))
+          this.findings.set(ruleOf(change), findingOf(scenario, change));
+      }
+      const own = changes.find((change) => ruleOf(change) === rule);
+      next = candidates.next(own === undefined ? null : scenario.steps.slice(0, own.at + 1));
     }
-    return best;
   }
 
   /** Plays the previous build, and drops the steps that it has skipped or does not implement. */
   async #playOffered(scenario: Scenario): Promise<{ readonly steps: readonly Step[]; readonly previous: Transcript }> {
     const whole = await this.#previous.play(scenario, this.#tolerance.skips);
     const isKept = scenario.steps.map((step, at) => {
-      if (!isUnimplemented(step, whole.entries[at])) return whole.entries[at] !== null;
-      this.unimplemented.add(callName(step));
-      return false;
+      const entry = whole.entries[at];
+      if (!entry) return entry === undefined;
+      const [call, isOffered] = [callName(step), !isUnimplemented(step, entry.reply)];
+      this.implemented.set(call, isOffered || this.implemented.get(call) === true);
+      return isOffered;
     });
     const entries = whole.entries.filter((_, at) => isKept[at]);
     return { steps: scenario.steps.filter((_, at) => isKept[at]), previous: { ...whole, entries } };
@@ -177,8 +182,7 @@ function isEnding({ replies }: Change): boolean {
   return replies.length === 0;
 }
 
-function isUnimplemented(step: Step, entry: Transcript["entries"][number] | undefined): boolean {
-  const error = entry?.reply["error"];
+function isUnimplemented(step: Step, { error }: Reply): boolean {
   if (!isObject(error)) return false;
   // An endpoint that exists explains its 404 in JSON. The gateway has one message for paths that it does not know.
   if (error["status"] === 404)

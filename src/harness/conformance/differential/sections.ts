@@ -5,8 +5,9 @@ import type { BuildDifference, DifferentialResult } from "./differential.ts";
 import { differentialText, stepLines } from "./evidence.ts";
 
 const CELL_MAX_CHARACTERS = 40;
-/** The terminal shows the requests of further differences only with `--verbose`. */
+/** The terminal shows the requests of further or longer differences only with `--verbose`. */
 const EXPANDED_MAX = 3;
+const EXPANDED_STEPS_MAX = 6;
 
 /** Null if there is no difference. */
 export function differenceTable({ differences, against }: DifferentialResult, target: string): TextBlock | null {
@@ -42,7 +43,7 @@ export function differentialSections(result: DifferentialResult, target: string)
       (difference, i): ResultSection => ({
         title: `Changed on ${target}: ${difference.rule}`,
         folded: true,
-        ...((i >= EXPANDED_MAX || !isSameStore) && { verbose: true }),
+        ...((i >= EXPANDED_MAX || difference.steps.length > EXPANDED_STEPS_MAX || !isSameStore) && { verbose: true }),
         blocks: reproduction(difference),
       }),
     ),

@@ -1,50 +1,59 @@
 /** Shrinks a sequence that ends in a difference. Each attempt launches both builds, so the boldest come first. */
-import { callName, isRead, type Step } from "./step.ts";
+import { KV } from "../../../proto/gen/rpc.ts";
+import { isCallOf, isRead, type Scenario, type Step } from "./step.ts";
 
 /** Yields candidates, and is told for each its steps up to the difference, or null if it has none. */
-type Shrinking = Generator<readonly Step[], readonly Step[], readonly Step[] | null>;
+type Shrinking = Generator<Scenario, void, readonly Step[] | null>;
+export type ShrinkPass = (scenario: Scenario) => Shrinking;
 
-export function* shrink(steps: readonly Step[]): Shrinking {
-  const name = callName(steps.at(-1) as Step);
+/** Every difference gets one pass before any gets the next, because the time may not suffice for all. */
+export const SHRINK_PASSES: readonly ShrinkPass[] = [onOneMember, withoutReads, withoutSteps, withSimplerRequests];
+
+function* onOneMember(scenario: Scenario): Shrinking {
+  if ((scenario.members ?? 1) === 1) return;
+  yield { ...scenario, members: 1, steps: scenario.steps.map((step) => ("via" in step ? { ...step, via: 0 } : step)) };
+}
+
+/** Tries the last step alone, after only the puts, and after all steps that change the state. */
+function* withoutReads(scenario: Scenario): Shrinking {
+  const { steps } = scenario;
   const opening = steps.at(-1)?.kind === "close" ? steps.findLastIndex(({ kind }) => kind === "open") : -1;
   const isNeeded = (at: number): boolean => at === steps.length - 1 || at === opening;
   let current = steps;
   for (const candidate of [
     steps.filter((_, at) => isNeeded(at)),
+    steps.filter((step, at) => isNeeded(at) || isCallOf(step, KV.Put)),
     steps.filter((step, at) => isNeeded(at) || !isRead(step)),
-    steps.filter((step) => callName(step) === name),
   ]) {
-    if (candidate.length < current.length) current = (yield candidate) ?? current;
+    if (candidate.length < current.length) current = (yield { ...scenario, steps: candidate }) ?? current;
   }
-  return yield* withSimplerRequests(yield* withoutSteps(current));
 }
 
 /** Removes ever smaller runs of steps (delta debugging). The last step has the difference, and is kept. */
-function* withoutSteps(steps: readonly Step[]): Shrinking {
-  let current = steps;
+function* withoutSteps(scenario: Scenario): Shrinking {
+  let current = scenario.steps;
   for (let size = current.length; size > 1; ) {
     size = Math.ceil(Math.min(size, current.length) / 2);
     for (let start = 0; start < current.length - 1; ) {
-      const shorter = yield current.toSpliced(start, Math.min(size, current.length - 1 - start));
+      const steps = current.toSpliced(start, Math.min(size, current.length - 1 - start));
+      const shorter = yield { ...scenario, steps };
       if (shorter === null) start += size;
       else current = shorter;
     }
   }
-  return current;
 }
 
-function* withSimplerRequests(steps: readonly Step[]): Shrinking {
-  let current = steps;
+function* withSimplerRequests(scenario: Scenario): Shrinking {
+  let current = scenario.steps;
   for (let at = current.length - 1; at >= 0; ) {
     let simpler: readonly Step[] | null = null;
     for (const step of simplerSteps(current[at])) {
-      simpler = yield current.with(at, step);
+      simpler = yield { ...scenario, steps: current.with(at, step) };
       if (simpler !== null) break;
     }
     if (simpler === null) at--;
     else current = simpler;
   }
-  return current;
 }
 
 function* simplerSteps(step: Step | undefined): Generator<Step> {

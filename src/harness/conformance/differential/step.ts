@@ -8,8 +8,8 @@ import type { Input } from "../../../client/request.ts";
 import type { DeleteRangeRequest, RequestOp, TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { clip } from "../../model/format.ts";
 import { methodName } from "../exchange.ts";
-import { viewOf } from "../pattern.ts";
 import { requestOf } from "../store.ts";
+import { replyOf } from "./reply.ts";
 
 export type AnyMethod = Method<unknown, unknown>;
 
@@ -77,7 +77,8 @@ export const SPARE_URLS: readonly [string, string, string] = ["(spare URL 1)", "
 /** A placeholder for the minor version before the build's own. */
 export const EARLIER_VERSION = "(the minor version before)";
 
-const STEP_MAX_CHARACTERS = 600;
+const STEP_MAX_CHARACTERS = 2000;
+const BYTES_SHOWN = 40;
 const READS =
   /Range$|Stream$|List$|Get$|Status$|Hash|Snapshot|TimeToLive|Leases$|KeepAlive|Authenticate|\.Leader|Health/;
 
@@ -198,14 +199,16 @@ function partsOf(step: CallStep | OpenStep | HttpStep): readonly (string | undef
   if (step.kind === "http")
     return [step.verb, step.path, JSON.stringify(step.headers), clip(step.body ?? "", STEP_MAX_CHARACTERS)];
   const requests = step.kind === "open" ? step.requests : [step.request];
-  const texts = requests.map((request) => JSON.stringify(viewOf(step.method.request, request), relativeRevisions));
+  const texts = requests.map((request) => JSON.stringify(replyOf(step.method.request, request), shownValue));
   const text = clip(texts.join(" "), STEP_MAX_CHARACTERS);
   if (step.kind === "open") return ["open", callName(step), text];
   const extra = step.extra && `+ 0x${Buffer.from(step.extra).toString("hex")}`;
   return [callName(step), text, extra, step.isUndone && "and revoke it", step.untilGone && "until it finds no key"];
 }
 
-function relativeRevisions(_name: string, value: unknown): unknown {
+function shownValue(_name: string, value: unknown): unknown {
+  if (typeof value === "string" && value.length > BYTES_SHOWN)
+    return `${value.slice(0, BYTES_SHOWN)}… (${value.length} bytes)`;
   if (typeof value !== "number" || Math.abs(value - NEAR) >= NEAR_MAX) return value;
   return `current${value > NEAR ? "+" : ""}${value - NEAR || ""}`;
 }
