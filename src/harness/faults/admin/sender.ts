@@ -97,7 +97,7 @@ export class AdminSender {
       if (attempts < ADMIN_ATTEMPTS) continue;
       unserved.add(method);
       const waitedNs = Math.round((this.#clock.monotonicMs() - startMs) * 1e6);
-      const reason = (error as GrpcError).message.replaceAll(/\s+/g, " ").slice(0, REASON_MAX_CHARACTERS);
+      const reason = failureReason(error as GrpcError);
       recordAdminFailure({
         kind: "admin-unserved",
         member,
@@ -216,12 +216,17 @@ export class AdminSender {
   }
 }
 
+/** The error as the one line that an event records. */
+export function failureReason({ message }: GrpcError): string {
+  return message.replaceAll(/\s+/g, " ").slice(0, REASON_MAX_CHARACTERS);
+}
+
 function hasTimedOut({ code, message }: GrpcError): boolean {
   return code === StatusCode.DEADLINE_EXCEEDED || isTimeout(message);
 }
 
 /** Every other status is a refusal, or says that the cluster cannot serve at the moment. */
-function isUndocumented({ code, message }: GrpcError): boolean {
+export function isUndocumented({ code, message }: GrpcError): boolean {
   if (code === StatusCode.INTERNAL) return true;
   const isUnclassified = ["other", "invalid-administration"].includes(classifyError(message));
   return code === StatusCode.UNKNOWN && isUnclassified && !isAdminRefusal(message);

@@ -3,7 +3,6 @@
 import { z } from "zod";
 import { DEFRAGMENTATION } from "../../model/activities.ts";
 import { FLOOR, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/consequence.ts";
-import { formatBytes } from "../../model/format.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { allOf, Maintenance } from "../admin/maintenance.ts";
@@ -86,10 +85,7 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
     const effect = operator.repeating("defragmentation", everyMs, description, async (member) => {
-      if (interrupt === true) {
-        const bytes = await interruptDefragmentation(member, operator, context);
-        context.log(`${member} was killed during a defragmentation, and left a copy of ${formatBytes(bytes)}`);
-      }
+      if (interrupt === true) await interruptDefragmentation(member, operator, context);
       const members = together === undefined ? [member] : votersOf(context.cluster).map(({ name }) => name);
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context));

@@ -6,7 +6,11 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { GrpcError } from "../../../grpc/status.ts";
 import { memberOf } from "../../cluster/cluster.ts";
+import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
+import { formatBytes } from "../../model/format.ts";
+import { AdminSender, failureReason, isUndocumented } from "../admin/sender.ts";
 import type { FaultContext } from "../fault.ts";
 import { type Operator, TaskError } from "./operator.ts";
 import { restartAfter } from "./rolling.ts";
@@ -19,12 +23,43 @@ const COPY = /^db\.tmp(\.\d+)?$/;
 const COPIED_SHARES = [0.5, 0.1, 0, 0, 0, 0];
 const DEFRAGMENT_TIMEOUT_MS = 60_000;
 
-/** Resolves with the size of the unfinished copy, once the member serves again. Rejects with `TaskError` otherwise. */
+/**
+ * Interrupts a defragmentation, and sends the next. If that one fails, it may also remove the leftover that was its
+ * cause, and a plain retry would succeed. So each of the attempts that fail a run follows an interruption of its own.
+ * Timeouts and refusals are left to the caller's ordinary defragmentation.
+ */
 export async function interruptDefragmentation(
   member: string,
   operator: Operator,
   context: FaultContext,
-): Promise<number> {
+): Promise<void> {
+  const sender = new AdminSender(context, operator);
+  const startMs = performance.now();
+  for (let attempts = 1; ; attempts++) {
+    const bytes = await killWhileCopying(member, operator, context);
+    context.log(`${member} was killed during a defragmentation, and left a copy of ${formatBytes(bytes)}`);
+    try {
+      await operator.at(member).maintenance.defragment({ timeoutMs: DEFRAGMENT_TIMEOUT_MS });
+      return;
+    } catch (error) {
+      if (!(error instanceof GrpcError)) throw error;
+      if (!error.reached || !isUndocumented(error) || !(await sender.servesWrite(member, {}))) return;
+      if (attempts < ADMIN_ATTEMPTS) continue;
+      context.recordAdminFailure({
+        kind: "admin-unserved",
+        member,
+        method: "Defragment",
+        waitedNs: Math.round((performance.now() - startMs) * 1e6),
+        reason: `${failureReason(error)} (each time after an interrupted one)`,
+        isError: true,
+      });
+      return;
+    }
+  }
+}
+
+/** Resolves with the size of the unfinished copy, once the member serves again. Rejects with `TaskError` otherwise. */
+async function killWhileCopying(member: string, operator: Operator, context: FaultContext): Promise<number> {
   const { cluster, interrupted } = context;
   const directory = join(memberOf(cluster, member)?.dataDir ?? "", "member", "snap");
   for (const share of COPIED_SHARES) {
@@ -34,7 +69,7 @@ export async function interruptDefragmentation(
     const earlier = readdirSync(directory);
     const copiedBytes = (): number => sizeOfCopy(directory, earlier);
     let isPending = true;
-    // The caller's own defragmentation gets the verdict.
+    // This request is meant to fail.
     const request = Promise.allSettled([maintenance.defragment({ timeoutMs: DEFRAGMENT_TIMEOUT_MS })]);
     void request.then(() => (isPending = false));
     while (isPending && copiedBytes() <= wantedBytes) await delay(1);

@@ -1,0 +1,51 @@
+/** A defragmentation counts as interrupted only if it leaves its copy, and the next one gets a verdict. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
+import { interruptDefragmentation } from "../../../../src/harness/faults/members/interrupt-defragmentation.ts";
+
+/** The member fails its first defragmentation after each of the first `errors` kills. */
+async function interrupt(t: TestContext, { errors = 0, isKillLate = false }): Promise<unknown> {
+  const dataDir = mkdtempSync(join(tmpdir(), "faultline-"));
+  t.after(() => rmSync(dataDir, { recursive: true }));
+  mkdirSync(join(dataDir, "member", "snap"), { recursive: true });
+  const copy = join(dataDir, "member", "snap", "db.tmp");
+  const counts = { kills: 0, failures: 0 };
+  let hasLeftover = false;
+  const maintenance = {
+    status: async () => ({ dbSizeInUse: 4 }),
+    async defragment() {
+      if (!hasLeftover) return await new Promise(() => writeFileSync(copy, "data"));
+      hasLeftover = false;
+      rmSync(copy);
+      if (counts.kills <= errors) throw new GrpcError(StatusCode.UNKNOWN, "File exists", true);
+    },
+  };
+  const cluster = {
+    members: [{ name: "n1", dataDir }],
+    servesLinearizable: async () => true,
+    async kill() {
+      counts.kills++;
+      if (isKillLate) rmSync(copy);
+      else hasLeftover = true;
+    },
+  };
+  const operator = { at: () => ({ maintenance, kv: { deleteRange: async () => ({}) } }), reconnect() {} };
+  const recorders = { log() {}, recordStanding() {}, recordAdminFailure: () => counts.failures++ };
+  const context = { cluster, interrupted: t.signal, undo() {}, ...recorders };
+  await interruptDefragmentation("n1", operator as never, context as never);
+  return counts;
+}
+
+test("an error fails the run once it has followed three interruptions, although a retry would succeed", async (t) => {
+  assert.deepEqual(await interrupt(t, {}), { kills: 1, failures: 0 });
+  assert.deepEqual(await interrupt(t, { errors: 2 }), { kills: 3, failures: 0 });
+  assert.deepEqual(await interrupt(t, { errors: 3 }), { kills: 3, failures: 1 });
+});
+
+test("a kill that comes after the rename is no interruption", async (t) => {
+  await assert.rejects(interrupt(t, { isKillLate: true }), /ended each defragmentation before it could be killed/);
+});
