@@ -14,7 +14,7 @@ import { affects, BUGS, findBug } from "../policy/known-issues.ts";
 import { matchesAny } from "../policy/match.ts";
 import { waive } from "../policy/waivers.ts";
 import { GO_ETCD } from "../targets/go-etcd.ts";
-import { goEtcdFeatures, variedFlags } from "../targets/variations.ts";
+import { argumentsInRelease } from "../targets/go-etcd-flags.ts";
 import type { Attempt } from "./attempt.ts";
 import { afterKnownCrashes } from "./known.ts";
 import type { Suite, SuitePlan } from "./suite.ts";
@@ -99,16 +99,9 @@ function etcdVersion(target: string, attempts: readonly Attempt[]): string | nul
 
 /** A plan has the flags of a release with its bug. These values of `--set` rename or remove those that have changed. */
 function flagSettings(flags: PlanFlags, version: string): readonly string[] {
-  const [current, accepted] = [flagNames(NEWEST_ETCD), flagNames(version)];
   return Object.entries(flags).flatMap(([name, value]) => {
-    const stable = name.replace(/^experimental-/, "");
-    if (accepted.has(name) || !current.has(stable)) return [];
-    const spellings = [stable, `experimental-${stable}`].filter((spelling) => accepted.has(spelling));
-    return [`flags.${name}=null`, ...spellings.map((spelling) => `flags.${spelling}=${value}`)];
+    const spelled = argumentsInRelease(version, `--${name.replace(/^experimental-/, "")}=${value}`) ?? [];
+    if (spelled.includes(`--${name}=${value}`)) return [];
+    return [`flags.${name}=null`, ...spelled.map((argument) => argument.replace(/^--/, "flags."))];
   });
-}
-
-function flagNames(version: string): ReadonlySet<string> {
-  const [, minor = 0, patch = 0] = version.split(/[.-]/).map(Number);
-  return new Set([...variedFlags(minor, patch), ...goEtcdFeatures(minor, patch)].flat().flatMap(Object.keys));
 }
