@@ -27,6 +27,7 @@ slowTest("the release suite loads for kine, and its list shows what is fitted an
   const warnings = suiteWarnings(suite);
   const { text } = suiteListing(suite, warnings);
   assert.match(text, /^upgrade +upgrade, fitted +\d+ s +kine$/m);
+  assert.match(text, /^warning: upgrade: fitted to kine: .*concurrency 128 with 8.*phases\.aging\.untilRequests/m);
   assert.match(text, /^locks +plan.* skipped +kine$/m);
   assert.match(text, /^five-members +plan.* skipped +kine$/m);
   assert.match(text, /^warning: soak: fitted to kine: .*the flag snapshot-count/m);

@@ -42,6 +42,8 @@ const SUBSTITUTES: Readonly<Record<string, readonly OperationClass[]>> = {
 };
 /** Stores for Kubernetes list and watch only below a leading slash. */
 const KUBERNETES_ROOT = "/registry/";
+/** With many more writes in flight, some wait for a store on SQLite until they time out. */
+const GENTLE_CONCURRENCY = 8;
 /** How a parsed plan says that a setting of `clients` is switched off, by the setting's path. */
 const CLIENTS_WITHOUT: Readonly<Record<string, object>> = {
   "clients.users": { users: undefined },
@@ -140,7 +142,7 @@ class Fitter {
     this.#fitRaftRoles();
     if (this.#whyNotInjected([]) !== null) return null;
     this.#fitKeys();
-    this.#plan = { ...this.#plan, phases: this.#plan.phases.map((phase) => this.#fitMix(phase)) };
+    this.#plan = { ...this.#plan, phases: this.#plan.phases.map((phase) => this.#fitMix(this.#fitAging(phase))) };
     this.#fitClients();
     for (const kind of this.#registry.workloads) this.#fitWorkload(kind);
     this.#fitFaults();
@@ -200,6 +202,20 @@ class Fitter {
     const prefix = KUBERNETES_ROOT + keys.prefix;
     this.#change({ kind: "setting", name: `the key prefix ${keys.prefix}`, becomes: prefix }, "keys.prefix", prefix);
     this.#plan = { ...this.#plan, keys: { ...keys, prefix } };
+  }
+
+  /** Stores for Kubernetes commit their writes one by one, and would not reach a count that was chosen for etcd. */
+  #fitAging(phase: Phase): Phase {
+    const { untilRequests, ...rest } = phase;
+    if (untilRequests === undefined || phase.loop.kind !== "closed") return phase;
+    if (traitsOf(this.#store).profile !== "kubernetes") return phase;
+    const path = `phases.${phase.name}`;
+    this.#change({ kind: "setting", name: `${path}.untilRequests` }, `${path}.untilRequests`, null);
+    if (phase.loop.concurrency <= GENTLE_CONCURRENCY) return rest;
+    const name = `the concurrency ${phase.loop.concurrency}`;
+    const becomes = String(GENTLE_CONCURRENCY);
+    this.#change({ kind: "setting", name, becomes }, `${path}.closed.concurrency`, GENTLE_CONCURRENCY);
+    return { ...rest, loop: { ...phase.loop, concurrency: GENTLE_CONCURRENCY } };
   }
 
   /** A class without a substitute stays, and so does the plan's refusal: a load without writes would prove nothing. */
