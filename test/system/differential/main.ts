@@ -17,6 +17,7 @@ import type { Tolerance } from "../../../src/harness/conformance/differential/co
 import { testDifferential } from "../../../src/harness/conformance/differential/differential.ts";
 import { evidenceOfDifferential } from "../../../src/harness/conformance/differential/evidence.ts";
 import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
+import { allEnded } from "../../../src/harness/run/launch/with-cluster.ts";
 import { clusterPlanText } from "../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
@@ -57,9 +58,10 @@ async function isSame(go: Build, seed: number, context: SeriesContext): Promise<
 }
 
 await withSeriesContext("stopping", async (context) => {
-  for (const name of values.against.split(",")) {
+  const compareWith = async (name: string): Promise<void> => {
     const go = await find(name === "etcd" ? name : `etcd@${name}`, {}, context);
     for (let i = 0; i < Number(values.seeds); i++)
       if (!(await isSame(go, Number(values.seed) + i, context))) process.exitCode = 1;
-  }
+  };
+  await allEnded(values.against.split(",").map(compareWith));
 }).finally(() => rmSync(reportsDir, { recursive: true, force: true }));

@@ -78,7 +78,7 @@ export function userCalls(prng: Prng, count: number): readonly Step[] {
     if (share < 0.65) return { ...draw(storeCalls(prng)), user };
     if (share < 0.98) return { ...draw(userChanges(prng)), user: prng.pick(["root", "root", user]) };
     const watches = KEYS.map((key) => ({
-      requestUnion: { kind: "createRequest", value: { key, rangeEnd: prng.pick(ENDS) } } as const,
+      requestUnion: { kind: "createRequest", value: rangeFrom(key, prng) } as const,
     }));
     // The read renews the user's token.
     const writes = [call(KV.Put, { key: prng.pick(KEYS) }, AS_ROOT)];
@@ -86,8 +86,14 @@ export function userCalls(prng: Prng, count: number): readonly Step[] {
   }).flat();
 }
 
+/** Never an empty range: it has no key to protect, and stores differ in whom they refuse it to. */
+function rangeFrom(key: string, prng: Prng): { readonly key: string; readonly rangeEnd: string } {
+  const end = prng.pick(ENDS);
+  return { key, rangeEnd: end === "\0" || end > key ? end : "" };
+}
+
 function storeCalls(prng: Prng): Weighted {
-  const range = () => ({ key: prng.pick(KEYS), rangeEnd: prng.pick(ENDS) });
+  const range = () => rangeFrom(prng.pick(KEYS), prng);
   const id = prng.pick(LEASES);
   const put = { key: prng.pick(KEYS), value: "v", lease: prng.pick([0n, id]), prevKv: prng.below(3) === 0 };
   const deletion = { ...range(), prevKv: prng.below(3) === 0 };
