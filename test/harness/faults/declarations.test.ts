@@ -27,6 +27,9 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",
   "src/harness/stored/import/robustness-operation.ts": "lists the requests of an imported history",
+  "src/harness/conformance/differential/step.ts": "lists the steps of the differential test, such as compact",
+  "src/harness/conformance/differential/player.ts": "sends those steps",
+  "src/harness/conformance/differential/scenarios/requests.ts": "draws those steps",
   "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
 };
 
