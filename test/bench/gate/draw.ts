@@ -87,6 +87,9 @@ export function labelledMutations(work: Pick<WorkFolder, "read" | "write">, seed
   if (draw === null) throw new Error(`seed ${seed} has no draw: run the step draw first`);
   const fixedFile = `seed-${seed}/fixed-labels.json`;
   const fixed = work.read<Record<number, string>>(fixedFile) ?? {};
+  const removed = Object.keys(fixed).find((id) => !draw.mutations.some((mutation) => String(mutation.id) === id));
+  if (removed !== undefined)
+    throw new Error(`${drawFile(seed)}: mutation ${removed} was removed after the suites first ran`);
   for (const { id, label, reason } of draw.mutations) {
     if (!LABELS.some((valid) => valid === label) || !reason)
       throw new Error(`${drawFile(seed)}: mutation ${id} needs a label (observable or unobservable) and a reason`);

@@ -4,6 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { nodeCommand } from "../../../src/base/node-options.ts";
+import { type EvidenceKind, isFailure } from "../../../src/harness/model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import type { Interruption } from "../../../src/harness/run/hooks.ts";
 import { runChild } from "../../../src/harness/suite/child.ts";
@@ -22,6 +23,8 @@ export interface Entry {
 export interface EntryResult {
   /** TIMEOUT: the benchmark stopped the entry before it had a verdict. */
   readonly status: "PASS" | "FAIL" | "INCONCLUSIVE" | "TIMEOUT";
+  /** For a FAIL: the kinds of evidence that caused it. */
+  readonly failures?: readonly EvidenceKind[];
   readonly headline: string;
   readonly tookMs: number;
 }
@@ -104,12 +107,15 @@ export async function runEntry(
 
 /** A partial suite run is never a PASS, so its entries decide. Null if none ran. */
 export function resultOf(
-  runs: readonly Pick<SuiteEntry, "outcome" | "headline">[],
+  runs: readonly Pick<SuiteEntry, "outcome" | "headline" | "evidence">[],
   isLate: boolean,
 ): Omit<EntryResult, "tookMs"> | null {
   const first = (wanted: SuiteEntry["outcome"]) => runs.find(({ outcome }) => outcome === wanted);
   const [failed, inconclusive, passed] = [first("failed"), first("inconclusive"), first("passed") ?? first("known")];
-  if (failed !== undefined) return { status: "FAIL", headline: failed.headline };
+  if (failed !== undefined) {
+    const failures = (failed.evidence ?? []).map(({ kind }) => kind).filter(isFailure);
+    return { status: "FAIL", failures, headline: failed.headline };
+  }
   if (isLate) return { status: "TIMEOUT", headline: "No verdict within the time limit" };
   if (inconclusive !== undefined) return { status: "INCONCLUSIVE", headline: inconclusive.headline };
   return passed === undefined ? null : { status: "PASS", headline: passed.headline };

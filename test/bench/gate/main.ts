@@ -129,10 +129,12 @@ async function rate(work: WorkFolder, suites: readonly ChosenSuite[], seed: numb
   const lists = suites.map(({ entries }) => entries);
   const findings = await search(lists, mutations, trials);
   for (const { title, entries } of suites) {
+    const timeouts = findings.filter(({ entry, result }) => entries.includes(entry) && result.status === "TIMEOUT");
     const fates = mutations.map((mutation) => ({
       mutation,
       stop: stopOf(findings, entries, mutation),
       isReached: entries.some((entry) => trials.reaches(entry, mutation)),
+      hasTimedOut: timeouts.some((finding) => finding.mutation === mutation),
     }));
     console.log(`\nRate of ${title}\n\n${rateTables(fates)}`);
     for (const { name } of entries.filter((entry) => trials.unusable.has(entry)))

@@ -8,10 +8,12 @@ export interface Fate {
   readonly mutation: Drawn;
   readonly stop: Finding | undefined;
   readonly isReached: boolean;
+  /** Whether the benchmark ended one of its runs before the verdict. */
+  readonly hasTimedOut: boolean;
 }
 
 const Z_95 = 1.959964;
-const OUTCOMES = ["FAIL", "INCONCLUSIVE", "TIMEOUT", "survived", "unreached"] as const;
+const OUTCOMES = ["FAIL", "INCONCLUSIVE", "timed out", "survived", "unreached"] as const;
 
 /** Wilson's 95 % score interval of a proportion. */
 export function wilsonInterval(successes: number, trials: number): readonly [low: number, high: number] {
@@ -37,8 +39,10 @@ export function rateTables(fates: readonly Fate[]): string {
   ].join("\n\n");
 }
 
-function outcomeOf({ stop, isReached }: Fate): string {
-  return stop?.result.status ?? (isReached ? "survived" : "unreached");
+function outcomeOf({ stop, isReached, hasTimedOut }: Fate): string {
+  if (stop !== undefined) return stop.result.status;
+  if (hasTimedOut) return "timed out";
+  return isReached ? "survived" : "unreached";
 }
 
 function rateCells(fates: readonly Fate[]): readonly string[] {

@@ -30,6 +30,8 @@ test("each mutation needs a label and a reason, and keeps its label once the sui
   assert.throws(() => labelled("unobservable", ""), /and a reason/);
   assert.equal(labelled("observable", "why").length, 1);
   assert.throws(() => labelled("unobservable", "it survived"), /mutation 3 was observable/);
+  files.set(drawFile(1), { mutations: [] });
+  assert.throws(() => labelledMutations(work, 1), /mutation 3 was removed/);
 });
 
 test("a known failure passes, a skipped entry has no result, and a timeout hides no failure", () => {
@@ -38,6 +40,8 @@ test("a known failure passes, a skipped entry has no result, and a timeout hides
     outcomes.map((outcome) => resultOf([{ outcome, headline: "" }], isLate)?.status);
   assert.deepEqual(statuses(false), ["PASS", "PASS", undefined, "INCONCLUSIVE", "FAIL"]);
   assert.deepEqual(statuses(true).slice(2), ["TIMEOUT", "TIMEOUT", "FAIL"]);
+  const evidence = [{ kind: "warning" }, { kind: "liveness" }];
+  assert.deepEqual(resultOf([{ outcome: "failed", headline: "", evidence }], false)?.failures, ["liveness"]);
 });
 
 test("at each end of Wilson's interval, the observed rate is 1.96 standard errors away", () => {
@@ -56,10 +60,10 @@ test("the rate is given with and without the mutations that were set aside", () 
     fate("observable", null, false),
     fate("cannot-start", "INCONCLUSIVE"),
     fate("unobservable", null),
-    fate("unobservable", null),
+    { ...fate("unobservable", null), hasTimedOut: true },
   ]);
   assert.deepEqual(text.replace(/ +/g, " ").split("\n").slice(-2), [
     "observable 1 of 2 50 % 9 to 91 % 1 0 0 0 1",
-    "all 2 of 5 40 % 12 to 77 % 1 1 0 2 1",
+    "all 2 of 5 40 % 12 to 77 % 1 1 1 1 1",
   ]);
 });

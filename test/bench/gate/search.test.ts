@@ -2,10 +2,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Drawn } from "./draw.ts";
-import type { Entry, EntryResult } from "./entries.ts";
+import type { Entry } from "./entries.ts";
 import { search, stopOf, type Trials } from "./search.ts";
 
-type Oracle = (entry: Entry, ids: readonly number[], attempt: number) => EntryResult["status"];
+const RESULTS = {
+  PASS: { status: "PASS" },
+  INCONCLUSIVE: { status: "INCONCLUSIVE" },
+  TIMEOUT: { status: "TIMEOUT" },
+  FAIL: { status: "FAIL", failures: ["violation"] },
+  OUTAGE: { status: "FAIL", failures: ["liveness"] },
+  WORSE: { status: "FAIL", failures: ["regression"] },
+} as const;
+
+type Oracle = (entry: Entry, ids: readonly number[], attempt: number) => keyof typeof RESULTS;
 
 function entryOf(name: string, comparesPrevious = false): Entry {
   return { suite: "any", name, key: name, comparesPrevious, expectedMs: 1 };
@@ -24,7 +33,7 @@ async function searched(suites: Entry[][], mutations: readonly Drawn[], oracle: 
     async run(entry, group, attempt) {
       const ids = group.map(({ id }) => id);
       runs.push(`${entry.name} ${ids.join("")}`);
-      return { status: oracle(entry, ids, attempt), headline: "", tookMs: 1 };
+      return { ...RESULTS[oracle(entry, ids, attempt)], headline: "", tookMs: 1 };
     },
     ...others,
   });
@@ -45,7 +54,7 @@ test("every subset of a group is found, and each of its mutations is confirmed a
 });
 
 test("survivors share a run, without the stopped and the unreached mutations", async () => {
-  const oracle: Oracle = (_, ids) => (ids.includes(0) ? "TIMEOUT" : "PASS");
+  const oracle: Oracle = (_, ids) => (ids.includes(0) ? "FAIL" : "PASS");
   const { runs } = await searched([[A, B]], drawn(4), oracle, { reaches: (_, { id }) => id !== 3 });
   assert.deepEqual(runs, ["a 0", "a 1", "a 2", "b 12"]);
 });
@@ -65,9 +74,21 @@ test("an entry that blocks without a mutation stops none", async () => {
   assert.deepEqual(result, { runs: [], stopped: [[]] });
 });
 
-test("an inconclusive run stops a mutation only if it repeats", async () => {
-  const oracle: Oracle = (_, [id], attempt) => (id === 1 || attempt === 1 ? "INCONCLUSIVE" : "PASS");
-  assert.deepEqual((await searched([[A]], drawn(2), oracle)).stopped, [[1]]);
+test("an inconclusive run or a liveness failure stops a mutation only if it repeats", async () => {
+  for (const block of ["INCONCLUSIVE", "OUTAGE"] as const) {
+    const oracle: Oracle = (_, [id], attempt) => (id === 1 || attempt === 1 ? block : "PASS");
+    assert.deepEqual((await searched([[A]], drawn(2), oracle)).stopped, [[1]]);
+  }
+});
+
+test("the benchmark's own timeout stops nothing, and the next entry runs", async () => {
+  const oracle: Oracle = (entry, [id]) => (entry === B && id === 1 ? "FAIL" : "TIMEOUT");
+  assert.deepEqual((await searched([[A, B]], drawn(2), oracle)).stopped, [[1]]);
+});
+
+test("the run for comparePrevious gives an entry's checks no second chance", async () => {
+  const oracle: Oracle = (entry) => (entry.comparesPrevious ? "FAIL" : "PASS");
+  assert.deepEqual((await searched([[A], [entryOf("a", true)]], drawn(1), oracle)).stopped, [[], []]);
 });
 
 test("suites share the results of an entry, and of no other", async () => {
@@ -77,7 +98,7 @@ test("suites share the results of an entry, and of no other", async () => {
 });
 
 test("what only comparePrevious stops does not count for the entry without it", async () => {
-  const oracle: Oracle = (entry, [id]) => (id === 0 || entry.comparesPrevious ? "FAIL" : "PASS");
+  const oracle: Oracle = (entry, [id]) => (id === 0 ? "FAIL" : entry.comparesPrevious ? "WORSE" : "PASS");
   const result = await searched([[A], [entryOf("a", true)]], drawn(2), oracle);
   assert.deepEqual(result, { runs: ["a 0", "a 1", "a 1"], stopped: [[0], [0, 1]] });
 });

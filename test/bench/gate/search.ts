@@ -22,8 +22,19 @@ export interface Finding {
 
 /** The finding with which a suite of these entries stops the mutation. */
 export function stopOf(findings: readonly Finding[], suite: readonly Entry[], mutation: Drawn): Finding | undefined {
-  const blocks = findings.filter((finding) => finding.mutation === mutation && finding.result.status !== "PASS");
-  return blocks.find((finding) => suite.some((entry) => subsumes(entry, finding.entry)));
+  const own = findings.filter((finding) => finding.mutation === mutation);
+  // An entry that has passed runs again only for its `comparePrevious`. A real suite gives its checks no second chance.
+  const isSecondChance = ({ entry, result }: Finding): boolean =>
+    own.some((other) => other.entry.key === entry.key && other.result.status === "PASS") &&
+    result.failures?.includes("regression") !== true;
+  return own
+    .filter((finding) => isBlock(finding.result) && !isSecondChance(finding))
+    .find((finding) => suite.some((entry) => subsumes(entry, finding.entry)));
+}
+
+/** A TIMEOUT is none, because a suite waits longer than the benchmark, and might have passed. */
+function isBlock({ status }: EntryResult): boolean {
+  return status === "FAIL" || status === "INCONCLUSIVE";
 }
 
 /** Takes the suites and their entries in the given order. A later suite reuses the findings of shared entries. */
@@ -69,9 +80,12 @@ async function testGroup(
   return [...first, ...(await testGroup(entry, group.slice(middle), trials, isUnexplained))];
 }
 
-/** A busy host can make any run inconclusive, so that result has to repeat. */
+/**
+ * A busy host can cause a doubt or a liveness failure, so those have to repeat. The suite itself has confirmed a missed
+ * threshold or a regression.
+ */
 async function testAlone(entry: Entry, mutation: Drawn, trials: Trials): Promise<EntryResult> {
   const result = await trials.run(entry, [mutation], 1);
-  const isDoubtful = result.status === "INCONCLUSIVE" && mutation.label !== "cannot-start";
-  return isDoubtful ? await trials.run(entry, [mutation], 2) : result;
+  const isFirm = mutation.label === "cannot-start" || result.failures?.some((kind) => kind !== "liveness") === true;
+  return isBlock(result) && !isFirm ? await trials.run(entry, [mutation], 2) : result;
 }
