@@ -3,7 +3,7 @@
  * rename it, so a copy that outlives the process proves the interruption, without any hook in the server.
  */
 
-import { readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { GrpcError } from "../../../grpc/status.ts";
@@ -11,7 +11,7 @@ import { memberOf } from "../../cluster/cluster.ts";
 import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
 import { formatBytes } from "../../model/format.ts";
 import { AdminSender, failureReason, isUndocumented } from "../admin/sender.ts";
-import type { FaultContext } from "../fault.ts";
+import { type FaultContext, UnverifiedError } from "../fault.ts";
 import { type Operator, TaskError } from "./operator.ts";
 import { restartAfter } from "./rolling.ts";
 
@@ -58,10 +58,11 @@ export async function interruptDefragmentation(
   }
 }
 
-/** Resolves with the size of the unfinished copy, once the member serves again. Rejects with `TaskError` otherwise. */
+/** Resolves with the size of the unfinished copy, once the member serves again. */
 async function killWhileCopying(member: string, operator: Operator, context: FaultContext): Promise<number> {
   const { cluster, interrupted } = context;
   const directory = join(memberOf(cluster, member)?.dataDir ?? "", "member", "snap");
+  if (!existsSync(directory)) throw new TaskError(`${member} does not keep its database in member/snap, as etcd does`);
   for (const share of COPIED_SHARES) {
     if (interrupted.aborted) break;
     const { maintenance } = operator.at(member);
@@ -80,7 +81,9 @@ async function killWhileCopying(member: string, operator: Operator, context: Fau
       operator.reconnect();
       leftBytes = copiedBytes();
     };
-    await restartAfter(member, kill, context).catch((error: Error) => Promise.reject(new TaskError(error.message)));
+    await restartAfter(member, kill, context).catch((error: Error) => {
+      throw error instanceof UnverifiedError ? error : new TaskError(error.message);
+    });
     if (leftBytes > 0) return leftBytes;
   }
   throw new TaskError(`${member} ended each defragmentation before it could be killed; a larger store takes longer`);

@@ -10,7 +10,7 @@ import { isCompacted } from "../../model/etcd-errors.ts";
 import { clip } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
 import type { Draw, FaultRanges } from "../../plan/ranges.ts";
-import type { ActiveFault, FaultContext } from "../fault.ts";
+import { type ActiveFault, type FaultContext, UnverifiedError } from "../fault.ts";
 import { waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
 
@@ -123,6 +123,8 @@ export class Operator {
         done++;
         slowestMs = Math.max(slowestMs, performance.now() - startMs);
       } catch (error) {
+        // Another repetition does not make up for a member that has not come back.
+        if (error instanceof UnverifiedError) throw error;
         if (!isTaskFailure(error)) return this.#context.recordBug(error);
         failed++;
         reason = error.message;

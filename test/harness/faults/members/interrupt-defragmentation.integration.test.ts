@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
 import { interruptDefragmentation } from "../../../../src/harness/faults/members/interrupt-defragmentation.ts";
+import { Operator } from "../../../../src/harness/faults/members/operator.ts";
 
 /** The member fails its first defragmentation after each of the first `errors` kills. */
-async function interrupt(t: TestContext, { errors = 0, isKillLate = false }): Promise<unknown> {
+async function interrupt(t: TestContext, { errors = 0, isKillLate = false, comesBack = true }): Promise<unknown> {
   const dataDir = mkdtempSync(join(tmpdir(), "faultline-"));
   t.after(() => rmSync(dataDir, { recursive: true }));
   mkdirSync(join(dataDir, "member", "snap"), { recursive: true });
@@ -26,7 +27,7 @@ async function interrupt(t: TestContext, { errors = 0, isKillLate = false }): Pr
   };
   const cluster = {
     members: [{ name: "n1", dataDir }],
-    servesLinearizable: async () => true,
+    servesLinearizable: async () => comesBack,
     async kill() {
       counts.kills++;
       if (isKillLate) rmSync(copy);
@@ -44,6 +45,19 @@ test("an error fails the run once it has followed three interruptions, although 
   assert.deepEqual(await interrupt(t, {}), { kills: 1, failures: 0 });
   assert.deepEqual(await interrupt(t, { errors: 2 }), { kills: 3, failures: 0 });
   assert.deepEqual(await interrupt(t, { errors: 3 }), { kills: 3, failures: 1 });
+});
+
+test("a member that does not come back ends the fault, although an earlier repetition succeeded", async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, "now", () => (nowMs += 20_000));
+  const context = { cluster: { members: [{ name: "n1", pid: 1 }] }, interrupted: t.signal, undo() {}, metric() {} };
+  const ended = new AbortController();
+  let turns = 0;
+  const { sustain } = new Operator(context as never).repeating("defragmentation", 0, "", async () => {
+    if (++turns === 2) ended.abort();
+    await interrupt(t, { comesBack: turns === 1 });
+  });
+  await assert.rejects(sustain(ended.signal), ({ unverified }) => unverified?.cause === "restart-timeout");
 });
 
 test("a kill that comes after the rename is no interruption", async (t) => {
