@@ -80,6 +80,7 @@ function findingOf(mismatch: MetadataMismatch, atNs: number, restart: RestartAft
     restart === undefined
       ? ""
       : ` (after ${restart.method}, a kill of ${restart.killed} and a clean restart of ${restart.stopped})`;
-  const finding = { text: `${name}: ${mismatchText(mismatch)}${cause}`, operations: [], atNs, class: name };
+  const text = `${name}: ${mismatchText(mismatch)}${cause}`;
+  const finding = { text, operations: [], atNs, class: name, ...(restart && { shape: restart.method }) };
   return mismatch.entry.startsWith(PEER_URLS_PREFIX) ? { ...finding, field: "peerURLs" } : finding;
 }

@@ -9,6 +9,7 @@ import { loggedFailures } from "../model/events.ts";
 import { formatTimestamp } from "../model/format.ts";
 import { FINAL_PHASE, type OperationRecord } from "../model/history.ts";
 import type { BugMatch } from "../model/known-bug.ts";
+import { VOTER } from "../model/metadata.ts";
 import { loggedWith } from "../policy/identify.ts";
 import { matches } from "../policy/match.ts";
 import { familyOf, followsDefragment } from "./causes.ts";
@@ -71,7 +72,7 @@ export const TRIGGERS: Readonly<Record<string, Trigger>> = {
   20693: watchedFromNegative,
   20716: waitsCancelledAtOnce,
   20874: promotionWithUsers,
-  21736: wrongAdminResponse,
+  21736: (onset, facts) => wrongAdminResponse(onset, facts) ?? updatePromotedLearner(facts),
   21873: hashMonitorRaced,
   21966: memberRemoved,
   22376: rewriteCompacted,
@@ -358,6 +359,17 @@ function wrongAdminResponse({ symptom }: Onset, { events }: RunFacts): TriggerEv
     .filter((event) => event.kind === "admin-violation")
     .find(({ request }) => symptom.kind === "violation" && request === symptom.shape);
   return violation && direct(`at ${formatTimestamp(violation.atNs)}, ${adminFailureText(violation)}`);
+}
+
+/** The role must be all that is wrong, and on every member: one that differs has lost something in its restart. */
+function updatePromotedLearner({ events }: RunFacts): TriggerEvidence | undefined {
+  const comparison = events
+    .filter((event) => event.kind === "metadata-compared")
+    .find(({ restart, mismatches }) => restart?.method === "MemberUpdate" && mismatches.length > 0);
+  if (comparison === undefined) return undefined;
+  const listed = comparison.mismatches.flatMap(({ values }) => Object.values(values));
+  if (listed.some((value) => value !== VOTER)) return undefined;
+  return direct(`at ${formatTimestamp(comparison.atNs)}, every member listed an updated learner as a voter`);
 }
 
 function healthDenied(_: Onset, { events }: RunFacts): TriggerEvidence | undefined {

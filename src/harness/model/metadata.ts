@@ -13,6 +13,9 @@ export const COMPARED_SECTIONS: readonly ComparedSection[] = [...METADATA_SECTIO
 /** Begins the name of the entry with a member's peer URLs. Events store the names as keys, so it cannot change. */
 export const PEER_URLS_PREFIX = "peer URLs of ";
 
+/** The value of a member that is no learner. */
+export const VOTER = "voter";
+
 /** The value of an entry that has no other. */
 export const PRESENT = "present";
 /** The value of an entry that a member does not list. */

@@ -64,7 +64,7 @@ export interface Finding {
   readonly rule?: string;
   /** The class of anomaly: "stale read", "lost write", "duplicate write", "missed event". */
   readonly class?: string;
-  /** The kind of response that is wrong: "range", "put", "delete", "txn" or "progress notification". */
+  /** The kind of response that is wrong, such as "range" or "progress notification", or an administrative request. */
   readonly shape?: string;
   /** Set if a member list is wrong in this field of a member. */
   readonly field?: "peerURLs";

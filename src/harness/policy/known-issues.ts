@@ -379,7 +379,10 @@ export const BUGS: readonly Bug[] = [
     id: "21736",
     summary: "After a MemberUpdate, a learner is listed as a voter, although it has no vote.",
     fixedIn: ["3.5.31", "3.6.12", "3.7.0-rc.0"],
-    symptoms: [{ check: "admin", rule: "Unchanged", shape: "MemberUpdate of a learner" }],
+    symptoms: [
+      { check: "admin", rule: "Unchanged", shape: "MemberUpdate of a learner" },
+      { check: "converged", class: "wrong member list", shape: "MemberUpdate" },
+    ],
     consequences: classesOf("converged", "wrong member list"),
     plans: ["etcd-21736"],
     trigger: "update-promotes-learner",

@@ -106,6 +106,17 @@ function wrongAdminResponse(version: string, rule: string, request: string): [st
   return [version, [{ finding }], [event(6, "admin-violation", { rule, request })]];
 }
 
+test("21736 is named after the restarts that follow a MemberUpdate, if only the learner's role is wrong", () => {
+  const causesAfter = (method: string, ...listed: string[]): string => {
+    const finding = { ...found(6, "converged/wrong member list").finding, shape: method };
+    const mismatches = listed.map((value) => ({ values: { n1: value, n2: value } }));
+    return causesOf([{ finding }, event(6, "metadata-compared", { restart: { method }, mismatches })], "3.6.4").join();
+  };
+  assert.equal(causesAfter("MemberUpdate", "voter"), "etcd 21736");
+  assert.doesNotMatch(causesAfter("MemberUpdate", "voter", "http://127.0.0.1:1"), /etcd/);
+  assert.doesNotMatch(causesAfter("MemberAdd", "voter"), /etcd/);
+});
+
 function abandonedWaits(length: number, from: number, interval = 0): Part[] {
   const fields = { type: "lock", action: "campaign", outcome: { kind: "unknown" } };
   return Array.from({ length }, (_, i) => ({ record: step(from + i * interval, fields) }));

@@ -50,6 +50,7 @@ export class ChangeSession {
       this.#isComplete = true;
     } catch (error) {
       if (!(error instanceof StateMismatch)) throw error;
+      this.context.log("after this mismatch, any remaining changes are not tested");
     }
   }
 
