@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { readText, TextError } from "../../../base/text.ts";
 import { PACKAGE_FOLDER } from "../../host/package.ts";
 import type { FileTarget } from "../../model/plan.ts";
@@ -17,6 +18,10 @@ import { type TargetDescription, VERSION } from "./schema.ts";
 export const SHIPPED_TARGETS: readonly string[] = ["kine", "kine-postgres", "grpc-proxy"];
 /** A path to a target file. A text such as `etcd=a.yaml` belongs to another kind of target. */
 const FILE_NAME = /^(?![a-z][a-z0-9-]*[=@:]).*\.(ya?ml|json)$/is;
+
+/** Loading a suite reads each target file hundreds of times. These are the latest valid ones, by their hashes. */
+const parsedFiles = new Map<string, TargetDescription>();
+const PARSED_FILES_MAX = 32;
 
 export const TARGET_FILE: TargetKind<FileTarget> = {
   name: "target-file",
@@ -111,5 +116,7 @@ function read(source: string): { readonly description: TargetDescription; readon
     const { message } = error as Error;
     throw new PlanError(error instanceof TextError ? `${source}: ${message}` : `cannot read ${source}: ${message}`);
   }
-  return { description: parseTargetFile(text, source), sha256: createHash("sha256").update(text).digest("hex") };
+  const sha256 = createHash("sha256").update(text).digest("hex");
+  if (parsedFiles.size >= PARSED_FILES_MAX) parsedFiles.clear();
+  return { description: getOrAdd(parsedFiles, sha256, () => parseTargetFile(text, source)), sha256 };
 }
