@@ -2,6 +2,7 @@
 
 import type { BuildIdentity } from "../model/build.ts";
 import type { DoubtCause } from "../model/doubts.ts";
+import { EXIT } from "../model/exit.ts";
 import type { Failure } from "../model/failure.ts";
 import type { KnownBug } from "../model/known-bug.ts";
 import { type Evidence, sourceName } from "../model/outcome.ts";
@@ -64,6 +65,10 @@ export interface Attempt {
   readonly pod?: number;
   /** Set if its measurements must not be compared with any others (noise.ts). */
   readonly isNoisy?: true;
+}
+
+export function hasNoVerdict({ exitCode }: Attempt): boolean {
+  return exitCode >= EXIT.usage;
 }
 
 /** The evidence that another run cannot change: everything except missed thresholds, which are measured again. */

@@ -18,6 +18,7 @@ import { commandAtCommit } from "../targets/source/tested.ts";
 import { acceptedByField, acceptingEntries } from "./accepting.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
 import { knownOf, knownText } from "./known.ts";
+import { lostSettingEvidence } from "./lost-settings.ts";
 import { medianMetrics } from "./metrics.ts";
 import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
@@ -59,6 +60,7 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
     if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
     if (job.ended.length === 0) return [skipped(job, facts)];
     if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
+    if (job.settingLoss === "confirmed") return [measuredEntry(job, job.ended, facts, [lostSettingEvidence(job)])];
     if (job.entry.comparesPrevious) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
     if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
     const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));

@@ -98,6 +98,7 @@ export async function parseSuite(
     description: data.description,
     budgetMs: data.budget,
     against,
+    ...(data.fitSettings && { fitsSettings: true }),
     entries,
     known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
     failsOnRegression: data.regressions === "fail",

@@ -8,9 +8,10 @@ import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
 import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
-import { type Attempt, lastingEvidence } from "./attempt.ts";
+import { type Attempt, hasNoVerdict, lastingEvidence } from "./attempt.ts";
 import { bugPlanFor } from "./bug-plans.ts";
 import { conformanceMs } from "./conformance-time.ts";
+import { type SettingLoss, settingLossOf } from "./lost-settings.ts";
 import { compareWithPrevious } from "./previous-build.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
 import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } from "./suite.ts";
@@ -35,6 +36,8 @@ export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
   readonly target: string;
   /** The entry's runs on the previous build. */
   readonly previous: readonly Attempt[];
+  /** Set if the target has failed to launch, and may have lost a setting that the previous build has. */
+  readonly settingLoss?: SettingLoss | undefined;
   /** Set by `nextRun` if `target` is the previous build, with which the entry's targets are compared. */
   readonly isPrevious?: true;
 }
@@ -47,14 +50,16 @@ export function jobsOf(suite: Suite, attempts: readonly Attempt[]): readonly Job
 }
 
 /** Like `jobsOf`, including the jobs that never run because they do not fit their target. */
-export function listedJobs({ entries, against }: Suite, attempts: readonly Attempt[]): readonly Job[] {
+export function listedJobs({ entries, against, fitsSettings }: Suite, attempts: readonly Attempt[]): readonly Job[] {
   return entries.flatMap((listed) =>
     listed.targets.map((target) => {
       const entry = listed.isBugPlan ? bugPlanFor({ entry: listed, target, against, attempts }) : listed;
       const { part, name } = entry;
       const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
       const own = ofEntry.filter((one) => one.target === target && !one.isPrevious);
-      return { part, entry, target, ...applyRetries(own), previous: ofEntry.filter((one) => one.isPrevious) };
+      const job = { part, entry, target, ...applyRetries(own), previous: ofEntry.filter((one) => one.isPrevious) };
+      const hasControl = fitsSettings === true && against !== null && part === "plans";
+      return hasControl ? { ...job, settingLoss: settingLossOf(job, attempts) } : job;
     }),
   );
 }
@@ -101,6 +106,7 @@ function nextSearch(all: readonly Job[], possible: readonly Job[]): Job | undefi
 
 /** The previous build runs right after the target, so that both see similar host conditions. */
 function needsPrevious(job: Job): boolean {
+  if (job.settingLoss === "needs-previous") return true;
   return pendingRetry(job) === null && compareWithPrevious(job).state === "needs-previous";
 }
 
@@ -169,7 +175,7 @@ function needsRun(job: Job): boolean {
   if (part === "before" || part === "after") return ended.length === 0;
   if (part === "mustFail") return !ended.some(detectedBug) && ended.length < SELF_CHECK_RUNS_MAX;
   if (ended.length === 0 || needsMeasuringAgain(ended)) return true;
-  const { state } = compareWithPrevious(job);
+  const state = job.settingLoss ?? compareWithPrevious(job).state;
   return state === "needs-target" || state === "needs-previous";
 }
 
@@ -197,8 +203,4 @@ export function trialsOf({ ended }: Job): readonly (readonly Attempt[])[] {
 /** Whether a run of the self-check detected the deliberate bug. */
 export function detectedBug({ exitCode }: Attempt): boolean {
   return exitCode === EXIT.safety;
-}
-
-function hasNoVerdict({ exitCode }: Attempt): boolean {
-  return exitCode >= EXIT.usage;
 }

@@ -1,0 +1,35 @@
+/** `faultline suite` fails a build that refuses a flag which the previous build accepts. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { isInstalled } from "../../support/etcd-server.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
+
+const WITHOUT_METRICS = `#!/bin/sh
+case "$*" in *--metrics=*) echo "flag provided but not defined: -metrics" >&2; exit 2;; esac
+exec etcd "$@"
+`;
+const PLAN =
+  "{ name: p, members: 1, phases: [{ name: a, open: { ratePerSecond: 40 }, duration: 2s, mix: { put: 1 } }] }";
+const SUITE = `
+name: own
+budget: 10m
+mustFail: null
+fitSettings: true
+against: etcd
+plans: [plan.yaml, { plan: plan.yaml, name: metrics, set: { flags.metrics: extensive } }]
+`;
+
+nightlyTest("a lost flag fails the suite", { skip: !isInstalled("etcd") && "etcd is not installed" }, async (t) => {
+  const place = new Workspace();
+  t.after(() => place.remove());
+  const [program, suite] = [join(place.folder, "new-etcd"), join(place.folder, "suite.yaml")];
+  writeFileSync(program, WITHOUT_METRICS, { mode: 0o755 });
+  writeFileSync(join(place.folder, "plan.yaml"), PLAN);
+  writeFileSync(suite, SUITE);
+  const options = ["--target", `etcd=${program}`, "--seed", "1", "--out", place.reports];
+  const { code, stdout, stderr } = await faultline("suite", suite, ...options);
+  assert.equal(code, 1, stderr + stdout);
+  assert.match(stdout, /Failed twice to launch with settings that work on etcd: .* not defined: -metrics/);
+});
