@@ -3,7 +3,6 @@ name: interruptions
 description: Two snapshot transfers and a defragmentation are interrupted, and must succeed when they are repeated.
 # A much smaller store would be copied before the kill arrives.
 keys: { prefix: interruptions/, count: 600, valueBytes: 16000, preload: true }
-leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s }
 phases:
   - name: before
     open: { ratePerSecond: 100 }

@@ -18,7 +18,9 @@ plans:
       flags.snapshot-count: 100
       flags.snapshot-catchup-entries: 100
   - { plan: durability, skipIfUnsupported: true }
-  - { plan: interruptions, skipIfUnsupported: true }
+  - plan: interruptions
+    skipIfUnsupported: true
+    set: { leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s } }
   # Too short to measure growth, but it reaches compactions, snapshots and a restart from them.
   - plan: soak
     name: short soak

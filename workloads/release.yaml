@@ -10,7 +10,7 @@ core: [conformance, operations, failover, durability, interruptions, short soak]
 fitSettings: true
 
 conformance: { gateway: true, differential: true, duration: 1s }
-upgrades: [{ plan: upgrade-aged, name: upgrade }]
+upgrades: [{ plan: upgrade-aged, name: upgrade, set: { clients.users: 3 } }]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
   - { plan: operations, comparePrevious: true }
@@ -23,7 +23,9 @@ plans:
       flags.snapshot-count: 100
       flags.snapshot-catchup-entries: 100
   - { plan: durability, skipIfUnsupported: true }
-  - { plan: interruptions, skipIfUnsupported: true }
+  - plan: interruptions
+    skipIfUnsupported: true
+    set: { leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s } }
   - plan: soak
     name: short soak
     duration: 45s
@@ -61,6 +63,8 @@ plans:
       flags.feature-gates: CompactHashCheck=true
       flags.compact-hash-check-time: 1s
       flags.compaction-batch-limit: 10
+      v2: { clients: 3 }
+      flags.enable-v2: true
   - plan: lease-churn
     set:
       clients.users: 2

@@ -1,12 +1,12 @@
 # Like `upgrade`, but the first build has been in use. Most keys are not written again, so the final reads and hashes
 # show what the new build has made of the old one's files.
 name: upgrade-aged
-description: A rolling upgrade of a store with over 100,000 revisions, snapshots, several WAL segments, compactions, leases and users.
+description: A rolling upgrade of a store with over 100,000 revisions, snapshots, several WAL segments, compactions and leases.
 # Before 3.6, Go etcd would take its first snapshot after 100,000 entries.
 flags: { snapshot-count: 10000 }
 # The aging writes about 150 MB, and a WAL segment has 64 MB.
 keys: { prefix: upgrade/, count: 10000, valueBytes: { 100: 60, 2000: 39, 50000: 1 } }
-clients: { connectionsPerMember: 2, deadline: 5s, watchersPerMember: 1, users: 3 }
+clients: { connectionsPerMember: 2, deadline: 5s, watchersPerMember: 1 }
 leases: { count: 32, ttl: 60s, keepAliveEvery: 2s, via: every }
 phases:
   - name: aging

@@ -10,6 +10,7 @@ import { securityOf } from "../model/security.ts";
 import { PlanError } from "../plan/error.ts";
 import { splitSetting } from "../plan/settings.ts";
 import { settingsOf } from "../plan/workloads.ts";
+import { descriptionOf } from "../targets/file/kind.ts";
 import { ETCD_ARGUMENTS } from "../targets/security.ts";
 import type { FlagSupport } from "../targets/target.ts";
 
@@ -17,12 +18,15 @@ import type { FlagSupport } from "../targets/target.ts";
 const PROSPECTS = ["refused", "skipped", "runs"] as const;
 export type Prospect = (typeof PROSPECTS)[number];
 
-export interface Side {
-  /** The target as the user wrote it. */
-  readonly name: string;
+interface Build {
   readonly target: Target;
   /** Null if faultline does not know the program's flags. */
   readonly acceptsFlag: FlagSupport | null;
+}
+
+export interface Side extends Build {
+  /** The target as the user wrote it. */
+  readonly name: string;
   /** What becomes of the entry on this build with these values of `--set`. */
   prospectWith(set: readonly string[]): Promise<Prospect>;
 }
@@ -54,24 +58,28 @@ interface Group {
  */
 export async function acceptedSettings(request: SettingsRequest): Promise<readonly string[]> {
   const { plan, sides, previous } = request;
-  const canStart = (group: Group): boolean => sides.every((side) => canStartWith(side, group));
   // The usual case needs no search, each step of which loads the plan.
-  if (canStart({ set: request.set, flags: flagsOf(plan), features: featuresOf(plan) })) {
+  if (sides.every((side) => canStartPlan(side, plan))) {
     const prospects = await Promise.all(sides.map((side) => side.prospectWith(request.set)));
     if (prospects.every((prospect) => prospect === "runs")) return request.set;
   }
-  const groups = (await groupsOf(request)).filter(canStart);
   let kept: readonly string[] = [];
-  for (const { set } of groups) {
+  for (const group of await groupsOf(request)) {
+    const { set } = group;
     const extended = [...kept, ...set];
-    const objector = await firstWorseOff(sides, kept, extended);
+    const objector = sides.find((side) => !canStartWith(side, group)) ?? (await firstWorseOff(sides, kept, extended));
     if (objector === null) kept = extended;
-    else if (previous !== null && (await hasLost(objector, previous, extended)))
+    else if (previous !== null && canStartWith(previous, group) && (await hasLost(objector, previous, extended)))
       throw new PlanError(
         `${objector.name} promises less than ${previous.name}: it rules out ${set.join(", ")}; if that is intended, declare it for both`,
       );
   }
   return kept;
+}
+
+/** Whether the build is known to have all flags and features of the plan. */
+export function canStartPlan(build: Build, plan: Plan): boolean {
+  return canStartWith(build, { set: [], flags: flagsOf(plan), features: featuresOf(plan) });
 }
 
 /** The path of a value of `--set`. */
@@ -122,9 +130,19 @@ function featuresOf(plan: Plan): readonly string[] {
  * A target file or a plugin may start any release of any store, with settings of its own, so it gets no flags. It
  * declares its features, for which `prospectWith` answers.
  */
-function canStartWith({ target, acceptsFlag }: Side, { flags, features }: Group): boolean {
+function canStartWith({ target, acceptsFlag }: Build, { flags, features }: Group): boolean {
   if (isExternal(target)) return flags.length + features.length === 0;
-  return acceptsFlag === null ? flags.length === 0 : [...flags, ...features].every(acceptsFlag);
+  if (acceptsFlag !== null) return [...flags, ...features].every(acceptsFlag);
+  const hasLogins = features.some((argument) => argument.startsWith("--auth-token="));
+  return flags.length === 0 && (!hasLogins || checksTokens(target));
+}
+
+/**
+ * Whether a target file says that the role which serves the clients checks their tokens itself. Having the Auth calls
+ * is not enough: `etcd grpc-proxy` renews all leases on one stream without a token, which etcd 3.7.5 refuses.
+ */
+function checksTokens(target: Target): boolean {
+  return isFileTarget(target) && descriptionOf(target).roles.at(-1)?.argumentsFor?.jwt !== undefined;
 }
 
 async function firstWorseOff(

@@ -32,7 +32,7 @@ import {
 } from "../run/plan-file.ts";
 import { withBudget } from "./budget.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
-import { acceptedSettings, type Prospect, type Side, settingName } from "./fit-settings.ts";
+import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
 import { withFittedEntries } from "./fitted-entries.ts";
 import { withKnownFile } from "./known-file.ts";
 import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
@@ -205,12 +205,7 @@ async function sideOf(name: string, request: PlanRequest, options: LoadSuiteOpti
 /** Rejects as `load` does. */
 async function loadOn(target: string, request: PlanRequest, options: LoadSuiteOptions): Promise<PlanOnTarget> {
   const { registry, runtime, refusesImpossible = false } = options;
-  // A plan that was changed to fit would no longer provoke its bug.
-  if (request.isBugPlan) {
-    const written = await load(target, request, options, whyImpossible);
-    accessOf(written, { runtime });
-    return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit: null } };
-  }
+  if (request.isBugPlan) return await loadBugPlan(target, request, options);
   const sides = sidesOf(target, request, options);
   const targets = sides.map((text) => readTarget(text, registry.targets, "suite"));
   const isFittable = request.argument !== "" && !SELF_CHECKS.includes(request.part) && targets.some(isFileTarget);
@@ -246,6 +241,18 @@ async function loadOn(target: string, request: PlanRequest, options: LoadSuiteOp
     accessOf(await load(request.against, request, options, whyRefused), { runtime });
   const whyUnfit = maySkip && whyImpossible(withoutFaults(written)) === null ? whyImpossible(written) : null;
   return { written, fit: { plan: written.plan, settings: [], changes: [], whyUnfit } };
+}
+
+/** A plan that was changed to fit would no longer provoke its bug, so the target must take all of it. */
+async function loadBugPlan(name: string, request: PlanRequest, options: LoadSuiteOptions): Promise<PlanOnTarget> {
+  const written = await load(name, request, options, whyImpossible);
+  const { plan } = written;
+  accessOf(written, { runtime: options.runtime });
+  // Where the flags are known, `bugPlanFor` spells them for the build.
+  const hasKnownFlags = options.registry.targets.some((kind) => kind.name === plan.target.kind && kind.flagSupport);
+  if (!hasKnownFlags && !canStartPlan({ target: plan.target, acceptsFlag: null }, plan))
+    throw new PlanError(`${name} may lack the flags or users of ${request.argument}`);
+  return { written, fit: { plan, settings: [], changes: [], whyUnfit: null } };
 }
 
 /** `skipIfUnsupported` covers only the faults of a plan. Nothing else in it may be impossible. */

@@ -1,7 +1,7 @@
 /** Which releases of Go etcd have the flags of 3.6, and under which names. */
 import { hasChange } from "../policy/known-issues.ts";
 
-/** This release dropped the prefix `experimental-`, and introduced feature gates. */
+/** This release dropped the prefix `experimental-` and the v2 API, and introduced feature gates. */
 const STABLE_SINCE = ["3.6.0-rc.0"];
 const GATES_FLAG = "feature-gates";
 
@@ -31,7 +31,7 @@ const FLAG_OF_GATE: ReadonlyMap<string, string> = new Map([
  * flag, or one of its feature gates. A flag that is not listed here stays as it is.
  */
 export function argumentsInRelease(version: string, argument: string): readonly string[] | null {
-  if (hasChange(version, STABLE_SINCE)) return [argument];
+  if (hasChange(version, STABLE_SINCE)) return argument.startsWith("--enable-v2=") ? null : [argument];
   const [, name = "", value = ""] = /^--([^=]+)=(.*)$/s.exec(argument) ?? [];
   const flags = name === GATES_FLAG ? value.split(",").map(flagOfGate) : [{ name, value }];
   if (name !== GATES_FLAG && !EXPERIMENTAL_SINCE.has(name)) return [argument];

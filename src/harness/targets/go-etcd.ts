@@ -113,8 +113,9 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   },
   whyMissing: (target, context) => whyGoEtcdMissing(target.source, context, target),
   async flagSupport({ source }, context, mayRun) {
-    const version = (await versionWithoutBuild(source, context, mayRun)) ?? OLDEST_RELEASE;
-    return (argument) => argumentsInRelease(version, argument) !== null;
+    const version = await versionWithoutBuild(source, context, mayRun);
+    const possible = version === undefined ? [OLDEST_RELEASE, NEWEST_ETCD] : [version];
+    return (argument) => possible.every((release) => argumentsInRelease(release, argument) !== null);
   },
   describe(target, identity) {
     const { source, failpoints, instrumented, race } = target;

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
+import { coverageWarnings } from "../../../src/harness/suite/warnings.ts";
 import { argumentsInRelease } from "../../../src/harness/targets/go-etcd-flags.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
@@ -87,6 +88,41 @@ test("a target file may not rule out what that of the previous build allows", as
   await assert.rejects(suiteOf(plans, plain, { against: secure }), /promises less .* rules out clientTls=true/);
   assert.deepEqual(await leftOut(plans, secure, { against: plain }), [["clientTls"]]);
   assert.deepEqual(await leftOut(plans, plain, { against: plain }), [["clientTls"]]);
+});
+
+test("a target file gets users only if the role that serves the clients checks their tokens", async () => {
+  const store = (more: string) => `{ name: s, roles: [{ name: s, command: [s, "{client}"], ${more} }] }`;
+  const withTokens = write("tokens.yaml", store('argumentsFor: { jwt: ["{jwt.key}", "{jwt.publicKey}"] }'));
+  const plain = write("plain.yaml", store(""));
+  const plans = "conformance: true, plans: [{ plan: steady, set: { clients.users: 1, clients.tokens: jwt } }]";
+  assert.deepEqual(await leftOut(plans, withTokens), [[], []]);
+  for (const target of [plain, "grpc-proxy"])
+    assert.deepEqual(await leftOut(plans, target), [[], ["clients.users", "clients.tokens"]]);
+  await assert.rejects(suiteOf(plans, plain, { against: withTokens }), /promises less/);
+});
+
+test("only a release that is known to have the v2 API gets it", async () => {
+  const plans = "plans: [{ plan: locks, set: { v2: {}, flags.enable-v2: true } }]";
+  assert.deepEqual(await leftOut(plans, "etcd@3.5.21"), [[]]);
+  for (const target of ["etcd@3.6.0", `etcd@git:${FOLDER}`])
+    assert.deepEqual(await leftOut(plans, target), [["v2", "flags.enable-v2"]]);
+});
+
+test("a target file gets no bug plan with flags or users", async () => {
+  const { entries } = await suiteOf("plans: [steady], bugs: [etcd-17780, etcd-permissions, etcd-18667]", "grpc-proxy");
+  assert.deepEqual(
+    entries.map(({ name }) => name),
+    ["steady", "bugs/etcd-18667"],
+  );
+});
+
+test("the suite pull-request has enough entries for a single kine", async () => {
+  const suite = await loadSuite("pull-request", { registry: BUILT_IN, target: ["kine"] });
+  assert.deepEqual(coverageWarnings(suite), []);
+  assert.deepEqual(
+    suite.entries.filter(({ whyUnfit }) => whyUnfit).map(({ name }) => name),
+    ["operations", "durability"],
+  );
 });
 
 test("a typo stays an error, and a suite without fitSettings keeps every setting", async () => {

@@ -66,7 +66,6 @@ const CHECK_REASONS: Reasons = {
     "app-verify",
   ],
   "it checks the recipes of the client library, whose calls the checks `lock` and `lease` cover": ["recipes"],
-  "Go etcd has no v2 API since 3.6, and a healthy build must be able to run every entry": ["v2"],
 };
 
 const ROWS_FOLDER = "src/harness/conformance/rows";
