@@ -61,6 +61,31 @@ function authorizeOperations(
   return compared ?? firstError(request.success, operation) ?? firstError(request.failure, operation);
 }
 
+/**
+ * Checks the ranges whose end precedes their start, when a request arrives. Applying must not deny them: releases up to
+ * 0.5.0 have applied such entries, so a replay would lose their writes, and a mixed cluster would diverge.
+ */
+export function authorizeInverted(state: AuthState, caller: Caller, request: RequestOp["request"]): EtcdError | null {
+  if (!state.users.isEnabled) return null;
+  const check = (access: "read" | "write", { key, rangeEnd }: Keys): EtcdError | null =>
+    rangeEnd.length === 0 ? null : state.users.checkInverted(caller, access, keyRange(key, rangeEnd));
+  switch (request?.kind) {
+    case "requestRange":
+      return check("read", request.value);
+    case "requestDeleteRange":
+      return check("write", request.value) ?? (request.value.prevKv ? check("read", request.value) : null);
+    case "requestTxn": {
+      const { compare, success, failure } = request.value;
+      return (
+        firstError(compare, (keys) => check("read", keys)) ??
+        firstError([...success, ...failure], (operation) => authorizeInverted(state, caller, operation.request))
+      );
+    }
+    default:
+      return null;
+  }
+}
+
 /** Revoking a lease requires write access to all its attached keys. */
 export function* authorizeRevocation(
   { users, leases }: AuthState,

@@ -1,12 +1,16 @@
 /** Interval sets for permission checks. */
 import { isEmptyRange, type KeyRange } from "../mvcc/key.ts";
+import { PermissionTree } from "./permission-tree.ts";
 
 /** The union of several key ranges. */
 export class KeyRanges {
   /** Sorted and merged, so that no two ranges overlap or touch. */
   readonly #ranges: readonly KeyRange[];
+  readonly #granted: readonly KeyRange[];
+  #tree: PermissionTree | undefined;
 
   constructor(ranges: readonly KeyRange[]) {
+    this.#granted = ranges;
     const merged: KeyRange[] = [];
     const sorted = ranges.filter((range) => !isEmptyRange(range)).sort((a, b) => (a.from < b.from ? -1 : 1));
     for (const range of sorted) {
@@ -31,5 +35,11 @@ export class KeyRanges {
     if (found === undefined) return false;
     if (found.to === null) return true;
     return to !== null && to <= found.to && from < found.to;
+  }
+
+  /** Whether Go etcd allows this range, whose end precedes its start. */
+  coverInverted(from: string, to: string): boolean {
+    this.#tree ??= new PermissionTree(this.#granted);
+    return this.#tree.allowsInverted(from, to);
   }
 }

@@ -141,6 +141,15 @@ export class Users {
     return this.#accessOf(username, user)[access].cover(range) ? null : ETCD_ERRORS.permissionDenied;
   }
 
+  /** Returns an error only for a range that `check` allows, whose end precedes its start, and that Go etcd denies. */
+  checkInverted(caller: Caller, access: Access, range: KeyRange): EtcdError | null {
+    const { from, to } = range;
+    if (to === null || from <= to) return null;
+    if (this.checkAdmin(caller) === null || this.check(caller, access, range) !== null) return null;
+    const ranges = this.#accessOf(caller.username, this.#users.get(caller.username) as User)[access];
+    return ranges.coverInverted(from, to) ? null : ETCD_ERRORS.permissionDenied;
+  }
+
   /** Returns null if the caller has the role `root` or auth is disabled, or else the error. */
   checkAdmin({ username, isRevoked }: Caller): EtcdError | null {
     if (!this.#isEnabled) return null;

@@ -27,7 +27,7 @@ import {
 import { admit, needsAdmission } from "../apply/admission.ts";
 import { canSkipDecoding, encodeRange } from "../apply/encoded-range.ts";
 import { largeAbove, largeExtentOf, serveLargeRange } from "../apply/large-range.ts";
-import { authorizeRange, authorizeTxn } from "../apply/permission.ts";
+import { authorizeInverted, authorizeRange, authorizeTxn } from "../apply/permission.ts";
 import { costOfPut, costOfTxn, LEASE_COST_BYTES } from "../apply/quota.ts";
 import { serveRange } from "../apply/range.ts";
 import { type RangeChunks, RangeStream } from "../apply/range-stream.ts";
@@ -101,7 +101,8 @@ export class KvService {
 
   /** A small serializable range is served synchronously from local state, without allocating a promise. */
   range(request: RangeRequest, caller: Caller = ANONYMOUS, queue: ReadQueue = AT_ONCE): PendingResult<RangeResponse> {
-    const error = validateRange(request);
+    const error =
+      validateRange(request) ?? authorizeInverted(this.#member, caller, { kind: "requestRange", value: request });
     if (error !== null) return error;
     const member = this.#member;
     const large = largeExtentOf(member.store, request, this.#largeReadLimits);
@@ -176,7 +177,8 @@ export class KvService {
     queue: ReadQueue = AT_ONCE,
     account?: BufferAccount,
   ): Promise<Result<RangeChunks>> {
-    const error = validateRangeStream(request);
+    const error =
+      validateRangeStream(request) ?? authorizeInverted(this.#member, caller, { kind: "requestRange", value: request });
     if (error !== null) return error;
     if (request.sortTarget !== SortTarget.KEY && !request.countOnly) {
       const result = await this.#largeRange(request, caller, queue);
@@ -201,7 +203,11 @@ export class KvService {
   }
 
   deleteRange(request: DeleteRangeRequest, caller: Caller = ANONYMOUS): PendingResult<DeleteRangeResponse> {
-    return validateDeleteRange(request) ?? this.#write({ deleteRange: request, header: caller }, "deleteRange");
+    return (
+      validateDeleteRange(request) ??
+      authorizeInverted(this.#member, caller, { kind: "requestDeleteRange", value: request }) ??
+      this.#write({ deleteRange: request, header: caller }, "deleteRange")
+    );
   }
 
   /**
@@ -210,7 +216,9 @@ export class KvService {
    */
   txn(request: TxnRequest, caller: Caller = ANONYMOUS, queue?: ReadQueue): PendingResult<TxnResponse> {
     if (!this.#fits(costOfTxn(request))) return this.#raiseNoSpace();
-    const error = validateTxn(request, this.#limits.txnOperationsMax);
+    const error =
+      validateTxn(request, this.#limits.txnOperationsMax) ??
+      authorizeInverted(this.#member, caller, { kind: "requestTxn", value: request });
     if (error !== null) return error;
     if (!isReadOnlyTxn(request)) return this.#writeTxn(request, caller);
     const member = this.#member;

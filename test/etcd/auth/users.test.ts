@@ -210,3 +210,16 @@ test("KeyRanges covers a range exactly if it covers each of its keys", () => {
     { numRuns: 1_000 },
   );
 });
+
+test("an inverted range is denied where Go etcd denies it, but never when a log entry is applied", () => {
+  const isAllowed = (keys: string, from: string, to: string, username = "user"): boolean => {
+    const users = withAuthEnabled(...[...keys].map((key) => permission(PermissionType.READ, key)));
+    assert.equal(checkAccess(users, username, "read", from, to), null);
+    return users.checkInverted({ username, authRevision: users.revision }, "read", { from, to }) === null;
+  };
+  assert.equal(isAllowed("m", "m", "a"), true);
+  assert.equal(isAllowed("cm", "m", "a"), false);
+  assert.equal(isAllowed("cm", "m", "d"), true);
+  assert.equal(isAllowed("cmx", "m", "a"), true);
+  assert.equal(isAllowed("cm", "m", "a", "root"), true);
+});

@@ -62,11 +62,15 @@ const UNUSUAL: readonly Step[] = [
 export function authSteps(prng: Prng): readonly Step[] {
   const some = (): readonly Step[] => [...ENABLE_AUTH, ...userCalls(prng, 350), ...LIST_USERS];
   const disable = call(Auth.AuthDisable, {}, AS_ROOT);
+  const withoutRoot = [undefined, "c"].flatMap((user) => [
+    call(Auth.AuthEnable, {}, { user }),
+    call(Auth.AuthDisable, {}, { user }),
+  ]);
   return [
     [some(), restart("SIGTERM"), LIST_USERS, userCalls(prng, 50)],
     [some(), restart("SIGKILL"), LIST_USERS, userCalls(prng, 50)],
     [disable, userCalls(prng, 30), some(), get("/health"), get("/readyz")],
-    [disable, restart("SIGTERM"), LIST_USERS, ENABLE_AUTH, UNUSUAL, LIST_USERS],
+    [disable, restart("SIGTERM"), LIST_USERS, ENABLE_AUTH, UNUSUAL, withoutRoot, LIST_USERS],
   ].flat(2);
 }
 
@@ -78,7 +82,7 @@ export function userCalls(prng: Prng, count: number): readonly Step[] {
     if (share < 0.65) return { ...draw(storeCalls(prng)), user };
     if (share < 0.98) return { ...draw(userChanges(prng)), user: prng.pick(["root", "root", user]) };
     const watches = KEYS.map((key) => ({
-      requestUnion: { kind: "createRequest", value: rangeFrom(key, prng) } as const,
+      requestUnion: { kind: "createRequest", value: { key, rangeEnd: prng.pick(ENDS) } } as const,
     }));
     // The read renews the user's token.
     const writes = [call(KV.Put, { key: prng.pick(KEYS) }, AS_ROOT)];
@@ -86,14 +90,8 @@ export function userCalls(prng: Prng, count: number): readonly Step[] {
   }).flat();
 }
 
-/** Never an empty range: it has no key to protect, and stores differ in whom they refuse it to. */
-function rangeFrom(key: string, prng: Prng): { readonly key: string; readonly rangeEnd: string } {
-  const end = prng.pick(ENDS);
-  return { key, rangeEnd: end === "\0" || end > key ? end : "" };
-}
-
 function storeCalls(prng: Prng): Weighted {
-  const range = () => rangeFrom(prng.pick(KEYS), prng);
+  const range = () => ({ key: prng.pick(KEYS), rangeEnd: prng.pick(ENDS) });
   const id = prng.pick(LEASES);
   const put = { key: prng.pick(KEYS), value: "v", lease: prng.pick([0n, id]), prevKv: prng.below(3) === 0 };
   const deletion = { ...range(), prevKv: prng.below(3) === 0 };
