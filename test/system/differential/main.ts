@@ -23,8 +23,8 @@ import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
 
 /** etcd-ts follows the newest release, and the differences of older ones are listed only for these. */
-const OLDER_SCENARIOS = ["keys"];
-const NEWEST_SCENARIOS = ["keys", "auth", "coordination", "alarms"];
+const OLDER_SCENARIOS = ["keys", "snapshots", "limits", "kubernetes"];
+const NEWEST_SCENARIOS = [...OLDER_SCENARIOS, "auth", "coordination", "alarms"];
 
 const { values } = parseArgs({
   options: {

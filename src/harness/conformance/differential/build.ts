@@ -8,7 +8,7 @@ import type { BenchTarget } from "../../bench/target.ts";
 import { LaunchError, type LaunchedCluster, type MemberExit } from "../../cluster/cluster.ts";
 import { exitText } from "../../cluster/ready.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
-import { isExternal } from "../../model/plan.ts";
+import { isExternal, isFileTarget } from "../../model/plan.ts";
 import { type StoreTraits, traitsOf } from "../../model/store-traits.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
 import { runtimeOfPlan } from "../../run/launch/prepare.ts";
@@ -79,7 +79,7 @@ export async function buildOf(
   };
   const traits = traitsOf(target);
   const isGo = dataFormat === GO_ETCD_FORMAT;
-  const store = `${dataFormat}, profile ${traits.profile}`;
+  const store = isFileTarget(target) ? `${dataFormat} named ${target.name}` : dataFormat;
   return {
     name,
     store,
@@ -106,9 +106,11 @@ async function playOn(cluster: LaunchedCluster, { steps }: Scenario, options: Pl
   const { state, metrics } = player;
   const entries: Transcript["entries"][number][] = [];
   const deadlineMs = performance.now() + PLAY_TIMEOUT_MS;
+  const lastStop = steps.findLastIndex(({ kind }) => kind === "stop");
   try {
     await player.begin();
-    for (const step of steps) {
+    for (const [at, step] of steps.entries()) {
+      state.mayApplyAgain = cluster.members.length > 1 || at < lastStop;
       const reply = options.skips(step, state) ? null : await player.play(step);
       if (signal.aborted || performance.now() > deadlineMs) throw new NoResponse("the scenario did not end in time");
       entries.push(reply && { reply, revision: state.newest });

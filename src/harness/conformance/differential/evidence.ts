@@ -17,7 +17,8 @@ function comparedRequests({ scenarios }: DifferentialResult): number {
 export function differentialText(result: DifferentialResult): string {
   const { length } = result.differences;
   const found = length === 0 ? "no difference" : plural(length, "difference");
-  return `${plural(comparedRequests(result), "request")} compared with ${result.against}: ${found}`;
+  const caveat = result.isSameStore ? "" : " (another store, so differences only warn)";
+  return `${plural(comparedRequests(result), "request")} compared with ${result.against}${caveat}: ${found}`;
 }
 
 export function changeText({ rule, previous, actual }: ChangedField): string {

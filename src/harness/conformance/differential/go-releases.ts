@@ -78,7 +78,7 @@ export function toleranceBetween(versions: readonly (string | undefined)[]): Tol
     skips: (step, state) =>
       hashedRevisions(step, state).some((revision) => state.unstableHashes.has(revision)) ||
       (goVersions.length > 0 && provokesBug(step, state)) ||
-      (splitsTxns && writesAndMisreads(step, state)) ||
+      (splitsTxns && state.mayApplyAgain && writesAndMisreads(step, state)) ||
       changes.some(({ skips }) => skips?.(step, state)),
     ignores: (step, change) => changes.some(({ ignores }) => ignores?.(step, change)),
   };

@@ -16,6 +16,8 @@ export class StoreState {
   newest = 1;
   /** The revision of the last compaction, or -1 if there was none. */
   compacted = -1;
+  /** Whether another member, or this one after a restart, may apply the next log entry too. */
+  mayApplyAgain = true;
   readonly compactions: Set<number> = new Set();
   /**
    * Compacted revisions whose hash is not defined. After a restart, a member has it only if it replayed the compaction.

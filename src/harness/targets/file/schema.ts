@@ -239,7 +239,7 @@ const lackedName = z
   });
 
 export const targetFileSchema: z.ZodType<TargetDescription> = z.strictObject({
-  name: roleName.describe("Names the store in reports."),
+  name: roleName.describe("Names the store in reports. Files with the same name are builds of one store."),
   description: z.string().max(500).default("").describe("One sentence on the store and its set-up."),
   version: z
     .string()

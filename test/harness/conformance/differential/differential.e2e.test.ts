@@ -14,8 +14,8 @@ after(() => place.remove());
 const SERVER = fileURLToPath(new URL("../../../../src/etcd/main.js", import.meta.url));
 
 /** With the profile `kubernetes`, a store gets only one short scenario. */
-function store(name: string, ...flags: readonly string[]): string {
-  const path = join(place.folder, `${name}.yaml`);
+function store(file: string, flags: readonly string[] = [], name = "store"): string {
+  const path = join(place.folder, `${file}.yaml`);
   const command = [
     ...[process.execPath, SERVER, "--data-dir={data}", "--listen-peer-urls=http://{peer}", ...flags],
     ...["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"],
@@ -45,11 +45,20 @@ test("--differential needs --against", async () => {
 });
 
 nightlyTest("a changed response fails, and is shrunk to the request that shows it", async () => {
-  const { code, differences, report } = await differential(store("full", "--quota-backend-bytes=1"), store("old"));
+  const { code, differences, report } = await differential(store("full", ["--quota-backend-bytes=1"]), store("old"));
   equal(code, 2);
   deepEqual(
     differences?.map(({ rule, steps }) => [rule, steps.length]),
     [["KV.Txn error", 1]],
   );
   ok(readFileSync(report, "utf8").includes("database space exceeded"));
+});
+
+nightlyTest("target files with different names are different stores, whose differences only warn", async () => {
+  const { code, differences, report } = await differential(
+    store("new"),
+    store("other", ["--quota-backend-bytes=1"], "other"),
+  );
+  deepEqual([code, differences?.map(({ rule }) => rule)], [0, ["KV.Txn error"]]);
+  match(readFileSync(report, "utf8"), /another store, so differences only warn/);
 });

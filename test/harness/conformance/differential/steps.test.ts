@@ -75,3 +75,16 @@ test("values that vary are equal, but not once they are lost or out of bounds", 
   }
   assert.notDeepEqual(seen({ value: `${"x".repeat(999)}a` }), seen({ value: `${"x".repeat(999)}b` }));
 });
+
+test("a write that reads a future revision is left out only where Go etcd would apply it again", () => {
+  const success = [
+    { request: { kind: "requestPut", value: { key: "a" } } },
+    { request: { kind: "requestRange", value: { key: "a", revision: near(5) } } },
+  ] as const;
+  const skips = (mayApplyAgain: boolean) =>
+    toleranceBetween(["3.4.22", "3.4.23"]).skips(
+      call(KV.Txn, { success }),
+      Object.assign(new StoreState(), { mayApplyAgain }),
+    );
+  assert.deepEqual([skips(true), skips(false)], [true, false]);
+});

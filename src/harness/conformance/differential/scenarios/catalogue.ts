@@ -74,7 +74,7 @@ const KINDS: readonly Kind[] = [
   { name: "kubernetes", steps: kubernetesSteps, isOfferedBy: () => true },
 ];
 
-/** The calls that a target rules out by lacking a row. Of a lacking option, the previous build's refusal tells. */
+/** The calls that are not sent if a target lacks the row. Any other request is dropped if it is unimplemented. */
 const CALLS_OF_ROW: Partial<Record<ApiRow, readonly { readonly path: string }[]>> = {
   "range.stream": [KV.RangeStream],
   "lease.time-to-live": [Lease.LeaseTimeToLive],
