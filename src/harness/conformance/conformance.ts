@@ -34,6 +34,8 @@ import type { Subject, SubjectOptions } from "./subject.ts";
 import {
   byHarm,
   evidenceOfRow,
+  failedRows,
+  failuresOfSetup,
   type ProfileVerdict,
   type RowResult,
   resultOf,
@@ -198,8 +200,12 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
 /** The evidence of each row, and one piece under the target's own name. `isOneOfMany` adds that name to the rows'. */
 export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
   const { target: subject, profile, rows, crashed } = result;
+  const failed = failedRows(result);
   const ofRows = byHarm(rows).flatMap((row) =>
-    evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile),
+    evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile).map((evidence) => ({
+      ...failuresOfSetup(row, failed),
+      ...evidence,
+    })),
   );
   const own = (kind: Evidence["kind"], text: string, facts: Pick<Evidence, "failures"> = {}): readonly Evidence[] => [
     ...ofRows,

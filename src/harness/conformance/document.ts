@@ -11,7 +11,7 @@ import { saveResult } from "../run/series/save-result.ts";
 import { redact } from "../secrets/known.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { differenceTable, differentialSections } from "./differential/sections.ts";
-import { conformanceHead, failedRows } from "./head.ts";
+import { conformanceHead } from "./head.ts";
 import {
   cellText,
   countsText,
@@ -24,7 +24,7 @@ import {
 } from "./matrix.ts";
 import { type Exchange, type Json, type RowState, stateOf, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
-import { detailOf, noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
+import { detailOf, failedRows, noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
 
 const ORDER: readonly RowState[] = ["wrong", "crashing", "hanging", "unsupported", "not-tested", "supported"];
 const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as const;

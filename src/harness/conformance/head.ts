@@ -2,11 +2,11 @@
 import { plural } from "../model/format.ts";
 import { type Evidence, headlineOf, isFailure, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
-import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import type { ConformanceResult } from "./conformance.ts";
 import { changeText, DIFFERENTIAL_CHECK, differentialText } from "./differential/evidence.ts";
 import { countsText } from "./matrix.ts";
 import { stateOf, statusText } from "./result.ts";
-import { byHarm, detailOf, evidenceOfRow, isHarmless, type RowResult } from "./verdict.ts";
+import { detailOf, failedRows, isHarmless } from "./verdict.ts";
 
 const ROWS_MAX = 3;
 
@@ -91,9 +91,4 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
 function stepsAfterDoubt({ outcome }: ConformanceResult): { readonly next?: readonly NextStep[] } {
   if (outcome.reasons[0]?.source?.type !== "row") return {};
   return { next: [{ text: "Remove what kept these rows from being tested, and run them again with `--only`." }] };
-}
-
-/** The rows that fail the target's own profile, and have no exemption, the most harmful first. */
-export function failedRows({ rows, profile }: TargetConformance): readonly RowResult[] {
-  return byHarm(rows).filter((row) => evidenceOfRow(row.id, row, profile).some(({ kind }) => isFailure(kind)));
 }

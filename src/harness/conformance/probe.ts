@@ -8,7 +8,7 @@ import type { ClusterKeys } from "../cluster/keys.ts";
 import { classifyError } from "../model/etcd-errors.ts";
 import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
 import type { Pattern } from "./pattern.ts";
-import { type Exchange, RowEnded } from "./result.ts";
+import { type Exchange, RowEnded, SetupFailed } from "./result.ts";
 import { requestOf, type SendOptions, type Store } from "./store.ts";
 import { readPartOf } from "./unread.ts";
 
@@ -166,7 +166,7 @@ export class Probe {
       return await step;
     } catch (error) {
       if (!(error instanceof RowEnded) || error.status === "not-tested") throw error;
-      throw new RowEnded("prerequisite", `its setup failed: ${error.message}`, error.exchange);
+      throw new SetupFailed(error);
     } finally {
       this.#unread = unread;
     }

@@ -54,6 +54,8 @@ export interface RowObservation {
   readonly unread?: true;
   /** Present if the row is wrong because of one response. No bug or deviation excuses a row without it. */
   readonly difference?: Difference;
+  /** Present if the row was not tested because its last exchange, which only prepared it, ended like this. */
+  readonly setup?: Pick<RowObservation, "status" | "difference">;
   /** The process that exited during the row, if that is a row for certificates or tokens. */
   readonly exited?: string;
   /** The crashes during any try of the row. Absent if there were none. */
@@ -87,6 +89,16 @@ export class RowEnded extends Error {
     this.cause = isTested ? undefined : how;
     this.exchange = exchange;
     this.difference = difference;
+  }
+}
+
+/** Ends a row as not tested, because a step that only prepares it was wrong or unsupported. */
+export class SetupFailed extends RowEnded {
+  readonly setup: NonNullable<RowObservation["setup"]>;
+
+  constructor({ status, message, exchange, difference }: RowEnded) {
+    super("prerequisite", `its setup failed: ${message}`, exchange);
+    this.setup = { status, ...(difference && { difference }) };
   }
 }
 

@@ -4,7 +4,7 @@ import { GrpcError } from "../../grpc/status.ts";
 import { KV, Lease } from "../../proto/gen/rpc.ts";
 import { Probe, type ProbeContext } from "./probe.ts";
 import { deleteTxn } from "./requests.ts";
-import { type NotTestedCause, RowEnded, type RowObservation } from "./result.ts";
+import { type NotTestedCause, RowEnded, type RowObservation, SetupFailed } from "./result.ts";
 import type { Row } from "./row.ts";
 import type { Store } from "./store.ts";
 
@@ -55,7 +55,8 @@ async function observe(row: Row, context: ProbeContext): Promise<RowObservation>
     if (!(error instanceof RowEnded)) throw error;
     // An unread difference has decided the row for etcd, but not for Kubernetes.
     const isDecided = probe.unread !== null && row.kubernetes === undefined && error.status !== "wrong";
-    return endedBy(isDecided ? probe.unread : error);
+    if (isDecided) return endedBy(probe.unread);
+    return { ...endedBy(error), ...(error instanceof SetupFailed && { setup: error.setup }) };
   } finally {
     await probe.close();
   }

@@ -2,7 +2,7 @@
 import { assert } from "../../base/assert.ts";
 import { distinctFailures, type Failure, ROW_CHECK, siteOf } from "../model/failure.ts";
 import { plural } from "../model/format.ts";
-import { about, classified, type Evidence } from "../model/outcome.ts";
+import { about, classified, type Evidence, isFailure } from "../model/outcome.ts";
 import type { Deviation, Profile } from "../model/store-traits.ts";
 import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
@@ -253,6 +253,34 @@ function failuresOf(result: RowResult): Pick<Evidence, "failures"> {
   if (result.difference?.kind === "exit") return { failures: crashFailures(result) };
   const name = hangs(result) ? "hang" : result.status;
   return { failures: [{ kind: "violation", check: ROW_CHECK, rule: result.id, class: name }] };
+}
+
+/** The failures of those among `failed` that end as the setup of this row did. To accept them is to accept that too. */
+export function failuresOfSetup(
+  { setup, exchanges }: RowResult,
+  failed: readonly RowResult[],
+): Pick<Evidence, "failures"> {
+  if (setup === undefined) return {};
+  const alike = failed.filter((other) => endingKey(other) === endingKey({ ...setup, exchanges }));
+  return alike.length === 0 ? {} : { failures: alike.flatMap((other) => failuresOf(other).failures ?? []) };
+}
+
+/** The call, with the field that differs or else the whole response, which is then usually an error. */
+function endingKey({ status, difference, exchanges }: Pick<RowResult, "status" | "difference" | "exchanges">): string {
+  const last = exchanges.at(-1);
+  const field = difference !== undefined && "path" in difference ? difference.path.replace(/\[\d+\]/g, "") : undefined;
+  return JSON.stringify([status, last?.method, field ?? last?.actual]);
+}
+
+/** The rows that fail the profile, and have no exemption, the most harmful first. */
+export function failedRows({
+  rows,
+  profile,
+}: {
+  readonly rows: readonly RowResult[];
+  readonly profile: Profile;
+}): readonly RowResult[] {
+  return byHarm(rows).filter((row) => evidenceOfRow(row.id, row, profile).some(({ kind }) => isFailure(kind)));
 }
 
 /** A row outside the profile can only warn. */

@@ -50,6 +50,7 @@ export type WaiverName =
   | "known-failure"
   | "known-bug"
   | "after-known-crash"
+  | "after-known-row"
   | "unlucky-seeds"
   | "generated-plans"
   | "replaced-runs"
@@ -105,7 +106,10 @@ export type Evidence = Classification & {
   /** Further lines: findings, or the command that reproduces it. */
   readonly details?: readonly string[];
   readonly durationMs?: number;
-  /** The identities of the violations, crashes or liveness failures that a run or a hunt has found. */
+  /**
+   * The identities of the violations, crashes or liveness failures that a run or a hunt has found. For an untested
+   * conformance row, those that its setup has met.
+   */
   readonly failures?: readonly Failure[];
   /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */
   readonly outages?: readonly Outage[];

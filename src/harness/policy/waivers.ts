@@ -241,6 +241,14 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit:
       "Every crash of the run must be known. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
   },
+  "after-known-row": {
+    shown: "a row whose setup has a known failure",
+    scope: "known",
+    covers: ["no-result"],
+    becomes: "warning",
+    needs: "A conformance row's setup failed as another row does: in the same call, with the same error or field.",
+    limit: "Every row that fails in that way must be known. A row that is untested for another reason still counts.",
+  },
 
   "unlucky-seeds": {
     shown: "an inconclusive result where other seeds were conclusive",
@@ -393,7 +401,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation"],
     becomes: "warning",
     needs: "`conformance --differential` compared two stores, such as etcd-ts and Go etcd, and not two builds of one.",
-    limit: "Two target files with the same profile count as one store. The rows still count.",
+    limit: "Two target files with the same `name` count as one store. The rows still count.",
   },
   "outside-profile": {
     shown: "a result outside the store's profile",

@@ -62,7 +62,7 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     return [...findings, ...classWarnings(entries, found, registry)];
   }
   if (attempt.part === "conformance")
-    return attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
+    return attempt.evidence.map((evidence) => matchConformance(evidence, entries, registry));
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
@@ -80,6 +80,14 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
 export function afterKnownCrashes(evidence: Evidence, { doubtsBesideCrashes }: Attempt): Evidence {
   const isUnrelated = doubtsBesideCrashes?.some((cause) => cause === evidence.cause);
   return isUnrelated ? evidence : waive("after-known-crash", evidence);
+}
+
+/** A row that was not tested carries the failures of the rows that explain why. */
+function matchConformance(evidence: Evidence, entries: readonly KnownFailure[], registry: Registry): Evidence {
+  if (evidence.kind !== "inconclusive") return matchFinding(evidence, entries, registry);
+  const { failures = [] } = evidence;
+  const isListed = (failure: Failure): boolean => entries.some((entry) => coversFailure(entry, failure, registry));
+  return failures.length > 0 && failures.every(isListed) ? waive("after-known-row", evidence) : evidence;
 }
 
 /** A finding or an outage is known only if each of its symptoms is. Otherwise it is as severe as those that are not. */

@@ -301,7 +301,9 @@ async function planOf(
   const optional = entry.optional === true ? { isOptional: true as const } : {};
   const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
   const unsupported = entry.skipIfUnsupported === true ? { skipsIfUnsupported: true as const } : {};
-  const conformance = entry.conformance === undefined ? {} : { conformance: entry.conformance };
+  const conformance = entry.conformance && {
+    conformance: { ...entry.conformance, differential: entry.conformance.differential && against !== null },
+  };
   const switches = { ...conformance, ...bugs, ...faults, ...optional, ...previous, ...unsupported };
   const found = await find({ part, argument, scale, set, targets, against, ...switches });
   return typeof found === "string"

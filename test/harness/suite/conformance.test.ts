@@ -1,8 +1,13 @@
 /** A suite's entry `conformance`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { evidenceOfRow } from "../../../src/harness/conformance/verdict.ts";
+import { evidenceOfTarget } from "../../../src/harness/conformance/conformance.ts";
+import { RowEnded } from "../../../src/harness/conformance/result.ts";
+import { runRows } from "../../../src/harness/conformance/runner.ts";
+import { Scope } from "../../../src/harness/conformance/scope.ts";
+import { evidenceOfRow, resultOf } from "../../../src/harness/conformance/verdict.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { conformanceMs } from "../../../src/harness/suite/conformance-time.ts";
 import { withKnown } from "../../../src/harness/suite/known.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { argumentsOf } from "../../../src/harness/suite/run-arguments.ts";
@@ -37,6 +42,16 @@ test("a suite opts in to the gateway", async () => {
   assert.equal(args.join(" "), "conformance --target ts --gateway --duration 0.5s");
 });
 
+test("the differential test has the same seed in every suite run, and takes no time without a previous build", async () => {
+  const text = SUITE.replace("true", "{ differential: true }");
+  const suite = await loadSuite("-", { registry: BUILT_IN, against: "ts=last" }, text);
+  const job = { part: "conformance", entry: suite.entries[0], target: "ts" };
+  for (const seed of [5, 6]) assert.match(argumentsOf(job, suite, seed).join(" "), /--differential --seed 1$/);
+  assert.ok(conformanceMs(job.entry.conformance) > conformanceMs());
+  const alone = await loadSuite("-", { registry: BUILT_IN }, text);
+  assert.equal(conformanceMs(alone.entries[0].conformance), conformanceMs());
+});
+
 function suiteKnowing(keys: string) {
   const text = SUITE.replace(" }", `, known: [{ target: ts, plan: conformance, ${keys} }] }`);
   return loadSuite("-", { registry: BUILT_IN }, text);
@@ -67,6 +82,37 @@ test("waiver known-failure stops at another row, another way to fail, and anothe
   assert.deepEqual(await acceptedBy("check: row, rule: gateway.range.key"), []);
   assert.deepEqual(await acceptedBy("crash: no slot 17"), ["crash"]);
   assert.deepEqual(await acceptedBy("crash: out of memory"), []);
+});
+
+test("waiver after-known-row stops at another call, error or field, and at a row that is not listed", async () => {
+  const refused = (method: string, error: string) => new RowEnded("unsupported", "", { method, actual: { error } });
+  const wrong = (path: string) => new RowEnded("wrong", "", { method: "KV.Range" }, { kind: "value", path });
+  const failing = (id: string, error: RowEnded) => ({ id, run: () => Promise.reject(error) });
+  const needing = (id: string, error: RowEnded) => ({ id, run: (t) => t.given(Promise.reject(error)) });
+  const store = { scope: new Scope("/") };
+  const observations = await runRows(
+    [
+      failing("range.key", refused("KV.Range", "no")),
+      failing("range.limit", wrong("kvs[0].version")),
+      failing("range.prefix", wrong("kvs[0].version")),
+      needing("same.error", refused("KV.Range", "no")),
+      needing("same.field", wrong("kvs[1].version")),
+      needing("other.call", refused("KV.Put", "no")),
+      needing("other.error", refused("KV.Range", "never")),
+      needing("other.field", wrong("kvs[0].value")),
+    ],
+    { store, signal: new AbortController().signal },
+  );
+  const rows = [...observations].map(([row, observation]) => resultOf(row, observation, { deviations: [] }));
+  const evidence = evidenceOfTarget({ target: "ts", profile: "etcd", rows, crashed: [] }, false);
+  const waivedBy = async (rules: string) => {
+    const { known } = await suiteKnowing(`check: row, rule: [${rules}]`);
+    const judged = withKnown({ part: "conformance", plan: "conformance", target: "ts", evidence }, known, BUILT_IN);
+    return judged.filter(({ kind }) => kind === "warning").map(({ subject }) => subject);
+  };
+  assert.deepEqual(await waivedBy("range.key"), ["same.error"]);
+  assert.deepEqual(await waivedBy("range.limit"), []);
+  assert.deepEqual(await waivedBy("range.limit, range.prefix"), ["same.field"]);
 });
 
 test("an entry must name a row that exists", async () => {
