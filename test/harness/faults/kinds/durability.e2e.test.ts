@@ -27,6 +27,8 @@ function set(...settings: string[]): string[] {
 for (const [mutant, group, finding] of [
   ["unsaved-promotion", "members", /diverged member list: .*learner on .*\(after MemberPromote, /],
   ...nightlyCases(
+    ["revive-members", "members", /diverged member list: .*\(after MemberRemove, /],
+    ["drift-alarms", "alarms", /diverged alarm list: .*\(after Alarm, /],
     ["unsaved-password", "auth", /diverged auth store: latest password .*\(after UserChangePassword, /],
     ["unsaved-compaction", "compaction", /lost compaction: revision \d+: .*readable on .*\(after Compact, /],
   ),
