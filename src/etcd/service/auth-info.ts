@@ -95,8 +95,7 @@ export class AuthInfo {
     const { users } = this.#member;
     if (!users.isEnabled) return null;
     const caller = this.#find(call);
-    if (isEtcdError(caller)) return caller;
-    return users.check(caller, access, range) ?? users.checkInverted(caller, access, range);
+    return isEtcdError(caller) ? caller : users.check(caller, access, range);
   }
 
   async #afterBarrier(call: Credentials, required: RequiredAccess): Promise<EtcdError | null> {

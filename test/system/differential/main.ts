@@ -12,8 +12,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { withSeriesContext } from "../../../src/commands/shared/series-context.ts";
+import { StatusCode } from "../../../src/grpc/status.ts";
 import { type Build, buildOf } from "../../../src/harness/conformance/differential/build.ts";
-import type { Tolerance } from "../../../src/harness/conformance/differential/compare.ts";
+import type { Change, Tolerance } from "../../../src/harness/conformance/differential/compare.ts";
 import { testDifferential } from "../../../src/harness/conformance/differential/differential.ts";
 import { evidenceOfDifferential } from "../../../src/harness/conformance/differential/evidence.ts";
 import { NEWEST_ETCD } from "../../../src/harness/model/newest-etcd.ts";
@@ -41,16 +42,22 @@ async function find(name: string, env: object, context: SeriesContext): Promise<
   return await buildOf({ name, ...loaded }, { reportsDir, timeoutMs: 20_000 }, context);
 }
 
+/** Whether docs/etcd-ts/server.md lists the difference. */
+function isDocumented({ call, field, previous, actual }: Change): boolean {
+  if (/^(Lock|Election)\./.test(call)) return field === "error.code" && previous === StatusCode.UNKNOWN;
+  return (
+    field === "created.cancel_reason" && /permission denied/.test(`${previous}`) && /range is empty/.test(`${actual}`)
+  );
+}
+
 async function isSame(go: Build, seed: number, context: SeriesContext): Promise<boolean> {
   const hasTinyKnobs = seed % 2 === 1;
   const ours = await find(hasTinyKnobs ? "mutant:tiny-knobs" : "ts", { FAULTLINE_KNOBS: seed }, context);
   const isNewest = go.goEtcdVersion?.split(".")[1] === NEWEST_ETCD.split(".")[1];
   const only = values.scenarios?.split(",") ?? (isNewest ? NEWEST_SCENARIOS : OLDER_SCENARIOS);
-  // The knobs decide where a stream's chunks and fragments end. Go etcd gives every error of a lock or an
-  // election the code UNKNOWN.
-  const ignores: Tolerance["ignores"] = (_step, { call, field }) =>
-    (/^(Lock|Election)\./.test(call) && field === "error.code") ||
-    (hasTinyKnobs && ["chunks", "watchers.fragment"].includes(field));
+  // The knobs decide where a stream's chunks and fragments end.
+  const ignores: Tolerance["ignores"] = (_step, change) =>
+    isDocumented(change) || (hasTinyKnobs && ["chunks", "watchers.fragment"].includes(change.field));
   const result = await testDifferential(go, ours, { seed, only, ignores, shrinkMs: 60_000 }, context);
   const evidence = evidenceOfDifferential(ours.name, { ...result, isSameStore: true, lostMetrics: [] });
   for (const { summary, details = [] } of evidence) console.log([`seed ${seed}: ${summary}`, ...details].join("\n  "));
