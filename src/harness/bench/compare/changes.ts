@@ -23,11 +23,14 @@ const OPTIONAL_SHARE_MIN = 0.1;
  */
 export const LARGE = { factor: 3, pairs: 3, metrics: /\.(cpu|p50|capacity|memory)$/ as RegExp } as const;
 
-/**
- * The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, or below `LARGE.factor`. A noisy host
- * exceeds those three times in a row often enough to add to the false alarms.
- */
+/** The pairs that a limit with a factor needs on a metric outside `LARGE.metrics`, so that stalls cannot fail it. */
 const CAUTIOUS_PAIRS = 5;
+
+/**
+ * A very noisy host exceeds 2x in the first three pairs of 0.06 % of comparisons. More such limits than this would take
+ * the false alarms beyond `ERROR_PROBABILITY`, so a change below `LARGE.factor` then waits for `CAUTIOUS_PAIRS`.
+ */
+const SMALL_FACTORS_MAX = 4;
 
 /** The error probability at each end of the interval of a metric that no statistical test decides. */
 export const UNTESTED_TAILS = { low: 0.01, high: 0.01 } as const;
@@ -78,6 +81,16 @@ export function isLarge(pairs: readonly Pair[], limit: Limit): boolean {
   return LARGE.metrics.test(figure) && countBeyond(pairs, limit, bound) === pairs.length;
 }
 
+/** Whether a large regression ends a comparison that has time for more pairs. */
+export function failsEarly(pairs: readonly Pair[], limits: readonly Limit[]): boolean {
+  const exceeded = limits.filter((limit) => isLarge(pairs, limit));
+  const smallFactors = limits.filter(
+    ({ figure, factor = LARGE.factor }) => factor < LARGE.factor && LARGE.metrics.test(figure),
+  );
+  if (smallFactors.length <= SMALL_FACTORS_MAX || pairs.length >= CAUTIOUS_PAIRS) return exceeded.length > 0;
+  return exceeded.some((limit) => countBeyond(pairs, limit, Math.log(LARGE.factor)) === pairs.length);
+}
+
 /**
  * A limit with a factor passes if most pairs are within it. A pair that lacks the metric is not, so neither missing
  * samples nor a regression that one noisy pair hides from `isLarge` can pass. Such a regression fails once most pairs
@@ -97,8 +110,8 @@ function evaluateFactor(pairs: readonly Pair[], limit: Limit, unit: MetricUnit):
 }
 
 /** The fewest pairs that can decide a limit without the rank test. */
-function pairsToDecide({ figure, factor = LARGE.factor }: Limit): number {
-  return LARGE.metrics.test(figure) && factor >= LARGE.factor ? LARGE.pairs : CAUTIOUS_PAIRS;
+function pairsToDecide({ figure }: Limit): number {
+  return LARGE.metrics.test(figure) ? LARGE.pairs : CAUTIOUS_PAIRS;
 }
 
 /** The number of pairs that have the metric, and in which B is worse by a log ratio above `bound`. */

@@ -10,7 +10,7 @@ import { amended, type Wording, worded } from "../../model/wording.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
 import { concludeThreshold, thresholdEvidence } from "../../run/evaluate/gate.ts";
-import { changeOf, evaluateLimits, isLarge, UNTESTED_TAILS } from "./changes.ts";
+import { changeOf, evaluateLimits, failsEarly, UNTESTED_TAILS } from "./changes.ts";
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, regressionText, storedChangeText, storedPercent } from "./text.ts";
@@ -85,7 +85,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
 /** Whether to stop after the latest pair. Between interim analyses (`isLook`), only a large regression stops it. */
 export function isDecided(findings: ComparisonFindings, isLook: boolean): boolean {
   const { pairs, limits, units, looks, phase, names } = findings;
-  if (!isLook) return limits.some((limit) => isLarge(pairs, limit));
+  if (!isLook) return failsEarly(pairs, limits);
   const judged = evaluateLimits(pairs, limits, units, looks);
   const work = compareErrorRates(pairs, phase, names, limits).map(({ kind }) => statusOf(kind));
   if (work.includes("FAIL") || judged.some(({ decision }) => decision === "fail")) return true;

@@ -11,9 +11,11 @@ import { comparedPhase, MEASURED_MS, measuredMs } from "../../../../src/harness/
 import type { Phase } from "../../../../src/harness/model/plan.ts";
 import { headHtml } from "../../../../src/harness/report/document/page.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
-import { CAPACITY, CPU, findingsOf, PHASE, PLAN, PUT_P50, pairOf } from "./simulated.ts";
+import { CAPACITY, CPU, findingsOf, P50, PHASE, PLAN, PUT_P50, pairOf } from "./simulated.ts";
 
 const TAIL = "put.steady.p98";
+/** It has no default limit that could decide in place of a factor. */
+const GET_P50 = "get-linearizable.steady.p50";
 const LIMITS = [`${TAIL} 3x`];
 
 /** A pair for each ratio of B's `metric` to A's. With null, B has too few samples of it. */
@@ -46,15 +48,25 @@ for (const [what, ratios, status] of [
     assert.equal(isDecided(findings, true), status !== "INCONCLUSIVE");
   });
 
-test("a factor ends a comparison after three pairs, or five for a tail or a factor below 3", () => {
-  const stops = (metric: string, count: number, ratio: number, factor = 3): boolean =>
-    isDecided(findingsOf(pairsOf(metric, times(count, ratio)), [`${metric} ${factor}x`]), false);
-  assert.deepEqual([stops(PUT_P50, 2, 3.5), stops(PUT_P50, 3, 3.5)], [false, true]);
-  assert.deepEqual([stops(PUT_P50, 4, 2.5, 2), stops(PUT_P50, 5, 2.5, 2)], [false, true]);
-  assert.deepEqual([stops(TAIL, 4, 3.5), stops(TAIL, 5, 3.5)], [false, true]);
-  assert.deepEqual([stops(CAPACITY, 3, 3.5), stops(CAPACITY, 3, 0.3)], [false, true]);
+test("a factor ends a comparison after three pairs, or five for a tail", () => {
+  const stops = (metric: string, count: number, ratio: number): boolean =>
+    isDecided(findingsOf(pairsOf(metric, times(count, ratio)), [`${metric} 2x`]), false);
+  assert.deepEqual([stops(PUT_P50, 2, 2.5), stops(PUT_P50, 3, 2.5)], [false, true]);
+  assert.deepEqual([stops(TAIL, 4, 2.5), stops(TAIL, 5, 2.5)], [false, true]);
+  assert.deepEqual([stops(CAPACITY, 3, 2.5), stops(CAPACITY, 3, 0.4)], [false, true]);
   const { headline } = conclude(findingsOf(pairsOf(TAIL, times(5, 20)), LIMITS));
   assert.match(headline, /put\.steady\.p98 .*over 3 times worse in all 5 pairs, limit 3 times/);
+});
+
+test("with five factors of 2, a change below 3 times gets five pairs if the budget has them", () => {
+  const limits = [GET_P50, PUT_P50, P50, CPU, CAPACITY].map((metric) => `${metric} 2x`);
+  const after = (count: number, ratio: number, some = limits) =>
+    findingsOf(pairsOf(GET_P50, times(count, ratio)), some);
+  assert.equal(isDecided(after(4, 2.5), false), false);
+  assert.equal(conclude(after(4, 2.5)).outcome.status, "FAIL");
+  assert.equal(isDecided(after(5, 2.5), false), true);
+  assert.equal(isDecided(after(3, 3.5), false), true);
+  assert.equal(isDecided(after(3, 2.5, limits.slice(0, 4)), false), true);
 });
 
 test("factors neither replace a default limit nor change its confidence interval", () => {
