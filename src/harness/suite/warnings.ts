@@ -94,7 +94,7 @@ function comparisonWarnings(entry: SuitePlan): readonly string[] {
   if (chosen === null) return [];
   const { plan, phase } = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
   const limits = withDefaultLimits(plan, phase, readLimits(entry.limits, plan, phase).limits);
-  return limitWarnings(plan, phase, limits, expectedMs(entry, []));
+  return limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry, []) });
 }
 
 /** Warns of the entries for which the budget has no time. */

@@ -74,10 +74,10 @@ class ComparisonRunner {
   }
 
   async run(): Promise<Comparison> {
-    const { reportsDir, plan, phase, limits, budgetMs, dropped, progress, interruption } = this.#options;
+    const { reportsDir, plan, dropped, progress, interruption } = this.#options;
     checkReportsDir(reportsDir);
     for (const { summary } of dropped) progress.log(`warning: ${summary}`);
-    for (const text of limitWarnings(plan, phase, limits, budgetMs)) progress.log(`warning: ${text}`);
+    for (const text of limitWarnings(this.#options)) progress.log(`warning: ${text}`);
     const conceded = whyPromisesLess(this.#options.a.target, this.#options.b.target, this.#names);
     if (conceded !== null) this.#evidence.push({ subject: "promise", kind: "threshold", summary: conceded });
     try {

@@ -1,20 +1,29 @@
 /** Foresees the limits that a comparison cannot fail, whatever it measures. */
 import { preloadMs } from "../../model/data-set.ts";
-import type { Phase, Plan } from "../../model/plan.ts";
+import { formatRoughDuration, plural } from "../../model/format.ts";
+import { loadDurationMs } from "../../model/plan.ts";
 import { LARGE, tailsOf } from "./changes.ts";
-import type { Limit } from "./comparison.ts";
-import { fixedRate, MEASURED_MAX_MS, samplingMs } from "./load.ts";
+import { fixedRate, MEASURED_MAX_MS, MEASURED_MS, measuredMs, pairPlan, samplingMs } from "./load.ts";
+import type { CompareOptions } from "./options.ts";
 import { budgetMsFor, plannedLooks } from "./schedule.ts";
 
 /** `limits` includes the defaults, which share the error probability. */
-export function limitWarnings(plan: Plan, phase: Phase, limits: readonly Limit[], budgetMs: number): readonly string[] {
-  return [...tooFewPairs(limits, budgetMs, preloadMs(plan.keys)), ...tooFewSamples(plan, phase, limits)];
+type Settings = Pick<CompareOptions, "plan" | "phase" | "limits" | "budgetMs" | "durationMs">;
+
+export function limitWarnings(settings: Settings): readonly string[] {
+  return [...tooFewPairs(settings), ...tooFewSamples(settings)];
 }
 
 /** The strongest result of n pairs is that all are worse, which chance gives once in 2^n. */
-function tooFewPairs(limits: readonly Limit[], budgetMs: number, preloadMs: number): readonly string[] {
-  const looks = plannedLooks(budgetMs, preloadMs);
-  const pairs = looks.at(-1) as number;
+function tooFewPairs({ plan, phase, limits, budgetMs, durationMs }: Settings): readonly string[] {
+  const rate = fixedRate(phase, []);
+  const required = limits.filter((limit) => limit.required).map(({ figure }) => figure);
+  const phaseMs = durationMs ?? measuredMs(plan, phase, rate, required);
+  const fillingMs = preloadMs(plan.keys);
+  const looks = plannedLooks(budgetMs, fillingMs);
+  // With long runs or a large preload, the budget ends before the planned pairs do.
+  const shortestPairMs = fillingMs + loadDurationMs(pairPlan(plan, phase, rate, phaseMs));
+  const pairs = Math.min(looks.at(-1) as number, Math.ceil(budgetMs / shortestPairMs));
   const tested = limits.filter(({ factor }) => factor === undefined);
   const powerless = tested.filter((limit) => {
     const { low, high } = tailsOf(limit, tested, looks.length);
@@ -24,19 +33,20 @@ function tooFewPairs(limits: readonly Limit[], budgetMs: number, preloadMs: numb
   const names = powerless.map(({ text }) => text).join(", ");
   const hasShortcut = powerless.some(({ figure }) => LARGE.metrics.test(figure));
   const exception = hasShortcut ? ` for a change below ${LARGE.factor} times` : "";
-  const neededMs = budgetMsFor(pairs + 1, preloadMs);
+  const neededMs = budgetMsFor(pairs + 1, fillingMs, Math.max(0, phaseMs - MEASURED_MS));
   const longer = neededMs === null ? "" : `give the comparison a budget of ${Math.ceil(neededMs / 60_000)}m, or `;
   return [
-    `the budget's ${pairs} pairs can never fail ${names}${exception}, because percentages share the 1 % of false alarms: ${longer}replace some with factors, such as 2x`,
+    `the budget's ${plural(pairs, "pair")} can never fail ${names}${exception}, because percentages share the 1 % of false alarms: ${longer}replace some with factors, such as 2x`,
   ];
 }
 
-function tooFewSamples(plan: Plan, phase: Phase, limits: readonly Limit[]): readonly string[] {
+function tooFewSamples({ plan, phase, limits, durationMs }: Settings): readonly string[] {
   const rate = fixedRate(phase, []);
+  const longestMs = durationMs ?? MEASURED_MAX_MS;
   return limits
-    .filter(({ required, figure }) => required && samplingMs(plan, phase, rate, figure) > MEASURED_MAX_MS)
+    .filter(({ required, figure }) => required && samplingMs(plan, phase, rate, figure) > longestMs)
     .map(
       ({ text }) =>
-        `the limit ${text} can neither fail nor pass, because a run of one minute has too few samples: choose a lower percentile, or send more such requests`,
+        `the limit ${text} can neither fail nor pass, because a run of ${formatRoughDuration(longestMs * 1e6)} has too few samples: choose a lower percentile, or send more such requests`,
     );
 }

@@ -26,8 +26,11 @@ export function plannedLooks(budgetMs: number, preloadMs = 0): readonly number[]
   return LOOKS.filter((look, i) => i === 0 || look <= pairs);
 }
 
-/** The least budget that allows this many pairs. Null if no comparison has as many. */
-export function budgetMsFor(pairs: number, preloadMs = 0): number | null {
+/**
+ * The least budget that allows this many pairs, if each run measures for `extraMs` longer than by default. Null if no
+ * comparison has as many.
+ */
+export function budgetMsFor(pairs: number, preloadMs = 0, extraMs = 0): number | null {
   const look = LOOKS.find((one) => one >= pairs);
-  return look === undefined ? null : QUALIFICATION_MS + 2 * preloadMs + look * expectedPairMs(preloadMs);
+  return look === undefined ? null : QUALIFICATION_MS + 2 * preloadMs + look * (expectedPairMs(preloadMs) + extraMs);
 }
