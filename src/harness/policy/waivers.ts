@@ -421,7 +421,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs:
       "The metric is not a gate: its suite lacks `regressions: fail`, it has one of the optional default limits of `compare`, or `--vary` only shows it.",
     limit:
-      "Thresholds, `--limit` and regressions that `compare` proves still count. An open regression in an optional limit counts until a comparison rules out its size. `--vary` must measure some metric.",
+      "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
   },
   "changed-conditions": {
     shown: "a regression that a changed host or plan may explain",

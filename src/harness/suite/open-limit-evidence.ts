@@ -1,6 +1,6 @@
 /** Evidence for the limits that an earlier suite run has failed, and that this one has left undecided. */
 import { assert } from "../../base/assert.ts";
-import { isWorse, type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
+import { openLimitsOf } from "../metrics/trends/open-limits.ts";
 import type { SeriesRun } from "../metrics/trends/standing.ts";
 import type { Evidence } from "../model/outcome.ts";
 import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
@@ -26,17 +26,6 @@ export function openLimitEvidence(
         summary: openLimitText(open),
         details: [`repeat: ${command}`],
       };
-      return gate.failsOnRegression && !isProbablyFixed(open) ? evidence : waive("ungated-metric", evidence);
+      return gate.failsOnRegression ? evidence : waive("ungated-metric", evidence);
     });
-}
-
-/**
- * A busy host may never decide an optional limit, such as that on the p99, so no fix could end the failures. It is
- * enough there that the estimate is within the limit, and that the interval rules out the change that failed.
- */
-function isProbablyFixed({ current, lastBad }: OpenLimit): boolean {
-  if (current === null || current.limit.required) return false;
-  const { limit, change, low, high } = current;
-  const worst = limit.share > 0 ? high : low;
-  return worst !== null && isWorse(lastBad.change.change, worst, limit) && !isWorse(change, limit.share, limit);
 }

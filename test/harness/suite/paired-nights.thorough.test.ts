@@ -72,6 +72,7 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
 }
 
 const SLOW_TAIL: Night = { metric: P99, ratio: 5 };
+const UNDECIDED_TAIL: Night = { metric: P99, ratio: 1, noise: 1 };
 for (const [title, nights, statuses] of [
   ["a limit fails without a history, and until the fix", [BAD, BAD, GOOD, UNDECIDED], "FAIL FAIL PASS INCONCLUSIVE"],
   ["undecided nights close no regression", [BAD, UNDECIDED, UNDECIDED], "FAIL FAIL FAIL"],
@@ -89,13 +90,11 @@ for (const [title, nights, statuses] of [
   ["a limit above the change accepts it", [BAD, { ...UNDECIDED, limits: [`${CPU} +12%`] }], "FAIL INCONCLUSIVE"],
   ["a limit that is raised too little does not", [BAD, { ...UNDECIDED, limits: [`${CPU} +8%`] }], "FAIL FAIL"],
   ["a factor that passes does not close a percentage", [BAD, { ...UNDECIDED, limits: [`${CPU} 3x`] }], "FAIL FAIL"],
-  ["an optional limit fails while it may be as bad", [SLOW_TAIL, { metric: P99, ratio: 1, noise: 4 }], "FAIL FAIL"],
   [
-    "an optional limit fails while its estimate is beyond it",
-    [SLOW_TAIL, { metric: P99, ratio: 1.6, noise: 1 }],
-    "FAIL FAIL",
+    "an optional limit may be undecided only while it has no open regression",
+    [SLOW_TAIL, UNDECIDED_TAIL, GOOD, UNDECIDED_TAIL],
+    "FAIL FAIL PASS PASS",
   ],
-  ["an optional limit warns once it is clearly better", [SLOW_TAIL, { metric: P99, ratio: 1, noise: 1 }], "FAIL PASS"],
   [
     "a noisy node opens nothing",
     [{ ...BAD, alter: (one) => asNoisy({ ...one, missed: [] }) }, UNDECIDED],
