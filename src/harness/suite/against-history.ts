@@ -22,13 +22,14 @@ import {
   runSubject,
   type SuiteEntry,
   type SuiteRun,
-  testedBuild,
 } from "../model/suite-run.ts";
 import type { Wording } from "../model/wording.ts";
 import { waive } from "../policy/waivers.ts";
 import { methodChangeText } from "../report/text/method.ts";
+import { pointText } from "../report/text/open-limit.ts";
 import {
   acceptanceText,
+  dateOf,
   doubtText,
   inheritanceText,
   levelStartOf,
@@ -115,14 +116,10 @@ export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[]
 /** One warning for all regressions in paired ratios. Only its limit can fail a paired metric. */
 function ratioWarning([largest, ...others]: readonly RatioRegression[]): readonly Evidence[] {
   if (largest === undefined) return [];
-  const describe = ({ trend, before, after, last, first }: RatioRegression): string => {
-    const [from, to] = [last, first].map(
-      ({ run, suiteRun }) => `${testedBuild(run, suiteRun) ?? run.target} of ${dateOf(suiteRun)}`,
-    );
-    return `${seriesSubject(trend)} went from ${formatChange(before)} to ${formatChange(after)} against the pinned build, between ${from} and ${to}`;
-  };
+  const describe = ({ trend, before, after, last, first }: RatioRegression): string =>
+    `${seriesSubject(trend)} went from ${formatChange(before)} to ${formatChange(after)} against the pinned build, between ${pointText(last)} and ${pointText(first)}`;
   const more = others.length === 0 ? "" : `; ${plural(others.length, "other metric")} got worse too`;
-  const summary = `Worse than before, although no limit failed: ${describe(largest)}${more}`;
+  const summary = `Worse than before, although its limit has not failed: ${describe(largest)}${more}`;
   const { plan, target } = largest.trend;
   const details = [acceptanceText({ plan, target }, largest.first.suiteRun), ...others.map(describe)];
   return [{ subject: "paired changes", kind: "warning", summary, details }];
@@ -195,10 +192,6 @@ function methodChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evid
     const summary = `${name} and ${plural(names.length - 1, "other metric")}: ${reason}, so each ${effect}`;
     return { ...warning, summary, details: names };
   });
-}
-
-function dateOf({ startedAt }: SeriesRun): string {
-  return startedAt.slice(0, 10);
 }
 
 function regressionEvidence(

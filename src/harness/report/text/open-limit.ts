@@ -7,6 +7,7 @@ import { LIMIT_MAX } from "../../model/limit.ts";
 import { type PairedChange, runSubject, testedBuild } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
 import { intervalText, limitText, signed } from "./paired-change.ts";
+import { dateOf } from "./regression.ts";
 
 export function openLimitSubject({ run, lastBad }: OpenLimit): string {
   return `limit ${lastBad.change.limit.text} of ${runSubject(run)}`;
@@ -16,7 +17,7 @@ export function openLimitSubject({ run, lastBad }: OpenLimit): string {
 export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit): string {
   const { metric, change, limit } = lastBad.change;
   const size = `${signed(change)} against ${lastBad.comparison.pinned.target} (limit ${limitText(limit)})`;
-  const found = `Regression in ${metric} of ${runSubject(run)}: ${size} since ${dateOf(firstBad)}`;
+  const found = `Regression in ${metric} of ${runSubject(run)}: ${size} since ${dateOf(firstBad.suiteRun)}`;
   if (current?.status === "FAIL") return found;
   const why =
     current === null ? "did not measure it" : `is undecided at ${signed(current.change)} (${intervalText(current)})`;
@@ -73,10 +74,7 @@ function raisedLimit({ metric, change, limit }: PairedChange): string | null {
   return percent > LIMIT_MAX.share * 100 ? null : `${metric} +${percent}%`;
 }
 
-function pointText(point: LimitPoint): string {
-  return `${testedBuild(point.run, point.suiteRun) ?? point.run.target} of ${dateOf(point)}`;
-}
-
-function dateOf({ suiteRun }: LimitPoint): string {
-  return suiteRun.startedAt.slice(0, 10);
+/** The build that a point measured, and its day. */
+export function pointText({ run, suiteRun }: LimitPoint): string {
+  return `${testedBuild(run, suiteRun) ?? run.target} of ${dateOf(suiteRun)}`;
 }

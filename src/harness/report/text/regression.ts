@@ -111,6 +111,11 @@ export function acceptanceEntry({ plan, target, metric }: Omit<Acceptance, "sinc
   return `{ ${fields.flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${yaml(value)}`)).join(", ")} }`;
 }
 
+/** The day of a suite run in UTC, such as "2026-01-07". */
+export function dateOf({ startedAt }: SeriesRun): string {
+  return startedAt.slice(0, 10);
+}
+
 function buildOf({ run, suiteRun }: MetricPoint): string {
   return testedBuild(run, suiteRun) ?? "an unknown build";
 }
