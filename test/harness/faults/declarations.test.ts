@@ -15,6 +15,9 @@ const BY_NAME: readonly RegExp[] = [
   new RegExp(`(?:\\bkind(?:\\.name)? [!=]==|\\bcase) "${NAME}"`),
 ];
 
+/** The differential test injects no faults, but has steps of its own with the names `stop` and `compact`. */
+const UNRELATED_FOLDER = "src/harness/conformance/differential/";
+
 /** The files that match, and why they may. */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/stored/upgrade/causes.ts": "describes the runs of past releases",
@@ -27,9 +30,6 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",
   "src/harness/stored/import/robustness-operation.ts": "lists the requests of an imported history",
-  "src/harness/conformance/differential/step.ts": "lists the steps of the differential test, such as compact",
-  "src/harness/conformance/differential/player.ts": "sends those steps",
-  "src/harness/conformance/differential/scenarios/requests.ts": "draws those steps",
   "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
 };
 
@@ -50,6 +50,7 @@ test("lists, tables and branches of fault names are recognized", () => {
 test("no code treats faults by their names: add a declaration to FaultKind instead", () => {
   const matching = ["src/harness", "src/commands", "src/library"]
     .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)))
+    .filter((path) => !path.startsWith(UNRELATED_FOLDER))
     .filter((path) => path.endsWith(".ts") && namesFaults(readFileSync(path, "utf8")));
   assert.deepEqual(matching.sort(), Object.keys(EXCEPTIONS).sort());
 });
