@@ -283,6 +283,7 @@ function notOneOf(
   words: readonly string[],
 ): readonly ValidationError[] {
   if (words.includes(word)) return [];
-  const close = nearestWord(word, words);
+  // A comparison's default name is too far from that of its plan to count as a typo.
+  const close = words.find((one) => one === `compare ${word}`) ?? nearestWord(word, words);
   return [{ path, message: `"${word}" is not a ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
 }

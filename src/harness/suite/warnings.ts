@@ -111,7 +111,7 @@ function requiredRunWarnings(suite: Suite): readonly string[] {
   const [first, ...rest] = hopeless.length > 0 ? hopeless : jobsWithoutTime(jobs, suite.budgetMs, usualMs);
   if (first === undefined) return [];
   const others = rest.length === 0 ? "" : ` and ${plural(rest.length, "other run")}`;
-  const minutes = Math.ceil(sum(jobs.map(({ entry }) => plannedMs(entry, []))) / 60_000);
+  const minutes = 1 + Math.floor(sum(jobs.map(({ entry }) => plannedMs(entry, []))) / 60_000);
   return [
     `the suite ${hopeless.length > 0 ? "cannot" : "is unlikely to"} pass, because its budget has no time for ${first.entry.name} on ${first.target}${others}: allow at least --budget ${minutes}m`,
   ];
@@ -123,7 +123,8 @@ function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry:
   for (const job of jobs.filter(({ part }) => !isReference(part))) {
     // An entry's targets share its run on the previous build.
     const runs = job.entry.comparesPrevious && job.target === job.entry.targets[0] ? 2 : 1;
-    if (expectedMs(job.entry, []) > leftMs) skipped.push(job);
+    // The host is timed before the first run, so even that never has the whole budget.
+    if (expectedMs(job.entry, []) >= leftMs) skipped.push(job);
     else leftMs -= runs * tookMs(job.entry);
   }
   return skipped;

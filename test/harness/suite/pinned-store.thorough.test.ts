@@ -56,3 +56,14 @@ test("a limit that the budget's pairs or a run's samples can never fail gets a w
   assert.equal(await warnings("15m", limits), "");
   assert.match(await warnings("15m", ["list.steady.p99 2x"]), /list\.steady\.p99 2x can neither fail nor pass/);
 });
+
+test("a suite needs more than its comparison's budget", async () => {
+  const suite = await suiteOf(`${HEAD}against: ts\ncompare: [paired]`);
+  assert.match(suiteWarnings({ ...suite, budgetMs: 15 * 60_000 }).join(), /cannot pass.* at least --budget 16m$/);
+  assert.deepEqual(suiteWarnings({ ...suite, budgetMs: 16 * 60_000 }), []);
+});
+
+test("an acceptance that names a comparison's plan is told the entry's name", async () => {
+  const text = `${HEAD}against: ts\ncompare: [paired]\naccepted: [{ plan: paired, since: 2026-01-01 }]`;
+  await assert.rejects(suiteOf(text), /did you mean compare paired\?/);
+});

@@ -6,7 +6,7 @@ import { type NextStep, statusText, type Text, type TextBlock } from "../documen
 
 /** The advice for a suite's comparison that stayed undecided. */
 export const MORE_PAIRS: NextStep = {
-  text: "If it is often undecided, use a quieter host, widen the limit, or raise the entry's `budget`: 30m allows 40 pairs.",
+  text: "If it is often undecided, use a quieter host, widen the limit, or raise the `budget` of the entry and of the suite: an entry's 30m allows 40 pairs.",
 };
 
 /** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
