@@ -41,7 +41,7 @@ import {
   unmeasuredText,
 } from "../report/text/regression.ts";
 import type { Attempt } from "./attempt.ts";
-import { openLimitEvidence } from "./open-limit-evidence.ts";
+import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
 
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
@@ -70,6 +70,7 @@ export function historyEvidence(
     ...openLimitEvidence(current, gate, history),
     ...regressions,
     ...thresholds,
+    ...leftOutLimitWarning(current, history),
     ...ratioWarning(ratioRegressionsOf(current, history, gate.accepted)),
     ...suspicionWarning(tracked),
     ...targetChangeWarnings(tracked),

@@ -24,6 +24,7 @@ interface Night {
   /** The largest deviation of a pair's log ratio. */
   readonly noise?: number;
   readonly limits?: readonly string[];
+  readonly entry?: object;
   readonly pin?: string;
   readonly regressions?: string;
   readonly shard?: Shard;
@@ -57,7 +58,7 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
   for (const [i, night] of nights.entries()) {
     const { limits = [], pin = "pin", regressions = "fail", shard, alter = (result) => result } = night;
     const builds = { targets: [`ts@git:.#c${i + 1}`], against: `ts@git:.#${pin}` };
-    const compare = [{ plan: "steady", limits, set: { members: 1 } }];
+    const compare = [{ plan: "steady", limits, set: { members: 1 }, ...night.entry }];
     const text = JSON.stringify({ name: "own", budget: "20m", mustFail: null, regressions, compare });
     const suite = await parseSuite(text, "suite.yaml", findShipped, builds, BUILT_IN.targets);
     suiteRuns.push(await fake.run(suite, () => alter(resultOf(night, `c${i + 1}`)), { shard }));
@@ -102,6 +103,25 @@ for (const [title, nights, statuses] of [
   ],
 ] as const)
   test(title, async (t) => assert.equal((await runNights(t, nights)).statuses, statuses));
+
+test("a regression follows a renamed entry, but not to another plan", async (t) => {
+  const renamed = await runNights(t, [GOOD, BAD, ...["a", "b"].map((name) => ({ ...UNDECIDED, entry: { name } }))]);
+  assert.equal(renamed.statuses, "PASS FAIL FAIL FAIL");
+  assert.match(renamed.text, /last good build is 2 \(c1\).* first bad one is 2 \(c2\)/);
+  assert.doesNotMatch(renamed.text, /did not measure it/);
+  const replaced = await runNights(t, [BAD, { ...UNDECIDED, entry: { name: "a", plan: "paired" } }]);
+  assert.equal(replaced.statuses, "FAIL INCONCLUSIVE");
+  assert.match(replaced.text, /of compare steady .* did not measure it/);
+});
+
+test("lowering a limit takes back an acceptance, but not a fix", async (t) => {
+  const limits = [`${CPU} +16%`];
+  const { text, statuses } = await runNights(t, [GOOD, BAD, { ...BAD, limits }, UNDECIDED, BAD]);
+  assert.equal(statuses, "PASS FAIL PASS FAIL FAIL");
+  assert.match(text, /last good build is 2 \(c1\).* first bad one is 2 \(c2\)/);
+  const fixed = await runNights(t, [{ ratio: 1.3, limits }, { ...BAD, limits }, UNDECIDED]);
+  assert.equal(fixed.statuses, "FAIL PASS INCONCLUSIVE");
+});
 
 test("the message names the last good and the first bad build, and bisects from the pin", async (t) => {
   const { text, result } = await runNights(t, [GOOD, { ratio: 1.03 }, UNDECIDED, BAD, BAD]);

@@ -5,8 +5,12 @@
 import { isSameSource } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
 import type { EntryComparison, PairedChange, PairedLimit, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { withLatestNames } from "./renamed-comparisons.ts";
 import { earlierSuiteRuns, type SeriesRun } from "./standing.ts";
-import { Successions } from "./successions.ts";
+import { canReplace, Successions } from "./successions.ts";
+
+/** For how many suite runs a missing comparison is remembered. No later result closes one that was removed for good. */
+const LEFT_OUT_RUNS = 30;
 
 /** The result of one limit in one suite run. */
 export interface LimitPoint {
@@ -45,10 +49,9 @@ export function isWorse(share: number, than: number, limit: PairedLimit): boolea
 
 /** The open limits of the entries of `current`, largest first. `history` holds every suite run of its directory. */
 export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
-  // An entry that was timed on a shared node decides nothing.
-  const compared = current.runs.filter((run) => run.part === "compare" && run.noisyFigures === undefined);
+  const compared = comparedIn(current);
   if (compared.length === 0) return [];
-  const suiteRuns = [...earlierSuiteRuns(current, history), current];
+  const suiteRuns = withLatestNames([...earlierSuiteRuns(current, history), current]);
   const successions = new Successions(suiteRuns);
   const open = compared.flatMap((run) => {
     const targets = successions.targetsOver(suiteRuns, { suite: current.suite, plan: run.plan, target: run.target });
@@ -65,9 +68,36 @@ export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): 
   return open.sort((a, b) => size(b) - size(a));
 }
 
+/**
+ * The open limits of the comparisons that `current` lacks although it tests their target, as without `--against`. Each
+ * is as the last suite run with its entry left it.
+ */
+export function leftOutLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
+  const recent = withLatestNames([...earlierSuiteRuns(current, history).slice(-LEFT_OUT_RUNS), current]);
+  const isSameTarget = (a: SuiteEntry, b: SuiteEntry): boolean =>
+    a.target === b.target || canReplace(a.target, b.target);
+  const later = [...comparedIn(current)];
+  const open: OpenLimit[] = [];
+  for (const suiteRun of recent.slice(0, -1).reverse()) {
+    const leftOut = comparedIn(suiteRun)
+      .filter((run) => current.runs.some((one) => isSameTarget(one, run)))
+      .filter((run) => !later.some((one) => one.plan === run.plan && isSameTarget(one, run)));
+    if (leftOut.length === 0) continue;
+    open.push(...openLimitsOf(suiteRun, history).filter(({ run }) => leftOut.includes(run)));
+    later.push(...leftOut);
+  }
+  return open.map((one) => ({ ...one, current: null }));
+}
+
+/** An entry that was timed on a shared node decides nothing. */
+function comparedIn({ runs }: SeriesRun): readonly SuiteEntry[] {
+  return runs.filter((run) => run.part === "compare" && run.noisyFigures === undefined);
+}
+
 /** The state of each limit after one entry's comparisons, which are oldest first. */
 function replay(comparisons: readonly Omit<LimitPoint, "change">[]): ReadonlyMap<string, LimitState> {
   const latest = comparisons.at(-1);
+  const latestLimits = new Map(latest?.comparison.changes.map((change) => [keyOf(change), change.limit]));
   let states = new Map<string, LimitState>();
   for (const one of comparisons) {
     const { changes } = one.comparison;
@@ -75,15 +105,29 @@ function replay(comparisons: readonly Omit<LimitPoint, "change">[]): ReadonlyMap
     if (latest === undefined || !isSamePin(one.comparison, latest.comparison) || changes.length === 0) continue;
     // A limit that the suite no longer has is dropped here.
     const before = states;
-    states = new Map(changes.map((change) => [keyOf(change), next({ ...one, change }, before.get(keyOf(change)))]));
+    states = new Map();
+    for (const change of changes) {
+      const key = keyOf(change);
+      states.set(key, next({ ...one, change }, latestLimits.get(key) ?? change.limit, before.get(key)));
+    }
   }
   return states;
 }
 
-function next(point: LimitPoint, state: LimitState = { lastGood: null, bad: null }): LimitState {
-  const { status, limit } = point.change;
-  if (status === "PASS") return { lastGood: point, bad: null };
-  const { lastGood, bad } = withAcceptance(state, limit);
+/** What only a wider limit than `latestLimit` has allowed is neither good nor accepted any more. */
+function next(
+  point: LimitPoint,
+  latestLimit: PairedLimit,
+  state: LimitState = { lastGood: null, bad: null },
+): LimitState {
+  const { status, change, limit } = point.change;
+  const wasWider = isWorse(limit.share, latestLimit.share, limit);
+  const { lastGood, bad } = withAcceptance(state, wasWider ? latestLimit : limit);
+  if (status === "PASS") {
+    if (!wasWider || !isWorse(change, latestLimit.share, limit)) return { lastGood: point, bad: null };
+    const isStillBad = bad !== null && isWorse(change, bad.lastBad.change.limit.share, limit);
+    return { lastGood, bad: isStillBad ? bad : null };
+  }
   if (status === "INCONCLUSIVE") return { lastGood, bad };
   return { lastGood, bad: { firstBad: bad?.firstBad ?? point, lastBad: point } };
 }

@@ -5,6 +5,7 @@ import { standardName } from "../../model/metric.ts";
 import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
 import { isSamePin, isWorse, type LimitPoint, type OpenLimit, openLimitsOf } from "./open-limits.ts";
+import { withLatestNames } from "./renamed-comparisons.ts";
 import { earlierSuiteRuns, type MetricSeries, type SeriesRun } from "./standing.ts";
 import { Successions } from "./successions.ts";
 import { acceptanceCovers } from "./trends.ts";
@@ -37,7 +38,7 @@ export function measuredChanges({ changes }: EntryComparison): readonly PairedCh
 export function pairedTrendsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly PairedTrend[] {
   // A shard result that was merged twice counts as one measurement.
   const distinct = new Map(earlierSuiteRuns(current, history).map((one) => [one.startedAt, one]));
-  const suiteRuns = [...distinct.values(), current];
+  const suiteRuns = withLatestNames([...distinct.values(), current]);
   const successions = new Successions(suiteRuns);
   const trends = new Map<string, MetricSeries & { readonly points: LimitPoint[] }>();
   for (const suiteRun of suiteRuns)
@@ -69,7 +70,7 @@ export function ratioRegressionsOf(
 ): readonly RatioRegression[] {
   if (current.runs.every(({ comparison }) => comparison === undefined)) return [];
   const open = openLimitsOf(current, history);
-  const successions = new Successions([...earlierSuiteRuns(current, history), current]);
+  const successions = new Successions(withLatestNames([...earlierSuiteRuns(current, history), current]));
   const size = ({ before, after }: RatioRegression): number => Math.abs(Math.log(after / before));
   return pairedTrendsOf(current, history)
     .filter((trend) => trend.points.at(-1)?.suiteRun === current && !open.some((one) => isTrendOfLimit(trend, one)))

@@ -78,7 +78,8 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
 /** The mark between two points that are not comparable, or null. */
 function editBetween(last: LimitPoint, point: LimitPoint): Mark | null {
   const note = (label: string): Mark => ({ at: between(last, point), kind: "note", label });
-  if (!isSamePin(last.comparison, point.comparison)) return note(`pinned ${buildText(point.comparison.pinned.build)}`);
+  if (!isSamePin(last.comparison, point.comparison))
+    return note(`new pin: ${buildText(point.comparison.pinned.build)}`);
   const [before, after] = [last.run.fingerprint, point.run.fingerprint];
   if (before === undefined || after === undefined || before.id === after.id) return null;
   return note(planChangeText(changedKeys(before, after)));

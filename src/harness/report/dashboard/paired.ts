@@ -1,5 +1,5 @@
 /** The dashboard's paired changes: which charts come first, the open limits, and the sections that show them. */
-import { type LimitPoint, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
+import { type LimitPoint, leftOutLimitsOf, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
 import {
   isTrendOfLimit,
   type PairedTrend,
@@ -44,8 +44,8 @@ export interface PairedStanding {
   readonly limits: readonly ShownLimit[];
   /** How to find or accept them. These name whole targets, because users paste them. */
   readonly steps: readonly NextStep[];
-  /** Whether a ratio has regressed without failing a limit. */
-  readonly hasWorseRatio: boolean;
+  /** Whether a ratio has regressed without failing a limit, or an entry with an open limit was left out. */
+  readonly hasWarning: boolean;
 }
 
 /** `latest` and `history` are as they are stored. */
@@ -87,7 +87,7 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
     charts,
     limits: open.map(shown),
     steps: openLimitSteps(open),
-    hasWorseRatio: worse.length > 0,
+    hasWarning: worse.length > 0 || leftOutLimitsOf(latest, history).length > 0,
   };
 }
 

@@ -77,7 +77,7 @@ export function regressionsCard(standing: SuiteStanding, paired: PairedStanding,
   if (open.length === 0) {
     const coarse = coarseSeriesText(standing.all, standing.latest);
     const isPaired = paired.charts.some(({ isCurrent }) => isCurrent);
-    const isClear = unchecked < metrics && paired.limits.length === 0 && !paired.hasWorseRatio;
+    const isClear = unchecked < metrics && paired.limits.length === 0 && !paired.hasWarning;
     const finding = html`<b>No open regression${coarse === null || isPaired ? "" : ", but a large one could go unnoticed"}.</b> `;
     return html`<p class="no-regression">${isClear ? finding : null}${coarse === null ? null : `${coarse} `}${unchecked === 0 ? null : caveat}</p>
 `;

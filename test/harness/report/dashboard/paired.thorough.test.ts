@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { bencherJson, perfdashJson } from "../../../../src/harness/report/ci/trackers.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/outputs.ts";
-import { type FakeSuiteRunner, fakeSuiteRunner } from "../../suite/fake-runner.ts";
+import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "../../suite/fake-runner.ts";
 import { type Night, runPaired, times } from "./paired-history.ts";
 
 const UNPAIRED = "plans: [{ plan: steady, metrics: [put.steady.p99] }]";
@@ -38,10 +38,10 @@ test("the first chart is one line across hosts, with its band, its limits and a 
   );
   assert.equal(shapes("interval").length, 4);
   assert.match(shapes("unbounded").join(), /^\d+ 0H\d+v150H\d+z$/, "from the top to the bottom");
-  assert.deepEqual(chart.match(/(?<=>)(limit|pinned|failed|undecided)[^<]*/g), [
+  assert.deepEqual(chart.match(/(?<=>)(limit|new pin|failed|undecided)[^<]*/g), [
     "failed",
     "undecided",
-    "pinned 1.1",
+    "new pin: 1.1",
     "limit +5 %",
     "limit +8 %",
   ]);
@@ -62,6 +62,28 @@ test("the head is about an exceeded limit, also on an undecided night, and claim
     assert.match(head, /1 open regression.*2\.0 \(c7\).*2\.0 \(c9\).*<h3>request\.steady\.cpu/s);
     assert.doesNotMatch(head, /No open regression|class="run failed"/);
   }
+});
+
+test("nights without the comparison warn of its open limit, on its target and for 30 suite runs", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const warningOn = async (target = "ts=/srv/builds/next") => {
+    const suite = await suiteOf(`name: own\nbudget: 30m\nmustFail: null\ntargets: [${target}]\n${UNPAIRED}`);
+    const { outcome } = await fake.run(suite, () => ({
+      figures: [{ name: "put.steady.p99", value: 5e6, unit: "ns", better: "lower" }],
+    }));
+    assert.equal(outcome.status, "PASS");
+    return outcome.notes.find(({ subject }) => subject === "not compared")?.summary;
+  };
+  await runPaired(fake, [{ cpu: 1.1 }, ...times(3, { more: UNPAIRED })]);
+  assert.equal(await warningOn(), undefined);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /No open regression/);
+  await runPaired(fake, [{ cpu: 1.1 }]);
+  for (let night = 1; night < 29; night++) assert.match(await warningOn(), /request\.steady\.cpu .* stays open/);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /stays open/);
+  assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No open regression/);
+  assert.equal(await warningOn("ts"), undefined);
+  assert.match(await warningOn(), /stays open/);
+  assert.equal(await warningOn(), undefined);
 });
 
 test("a lost improvement only warns, and starts again with a pin, a raised limit or an acceptance", async (t) => {
