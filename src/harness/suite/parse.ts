@@ -143,7 +143,8 @@ async function bugPlansOf(
   for (const name of plans.map(bugPlanName)) {
     const request = { part: "search", argument: name, scale: {}, set: [], isBugPlan: true } as const;
     const found = await Promise.all(targets.map((target) => find({ ...request, targets: [target], against: null })));
-    const loaded = found.find((one) => typeof one !== "string");
+    const possible = found.filter((one) => typeof one !== "string");
+    const [loaded] = possible;
     if (loaded === undefined) continue;
     entries.push({
       ...request,
@@ -152,7 +153,7 @@ async function bugPlansOf(
       registry: loaded.registry,
       targets: targets.filter((_, i) => typeof found[i] !== "string"),
       isOptional: true,
-      fingerprints: {},
+      fingerprints: Object.assign({}, ...possible.map(({ fingerprints }) => fingerprints)),
       thresholds: [],
       limits: [],
       metrics: [],
