@@ -16,7 +16,7 @@ import {
   type Range,
   seriesColour,
 } from "../plot/model.ts";
-import { intervalText, limitText, signed } from "../text/paired-change.ts";
+import { certaintyText, limitText, signed } from "../text/paired-change.ts";
 import { planChangeText } from "../text/regression.ts";
 import { between, DOTS_MAX, dateAxis, dayOf } from "./date-axis.ts";
 import { dayOf as dayText } from "./text.ts";
@@ -52,7 +52,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
   const plot: LinePlot = {
     id,
     title: chart.metric,
-    caption: `${runSubject(chart)}. ${when}: ${signed(change.change)} (${intervalText(change)})`,
+    caption: `${runSubject(chart)}. ${when}: ${signed(change.change)} (${certaintyText(change)})`,
     kind: "lines",
     unit: "ratio",
     log: true,
@@ -108,7 +108,7 @@ function spanOf({ from, to, change }: Column): IntervalSpan {
     to,
     low: low === null ? null : ratioOf(low),
     high: high === null ? null : ratioOf(high),
-    text: intervalText(change),
+    text: certaintyText(change),
   };
 }
 

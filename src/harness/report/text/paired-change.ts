@@ -32,6 +32,12 @@ export function intervalText(
   return `${format(low).replace(unit, "")} to ${upper}`;
 }
 
+/** The interval of a change. A limit fails without one only if the build is several times worse in all pairs. */
+export function certaintyText(change: PairedChange): string {
+  const { status, low, high } = change;
+  return status === "FAIL" && low === null && high === null ? "worse in every pair" : intervalText(change);
+}
+
 /** A caption and a table for each comparison of a suite run. `isBrief` only counts the factors that have passed. */
 export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false): readonly TextBlock[] {
   return runs.flatMap((run) => {
@@ -39,6 +45,7 @@ export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false):
     const { pinned, changes } = run.comparison;
     const pairs = plural(Math.max(...changes.map((change) => change.pairs)), "pair");
     const shown = changes.filter(({ limit, status }) => !isBrief || limit.factor === undefined || status !== "PASS");
+    shown.sort((a, b) => Number(b.status === "FAIL") - Number(a.status === "FAIL"));
     const others = changes.length - shown.length;
     const columns = [{ title: "metric", kind: "name" } as const, "change", "interval", "limit", "result"];
     return [
@@ -50,12 +57,10 @@ export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false):
 }
 
 function cellsOf(result: PairedChange): readonly Text[] {
-  const { metric, pairs, change, limit, status, low, high } = result;
-  // A limit fails without an interval only if the build is several times worse in all pairs.
-  const interval = status === "FAIL" && low === null && high === null ? "in every pair" : intervalText(result);
+  const { metric, pairs, change, limit, status } = result;
   return [
     metric,
-    ...(pairs === 0 ? [NO_VALUE, "too few samples"] : [signed(change), interval]),
+    ...(pairs === 0 ? [NO_VALUE, "too few samples"] : [signed(change), certaintyText(result)]),
     limitText(limit),
     status === "INCONCLUSIVE" ? { text: "undecided", style: "warning" } : statusText(status),
   ];

@@ -64,6 +64,14 @@ test("the head is about an exceeded limit, also on an undecided night, and claim
   }
 });
 
+test("a limit that fails before it has an interval leads the table, and its chart does not doubt it", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runPaired(fake, [{ capacity: 0.2, pairs: 3 }]);
+  assert.match(partOf(fake, /<figure.*?<\/figure>/s), /Latest: [^(]*\(worse in every pair\)/);
+  const table = partOf(fake, /Latest paired changes.*?<\/table>/s);
+  assert.deepEqual(table.match(/FAIL|undecided/g).slice(0, 2), ["FAIL", "undecided"]);
+});
+
 test("nights without the comparison warn of its open limit, on its target and for 30 suite runs", async (t) => {
   const fake = fakeSuiteRunner(t);
   const warningOn = async (target = "ts=/srv/builds/next") => {
