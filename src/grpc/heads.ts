@@ -41,43 +41,65 @@ const CONNECTION_SPECIFIC = new Set(["connection", "proxy-connection", "keep-ali
 const TRANSPORT_FIELDS = new Set(["te", "content-type", "content-length", "user-agent", "host"]);
 /** A valid field name: an RFC 9110 token without upper-case letters. */
 const NAME = /^[!#$%&'*+.^_`|~0-9a-z-]+$/;
-/** A valid field value: no NUL, CR or LF, and no leading or trailing whitespace (RFC 9113, section 8.2.1). */
-const VALUE = /^(?:[^\0\r\n\t ](?:[^\0\r\n]*[^\0\r\n\t ])?)?$/;
+/** The characters that no field value may have (RFC 9113, section 8.2.1). */
+const FORBIDDEN_IN_VALUE = /[\0\r\n]/;
+
+/** How the fields of requests and of responses differ. */
+interface FieldRules {
+  readonly pseudo: ReadonlySet<string>;
+  allows(name: string, value: string): boolean;
+  /** The value of a field that is repeated. */
+  merge(name: string, before: string, value: string): string;
+}
+
+/** RFC 9113, sections 8.2.1 and 8.2.2, and RFC 9110, section 5.3. */
+const REQUEST_RULES: FieldRules = {
+  pseudo: new Set([":method", ":scheme", ":path", ":authority"]),
+  allows: (name, value) =>
+    !/^[\t ]|[\t ]$/.test(value) && !CONNECTION_SPECIFIC.has(name) && (name !== "te" || value === "trailers"),
+  merge: (_, before, value) => `${before}, ${value}`,
+};
+
+/**
+ * Stores are written for grpc-go's client, which is more lenient than the RFC. Its own server needs that, since it does
+ * not escape a space at the end of an error text.
+ */
+const RESPONSE_RULES: FieldRules = {
+  pseudo: new Set([":status"]),
+  allows: () => true,
+  merge(name, before, value) {
+    if (name === "content-type") return isGrpc(before) ? before : value;
+    return name.startsWith("grpc-") ? value : `${before}, ${value}`;
+  },
+};
 
 interface Fields {
   readonly pseudo: ReadonlyMap<string, string>;
   readonly regular: Map<string, string>;
 }
 
-/**
- * Splits a field list into pseudo-headers and regular fields. Returns null if it is malformed. Repeated fields are
- * joined with ", " (RFC 9110, section 5.3).
- */
-function readFields(fields: readonly string[], allowedPseudo: ReadonlySet<string>): Fields | null {
+/** Splits a field list into pseudo-headers and regular fields. Returns null if it is malformed. */
+function readFields(fields: readonly string[], rules: FieldRules): Fields | null {
   const pseudo = new Map<string, string>();
   const regular = new Map<string, string>();
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    if (!VALUE.test(value)) return null;
+    if (FORBIDDEN_IN_VALUE.test(value) || !rules.allows(name, value)) return null;
     if (name.startsWith(":")) {
-      if (!allowedPseudo.has(name) || pseudo.has(name) || regular.size > 0) return null;
+      if (!rules.pseudo.has(name) || pseudo.has(name) || regular.size > 0) return null;
       pseudo.set(name, value);
       continue;
     }
-    if (!NAME.test(name) || CONNECTION_SPECIFIC.has(name)) return null;
-    if (name === "te" && value !== "trailers") return null;
+    if (!NAME.test(name)) return null;
     const before = regular.get(name);
-    regular.set(name, before === undefined ? value : `${before}, ${value}`);
+    regular.set(name, before === undefined ? value : rules.merge(name, before, value));
   }
   return { pseudo, regular };
 }
 
-const REQUEST_PSEUDO = new Set([":method", ":scheme", ":path", ":authority"]);
-const RESPONSE_PSEUDO = new Set([":status"]);
-
 export function readRequestHead(fields: readonly string[], tooLarge: boolean): RequestHead {
-  const read = readFields(fields, REQUEST_PSEUDO);
+  const read = readFields(fields, REQUEST_RULES);
   const pseudo = read?.pseudo ?? new Map<string, string>();
   const regular = read?.regular ?? new Map<string, string>();
   const method = pseudo.get(":method") ?? "";
@@ -96,7 +118,7 @@ export function readRequestHead(fields: readonly string[], tooLarge: boolean): R
     trailers,
     method,
     path,
-    grpc: isGrpc(regular),
+    grpc: isGrpc(regular.get("content-type")),
     contentLength: length === undefined || lengthMalformed ? -1 : Number(length),
     timeoutMs,
     timeoutMalformed: timeout !== undefined && timeoutMs === null,
@@ -107,7 +129,7 @@ export function readRequestHead(fields: readonly string[], tooLarge: boolean): R
 }
 
 export function readResponseHead(fields: readonly string[], tooLarge: boolean): ResponseHead {
-  const read = readFields(fields, RESPONSE_PSEUDO);
+  const read = readFields(fields, RESPONSE_RULES);
   const regular = read?.regular ?? new Map<string, string>();
   const status = read?.pseudo.get(":status");
   const grpcStatus = regular.get("grpc-status");
@@ -115,7 +137,7 @@ export function readResponseHead(fields: readonly string[], tooLarge: boolean): 
     malformed: read === null || (status !== undefined && !/^[1-5]\d\d$/.test(status)),
     tooLarge,
     httpStatus: status === undefined ? null : Number(status),
-    grpc: isGrpc(regular),
+    grpc: isGrpc(regular.get("content-type")),
     grpcStatus: grpcStatus === undefined ? null : /^\d{1,9}$/.test(grpcStatus) ? Number(grpcStatus) : 2,
     grpcMessage: regular.get("grpc-message") ?? "",
     metadata: metadataOf(regular),
@@ -123,8 +145,7 @@ export function readResponseHead(fields: readonly string[], tooLarge: boolean): 
 }
 
 /** Matches application/grpc, optionally followed by a subtype such as "+proto" or by parameters. */
-function isGrpc(regular: ReadonlyMap<string, string>): boolean {
-  const type = regular.get("content-type") ?? "";
+function isGrpc(type = ""): boolean {
   return /^application\/grpc(?:$|[+;])/.test(type);
 }
 

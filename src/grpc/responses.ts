@@ -35,19 +35,19 @@ export class Responses {
         head.tooLarge ? "the response's header fields are too large" : "malformed response header",
       );
     } else if (call.head !== null) {
-      if (head.httpStatus !== null || !call.remoteClosed) this.#protocolError(call, "duplicate response headers");
-      else this.#ended(call, head);
+      if (call.remoteClosed) this.#ended(call, head);
+      else this.#protocolError(call, "duplicate response headers");
+    } else if (head.httpStatus !== null && head.httpStatus < 200) {
+      if (call.remoteClosed) this.#protocolError(call, "the response ends with an interim status");
+    } else if (head.grpc) {
+      // As in grpc-go, the content type makes a response gRPC, even without an HTTP status.
+      if (call.remoteClosed) this.#ended(call, head);
+      else call.head = head;
     } else if (head.httpStatus === null) {
       this.#protocolError(call, "the response starts with trailers");
-    } else if (head.httpStatus < 200) {
-      if (call.remoteClosed) this.#protocolError(call, "the response ends with an interim status");
-    } else if (!head.grpc) {
+    } else {
       const text = `not a gRPC response: HTTP status ${head.httpStatus}`;
       this.#sink.finish(call, new GrpcError(codeOfHttpStatus(head.httpStatus), text));
-    } else if (call.remoteClosed) {
-      this.#ended(call, head);
-    } else {
-      call.head = head;
     }
   }
 

@@ -74,6 +74,35 @@ describe("a client's call", () => {
     connection.close();
   });
 
+  it("gets the server's error from header fields that only grpc-go's leniency allows", async () => {
+    const status = ["grpc-status", "5", "grpc-message", " no such key: "];
+    const errorOf = async (...blocks: string[][]): Promise<unknown> => {
+      const { connection, peer } = rig();
+      const ended = call(connection);
+      await peer.frame(OPENED(1));
+      for (const block of blocks) peer.headers(1, block, block === blocks.at(-1));
+      const { error } = await ended;
+      connection.close();
+      return [error?.code, error?.message];
+    };
+    for (const blocks of [
+      [[...HEAD, ...status]],
+      [HEAD, status],
+      [HEAD, [...HEAD, ...status]],
+      [["content-type", "application/grpc"], status],
+      [[...HEAD, "connection", "keep-alive", "te", "gzip", "server", "store\t"], status],
+      [[...HEAD, "content-type", "text/plain", "grpc-status", "0", "grpc-message", "first", ...status]],
+    ])
+      assert.deepEqual(await errorOf(...blocks), [5, " no such key: "], JSON.stringify(blocks));
+    for (const field of [
+      ["x", "a\nb"],
+      ["x", "\0"],
+      ["Upper", "1"],
+      [":status", "200"],
+    ])
+      assert.deepEqual(await errorOf(HEAD, [...status, ...field]), [StatusCode.INTERNAL, "malformed response header"]);
+  });
+
   it("fails with reached=false if the server closes before sending SETTINGS", async () => {
     const { connection, peer } = rig(null);
     const ended = call(connection);
