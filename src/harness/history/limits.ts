@@ -3,7 +3,7 @@ import { getHeapStatistics } from "node:v8";
 import { formatCount } from "../model/format.ts";
 
 const MEBIBYTE = 2 ** 20;
-const HEAP_BYTES = getHeapStatistics().heap_size_limit;
+export const HEAP_BYTES: number = getHeapStatistics().heap_size_limit;
 
 /** The most operations of a run, in epochs too. A put's value is its id, and values are 31-bit numbers. */
 export const OPERATION_IDS_MAX = 2_000_000_000;

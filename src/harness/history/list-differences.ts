@@ -6,6 +6,7 @@
 import type { RecordedKeyValue } from "../model/calls.ts";
 import type { ListRecord } from "../model/history.ts";
 import { type Fields, invalidField, nonNegative, object, RecordError, show, text } from "./fields.ts";
+import { bytesSavedBy, LISTED_KEY_BYTES } from "./record-lists.ts";
 import { readList } from "./records.ts";
 
 /** A line ends at either limit. They bound its length, and the time for which writing it holds up the load. */
@@ -88,18 +89,31 @@ export class ListEncoder {
   }
 }
 
+export interface DecoderOptions {
+  /** Says that the caller leaves out some `list` lines. */
+  readonly isFiltered?: boolean;
+  /** Gets the estimated heap use of the current list before it grows to that size, and may throw `RecordError`. */
+  readonly admitList?: ((bytes: number) => void) | undefined;
+}
+
 /** Reads the lists of one file. It must get every `list-keys` line in order. */
 export class ListDecoder {
   readonly #followers = new Map<string, RecordedKeyValue>();
   readonly #isFiltered: boolean;
-  /** The keys of the list whose `list` line is yet to come, and how many of them an earlier list has. */
+  readonly #admitList: DecoderOptions["admitList"];
+  /** The keys of the list whose `list` line is yet to come, and how many of them were only counted. */
   #kvs: RecordedKeyValue[] = [];
   #repeated = 0;
+  /**
+   * The number of pairs known when the list began, which is the most that it can share. Counts beyond that repeat its
+   * own keys, and checking each of those takes memory.
+   */
+  #sharedMax = 0;
   /** The number of pairs that the lists returned so far share with earlier ones. */
   sharedKeys = 0;
 
-  /** `isFiltered` says that the caller leaves out some `list` lines. */
-  constructor({ isFiltered = false }: { readonly isFiltered?: boolean } = {}) {
+  constructor({ isFiltered = false, admitList }: DecoderOptions = {}) {
+    this.#admitList = admitList;
     this.#isFiltered = isFiltered;
   }
 
@@ -130,7 +144,7 @@ export class ListDecoder {
         continue;
       }
       const kv = readPair(item);
-      this.#requireRoom(1);
+      this.#requireRoom(1, this.#repeated);
       this.#followers.set(previous, kv);
       kvs.push(kv);
       previous = kv.key;
@@ -141,16 +155,19 @@ export class ListDecoder {
     if (this.isWithinList) throw new RecordError("the list-keys lines before this line lack their list record");
     this.#kvs = [];
     this.#repeated = 0;
+    this.#sharedMax = this.#followers.size;
   }
 
-  #requireRoom(count: number): void {
-    if (this.#kvs.length + count > LIST_KEYS_MAX)
-      throw new RecordError(`kvs: a list has at most ${LIST_KEYS_MAX} keys`);
+  /** Weighs the list as it will be with `count` more keys, when `repeated` of all its keys are only counted. */
+  #requireRoom(count: number, repeated: number): void {
+    const keys = this.#kvs.length + count;
+    if (keys > LIST_KEYS_MAX) throw new RecordError(`kvs: a list has at most ${LIST_KEYS_MAX} keys`);
+    this.#admitList?.(keys * LISTED_KEY_BYTES - bytesSavedBy(Math.min(repeated, this.#sharedMax)));
   }
 
   /** Appends the `count` pairs that last followed the key `after`, and returns the key of the last. */
   #repeat(after: string, count: number): string {
-    this.#requireRoom(count);
+    this.#requireRoom(count, this.#repeated + count);
     let previous = after;
     for (let i = 0; i < count; i++) {
       const kv = this.#followers.get(previous);
@@ -170,7 +187,7 @@ export class ListDecoder {
     }
     // A copy has no spare capacity.
     const kvs = this.#kvs.slice();
-    this.sharedKeys += this.#repeated;
+    this.sharedKeys += Math.min(this.#repeated, this.#sharedMax);
     this.#kvs = [];
     this.#repeated = 0;
     if (nonNegative(stored, "keys") !== kvs.length)

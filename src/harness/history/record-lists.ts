@@ -62,6 +62,14 @@ export function bytesSavedBy(sharedKeys: number, sharedEvents = 0): number {
   return sharedKeys * (LISTED_KEY_BYTES - SHARED_KEY_BYTES) + sharedEvents * ROW_BYTES;
 }
 
+/**
+ * Whether records of this estimated size fit a heap. The estimate of a shared key has almost no slack, and V8 gives up
+ * before its limit is reached, so shared keys get only three quarters of it. A run records at most half.
+ */
+export function fitsHeap(bytes: number, sharedKeys: number, heapBytes: number): boolean {
+  return bytes <= heapBytes && sharedKeys * SHARED_KEY_BYTES <= 0.75 * heapBytes;
+}
+
 /** The estimated heap use of a record, in bytes. */
 export function bytesOf(record: HistoryRecord | DeliveriesRecord): number {
   switch (record.type) {

@@ -4,7 +4,7 @@ import { TextError, TextReader } from "../../base/text.ts";
 import { displayName, readBytes } from "../../env/node/text-files.ts";
 import { unpackDeliveries } from "../history/deliveries.ts";
 import { RecordError } from "../history/fields.ts";
-import { isListLine, ListDecoder } from "../history/list-differences.ts";
+import { type DecoderOptions, isListLine, ListDecoder } from "../history/list-differences.ts";
 import { readHeader, readLine, readRecord } from "../history/records.ts";
 import type { DeliveriesRecord, HistoryHeader, HistoryRecord } from "../model/history.ts";
 import { RunFileError } from "./run-file-error.ts";
@@ -52,8 +52,9 @@ export function openHistory(
 export function openPackedHistory(
   file: string,
   bytes: AsyncIterable<Uint8Array> = readBytes(file),
+  admitList?: DecoderOptions["admitList"],
 ): Promise<HistoryFile<HistoryRecord | DeliveriesRecord>> {
-  return open(file, bytes, { isWanted: undefined, unpacks: false });
+  return open(file, bytes, { isWanted: undefined, unpacks: false, admitList });
 }
 
 /** A filter for readers that need no watch events, which can be nearly all of a history. */
@@ -64,6 +65,7 @@ export function hasNoDeliveries(line: string): boolean {
 interface Reading {
   readonly isWanted: ((line: string) => boolean) | undefined;
   readonly unpacks: boolean;
+  readonly admitList?: DecoderOptions["admitList"];
 }
 
 async function open(
@@ -83,7 +85,8 @@ async function open(
       if (at < 0) number += lines.length;
       else {
         const header = parseLine(name, number + at, lines[at] as string, readHeader);
-        const lists = header.version === 3 ? new ListDecoder({ isFiltered: reading.isWanted !== undefined }) : null;
+        const options = { isFiltered: reading.isWanted !== undefined, admitList: reading.admitList };
+        const lists = header.version === 3 ? new ListDecoder(options) : null;
         const records = recordsOf(name, number + at + 1, lines.slice(at + 1), pieces, reading, lists);
         return { header, records, sharedKeys: () => lists?.sharedKeys ?? 0 };
       }

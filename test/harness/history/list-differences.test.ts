@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
+import { noRecords, packLists, unpackLists } from "../../../src/harness/checks/epochs/packed.ts";
 import { ListDecoder, ListEncoder } from "../../../src/harness/history/list-differences.ts";
 import type { RecordedKeyValue } from "../../../src/harness/model/calls.ts";
 import type { HistoryHeader, HistoryRecord, ListRecord } from "../../../src/harness/model/history.ts";
@@ -166,5 +167,27 @@ slowTest("a damaged difference is refused with its line", async () => {
   for (const [right, wrong, message] of cases) {
     writeFileSync(file, FIXTURE.replace(right, wrong));
     await assert.rejects(readBack(), message);
+  }
+});
+
+test("a count is weighed before it is expanded", async () => {
+  // Expanding this count would fail in another way, since no key follows k3.
+  writeFileSync(file, FIXTURE.replace('"kvs":[1]', '"kvs":[16000000]'));
+  await assert.rejects(readTables(file, [], { bytesMax: 4e9 }), /:10: too many records for Node's heap/);
+});
+
+test("a history and a carry weigh a list's own repetitions in full, and leave room beside shared keys", async () => {
+  const repetitive = listOf(Array(1000).fill(pairs(1)[0]));
+  const cases = [
+    { lists: [repetitive, repetitive], enough: 610_000, tooLittle: 590_000 },
+    { lists: Array(300).fill(listOf(pairs(500))), enough: 2e6, tooLittle: 1.9e6 },
+  ];
+  for (const { lists, enough, tooLittle } of cases) {
+    await writeHistory(file, HEADER, lists);
+    assert.equal((await readTables(file, [], { bytesMax: enough })).lists?.length, lists.length);
+    await assert.rejects(readTables(file, [], { bytesMax: tooLittle }), /too many records/);
+    const carried = packLists({ ...noRecords(), others: lists });
+    assert.equal(unpackLists(carried, enough).others.length, lists.length);
+    assert.throws(() => unpackLists(carried, tooLittle), /too many listed keys/);
   }
 });

@@ -1,7 +1,9 @@
 /** The form in which a carry has records. Plain operations, which most are, take a fifth of their usual JSON. */
+import { RecordError } from "../../history/fields.ts";
+import { HEAP_BYTES } from "../../history/limits.ts";
 import { ListDecoder, ListEncoder, type ListLine } from "../../history/list-differences.ts";
 import type { Operations } from "../../history/operations.ts";
-import type { ObjectRecord } from "../../history/record-lists.ts";
+import { bytesOf, bytesSavedBy, fitsHeap, type ObjectRecord } from "../../history/record-lists.ts";
 import type { DeliveriesRecord, OperationRecord, WatchEventRecord } from "../../model/history.ts";
 
 export interface PackedRecords {
@@ -43,9 +45,23 @@ export function packLists(records: PackedRecords): PackedRecords {
   return { ...records, others: records.others.filter(({ type }) => type !== "list"), lists };
 }
 
-export function unpackLists({ lists = [], ...records }: PackedRecords): PackedRecords {
-  const decoder = new ListDecoder();
-  return { ...records, others: records.others.concat(lists.flatMap((line) => decoder.read(line) ?? [])) };
+/** Throws `RecordError` if the lists are damaged, or would take more than `bytesMax`. */
+export function unpackLists({ lists = [], ...records }: PackedRecords, bytesMax: number = HEAP_BYTES): PackedRecords {
+  const others = [...records.others];
+  let bytes = 0;
+  const admitList = (listBytes: number): void => {
+    const { sharedKeys } = decoder;
+    if (!fitsHeap(bytes + listBytes - bytesSavedBy(sharedKeys), sharedKeys, bytesMax))
+      throw new RecordError("too many listed keys for Node's heap");
+  };
+  const decoder = new ListDecoder({ admitList });
+  for (const line of lists) {
+    const list = decoder.read(line);
+    if (list === null) continue;
+    bytes += bytesOf(list);
+    others.push(list);
+  }
+  return { ...records, others };
 }
 
 export function packOperation(operations: Operations, row: number): PackedOperation {

@@ -3,8 +3,9 @@
 import { getHeapStatistics } from "node:v8";
 import type { OnProgress } from "../../checks/progress.ts";
 import { implementationOf } from "../../cluster/implementation.ts";
+import { RecordError } from "../../history/fields.ts";
 import { Operations, TRUNCATED_REASON } from "../../history/operations.ts";
-import { bytesOf, bytesSavedBy, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
+import { bytesOf, bytesSavedBy, fitsHeap, type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -43,11 +44,17 @@ export async function readTables(
   events: readonly RunEvent[],
   { bytesMax = getHeapStatistics().heap_size_limit, content, onProgress }: ReadOptions = {},
 ): Promise<ReadTables> {
-  const { header, records, sharedKeys } = await openPackedHistory(file, content);
   const operations = new Operations();
   const watchEvents = new WatchEvents(operations.texts);
   let others: ObjectRecord[] = [];
   let bytes = 0;
+  const hasRoomFor = (moreBytes: number): boolean => {
+    const savedBytes = bytesSavedBy(sharedKeys(), watchEvents.sharedContents);
+    return fitsHeap(bytes + moreBytes - savedBytes, sharedKeys(), bytesMax);
+  };
+  const { header, records, sharedKeys } = await openPackedHistory(file, content, (listBytes) => {
+    if (!hasRoomFor(listBytes)) throw new RecordError(TOO_LONG);
+  });
   let count = 0;
   let lastNs = 0;
   const doubts: string[] = [];
@@ -62,8 +69,7 @@ export async function readTables(
     for await (const record of records) {
       if (++count % RECORDS_PER_STATUS === 0) onProgress?.(`reading the history: ${plural(count, "record")}`);
       bytes += bytesOf(record);
-      const savedBytes = bytesSavedBy(sharedKeys(), watchEvents.sharedContents);
-      if (bytes - savedBytes > bytesMax) throw new HistoryError(`${file}: ${TOO_LONG}`);
+      if (!hasRoomFor(0)) throw new HistoryError(`${file}: ${TOO_LONG}`);
       if (record.type === "event" || record.type === "deliveries") {
         const endNs = record.type === "event" ? record.atNs : record.endNs;
         if (endNs !== responseNs) endResponse();
