@@ -1,4 +1,6 @@
 /** The `snapshot save` and `snapshot status` commands. */
+import { randomBytes } from "node:crypto";
+import { fstatSync, lstatSync, statSync } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Command } from "commander";
@@ -25,20 +27,39 @@ export async function snapshotSave(context: Context, args: readonly string[]): P
   const { endpoints } = context.flags;
   if (endpoints.length !== 1)
     throw failed(`snapshot must be requested to one selected node, not multiple [${endpoints.join(" ")}]`);
-  const part = `${path}.part`;
-  let version: string;
+  const version = await saveTo(context, path).catch((error: Error) => {
+    throw failed(errorText(error));
+  });
+  context.line(`Snapshot saved at ${path}`);
+  if (version !== "" && context.flags.compat === "3.7") context.line(`Server version ${version}`);
+}
+
+/** Returns the snapshot's storage version. */
+async function saveTo(context: Context, path: string): Promise<string> {
+  requireReplaceable(path);
+  // Each save has a temporary file of its own. No later save would reuse it, so it must not outlast a signal either.
+  const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+  const interrupted = context.world.whenInterrupted().then(() => null);
+  const file = await open(part, "wx", FILE_MODE);
   try {
-    const file = await open(part, "w", FILE_MODE);
-    version = await receive(context, file).finally(() => file.close());
+    const version = await Promise.race([receive(context, file), interrupted]).finally(() => file.close());
+    if (version === null) throw new Error("interrupted: no snapshot was saved");
     await rename(part, path);
     await syncFolder(dirname(path));
-  } catch (error) {
-    throw failed(errorText(error as Error));
+    return version;
   } finally {
     await rm(part, { force: true });
   }
-  context.line(`Snapshot saved at ${path}`);
-  if (version !== "" && context.flags.compat === "3.7") context.line(`Server version ${version}`);
+}
+
+/** A rename would put a file in the place of a pipe or a device, instead of writing to it. */
+function requireReplaceable(path: string): void {
+  const target = statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (target === undefined) return;
+  // The link /dev/stdout leads to a regular file if the output is redirected to one.
+  const streams = lstatSync(path).isSymbolicLink() ? [0, 1, 2].map((fd) => fstatSync(fd, { bigint: true })) : [];
+  const isStream = streams.some(({ dev, ino }) => dev === target.dev && ino === target.ino);
+  if (!target.isFile() || isStream) throw new Error(`${path} is not a regular file`);
 }
 
 /** Returns the snapshot's storage version; "" from a server before 3.6. */

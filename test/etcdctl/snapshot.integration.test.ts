@@ -1,10 +1,23 @@
 /** `snapshot save` and `snapshot status`: golden output, atomic saving, and invalid files. */
 import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import {
+  closeSync,
+  lstatSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, beforeEach, test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { GrpcError, StatusCode } from "../../src/grpc/status.ts";
 import { SnapshotResponse } from "../../src/proto/gen/etcdserverpb.ts";
 import { Maintenance } from "../../src/proto/gen/rpc.ts";
@@ -14,6 +27,7 @@ import { startWithFixedIds } from "./fixed-ids.ts";
 import { goEtcdctl, NO_GO_ETCDCTL } from "./go-etcdctl.ts";
 import { etcdctl, type Result } from "./world.ts";
 
+const MAIN = fileURLToPath(new URL("../../src/etcdctl/main.js", import.meta.url));
 const STORE = Uint8Array.from({ length: 6 * 4096 }, (_, i) => i * 7);
 const SUM = new Uint8Array(createHash("sha256").update(STORE).digest());
 
@@ -23,6 +37,8 @@ let member: FakeMember;
 /** The chunks that the fake member sends. */
 let blobs: readonly Uint8Array[] = [];
 let streamError: GrpcError | null = null;
+/** Gets the function that ends a stream whose chunks have been sent. */
+let onSent: (end: () => void) => void;
 
 before(async () => {
   member = await startMember((server) => {
@@ -30,7 +46,7 @@ before(async () => {
       stream.receive({
         message() {
           for (const blob of blobs) stream.send(SnapshotResponse.create({ blob }));
-          stream.end(streamError ?? undefined);
+          onSent(() => stream.end(streamError ?? undefined));
         },
         ended() {},
         cancelled() {},
@@ -44,6 +60,7 @@ beforeEach(() => {
   path = join(folder, "snap.db");
   blobs = [STORE.subarray(0, 5000), STORE.subarray(5000), SUM];
   streamError = null;
+  onSent = (end) => end();
 });
 
 /** Removes the test's folder afterwards. */
@@ -102,6 +119,58 @@ test("an incomplete or corrupt snapshot is discarded, and an existing file is ke
   assert.equal(readFileSync(path, "utf8"), "the one before");
 });
 
+/** Keeps the next stream open, and resolves with the function that ends it. */
+function holdNextStream(): Promise<() => void> {
+  return new Promise((resolve) => {
+    onSent = resolve;
+  });
+}
+
+test("a save leaves a whole snapshot while another one to the same name is under way", async (context) => {
+  clean(context);
+  const first = save();
+  const endFirst = await holdNextStream();
+  blobs = [Buffer.from("the start of another")];
+  const second = save();
+  const endSecond = await holdNextStream();
+  assert.equal(readdirSync(folder).length, 2);
+  endFirst();
+  assert.equal((await first).exit, 0);
+  endSecond();
+  assert.equal((await second).exit, 5);
+  assert.deepEqual(readdirSync(folder), ["snap.db"]);
+  assert.ok(readFileSync(path).equals(Buffer.concat([STORE, SUM])));
+});
+
+test("a terminated save leaves no file", async (context) => {
+  clean(context);
+  const child = spawn(process.execPath, [MAIN, "--endpoints", member.endpoint, "snapshot", "save", path]);
+  await holdNextStream();
+  child.kill("SIGTERM");
+  assert.deepEqual(await once(child, "exit"), [5, null]);
+  assert.deepEqual(readdirSync(folder), []);
+});
+
+test("save replaces neither a pipe, nor a link to one or to its own output", async (context) => {
+  clean(context);
+  execFileSync("mkfifo", [join(folder, "pipe")]);
+  symlinkSync("pipe", join(folder, "link"));
+  for (const name of ["pipe", "link"]) {
+    path = join(folder, name);
+    assert.deepEqual(await save(), failure(`${path} is not a regular file`, 5));
+    assert.equal(lstatSync(path).isFile(), false);
+  }
+  path = join(folder, "stdout");
+  symlinkSync("output", path);
+  const output = openSync(join(folder, "output"), "w");
+  const args = [MAIN, "--endpoints", member.endpoint, "snapshot", "save", path];
+  const child = spawn(process.execPath, args, { stdio: ["ignore", output, "ignore"] });
+  closeSync(output);
+  assert.deepEqual(await once(child, "exit"), [5, null]);
+  assert.ok(lstatSync(path).isSymbolicLink());
+  assert.equal((await save()).exit, 0, "a link to any other file is replaced");
+});
+
 test("save reports invalid arguments and file errors", async (context) => {
   clean(context);
   const two = "127.0.0.1:1,127.0.0.1:2";
@@ -113,7 +182,7 @@ test("save reports invalid arguments and file errors", async (context) => {
   );
   path = join(folder, "absent", "snap.db");
   const { exit, stderr } = await save();
-  assert.deepEqual([exit, /ENOENT.*snap\.db\.part/.test(stderr)], [5, true], stderr);
+  assert.deepEqual([exit, /ENOENT.*snap\.db\.[\da-f]{8}\.part/.test(stderr)], [5, true], stderr);
 });
 
 test("status reports a missing, empty or corrupt file", async (context) => {

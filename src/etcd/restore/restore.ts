@@ -3,7 +3,7 @@
  * (snapshot/v3_snapshot.go). The directory is built under a temporary name and renamed once it is complete and durable.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { rm, rmdir } from "node:fs/promises";
+import { mkdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { LogIndex, Revision, Term } from "../../base/ids.ts";
 import type { Disk } from "../../env/disk.ts";
@@ -58,20 +58,27 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   checkInitialCluster(cluster);
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const isNew = !existsSync(dataDir);
-  if (!isNew && readdirSync(dataDir).length > 0)
-    throw new EnvironmentError(`${dataDir} is not empty: choose another --data-dir`);
+  const notEmpty = (): Error => new EnvironmentError(`${dataDir} is not empty: choose another --data-dir`);
+  if (!isNew && readdirSync(dataDir).length > 0) throw notEmpty();
+  const disk = nodeDisk(dataDir);
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
+  let ownsUnfinished = false;
   try {
     const rule = options.skipHashCheck ? "ignored" : "required";
-    const revision = await readBackup(path, rule, (backup) =>
-      createMemberFolder(unfinished, cluster, backup, options.bumpRevision),
-    );
-    const disk = nodeDisk(dataDir);
+    const revision = await readBackup(path, rule, async (backup) => {
+      await disk.makeDirectory(".");
+      // Two restores may both have found the directory empty, but only one can create the folder.
+      await mkdir(unfinished, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+        throw error.code === "EEXIST" ? notEmpty() : error;
+      });
+      ownsUnfinished = true;
+      return createMemberFolder(unfinished, cluster, backup, options.bumpRevision);
+    });
     await disk.rename(UNFINISHED_FOLDER, MEMBER_FOLDER);
     await disk.syncDirectory(".");
     return { dataDir, revision };
   } catch (error) {
-    await rm(unfinished, { recursive: true, force: true });
+    if (ownsUnfinished) await rm(unfinished, { recursive: true, force: true });
     if (isNew) await rmdir(dataDir).catch(() => {});
     if (error instanceof NoSpace || isNoSpace(error))
       throw new EnvironmentError(`no space is left on the disk of ${dataDir}: nothing was restored`);

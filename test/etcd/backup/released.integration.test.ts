@@ -3,7 +3,7 @@
  * to k8 (k3, k4 and k5 were then changed or deleted) and a key with a lease, and is compacted at revision 8.
  */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -37,4 +37,20 @@ test("a snapshot from release 0.1.0 keeps its status and can be restored", async
   assert.deepEqual([hash, compactRevision], [4176432333, 8]);
   const { keys } = await client.lease.timeToLive({ id: 0x2973a28a4ed51b02n, keys: true });
   assert.deepEqual(keys.map(String), ["108,101,97,115,101,100"]);
+});
+
+test("of two simultaneous restores into one directory, one is refused and the other is whole", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-released-"));
+  context.after(removeOnExit(folder));
+  const path = join(folder, "released.snap");
+  writeFileSync(path, gunzipSync(readFileSync("test/etcd/backup/released.snap.gz")));
+  const into = (name: string): Promise<unknown> =>
+    restore(path, { flags: new Map([["data-dir", [join(folder, name)]]]), skipHashCheck: false, bumpRevision: 0 });
+  const results = await Promise.allSettled([into("both"), into("both")]);
+  const refused = results.filter((result) => result.status === "rejected");
+  assert.equal(refused.length, 1);
+  assert.match(refused[0]?.reason.message, /not empty/);
+  await into("alone");
+  const filesOf = (name: string): unknown => readdirSync(join(folder, name), { recursive: true }).sort();
+  assert.deepEqual(filesOf("both"), filesOf("alone"));
 });
