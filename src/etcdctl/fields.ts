@@ -1,7 +1,9 @@
 /** The `-w fields` output format. */
+
 import { type Event, EventType, KeyValue } from "../proto/gen/mvccpb.ts";
 import { type FieldInfo, type MessageCodec, nameOfValue, valueIn } from "../proto/wire.ts";
 import type { Context } from "./context.ts";
+import { encodeLosslessly } from "./raw-bytes.ts";
 
 type Style = Pick<Context["flags"], "hex" | "compat">;
 
@@ -75,7 +77,7 @@ function valueText({ type, values }: FieldInfo, value: unknown, hex: boolean): s
 
 /** Quotes like Go's `%q`: printable characters as they are, and escapes for the rest, including invalid UTF-8. */
 export function goQuoted(value: string | Uint8Array): string {
-  const bytes = Buffer.from(value);
+  const bytes = typeof value === "string" ? encodeLosslessly(value) : Buffer.from(value);
   let text = "";
   for (let i = 0; i < bytes.length; ) {
     const lead = bytes[i] as number;

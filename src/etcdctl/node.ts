@@ -1,5 +1,6 @@
 /** Runs an etcdctl command line with real I/O. Used by `etcdctl-ts` and by `etcd-ts snapshot`. */
 
+import { isUtf8 } from "node:buffer";
 import { fstatSync } from "node:fs";
 import { basename } from "node:path";
 import { Writable } from "node:stream";
@@ -10,15 +11,17 @@ import { randomPrng } from "../env/node/random-prng.ts";
 import { nodeStreams } from "../env/node/streams.ts";
 import { contextOptions, type TlsOptions, tlsStreams } from "../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../env/streams.ts";
-import { ExitCode } from "./errors.ts";
-import { run } from "./program.ts";
+import type { World } from "./context.ts";
+import { badArguments, ExitCode } from "./errors.ts";
+import { originalArguments, requireUtf8Variables } from "./original-input.ts";
+import { report, run } from "./program.ts";
 import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
 const METRICS_MAX_BYTES = 16 * 1024 * 1024;
 
 /** Runs `argv` as the program `name` and sets `process.exitCode`. */
 export async function runEtcdctl(name: string, argv: readonly string[]): Promise<void> {
-  process.exitCode = await run(argv, {
+  const world: World = {
     name,
     executable: executableName(),
     network: nodeStreams,
@@ -38,7 +41,13 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
     out: (data) => process.stdout.write(data),
     error: (text) => process.stderr.write(`${text}\n`),
     sharesOutput,
-  });
+  };
+  try {
+    requireUtf8Variables();
+    process.exitCode = await run(originalArguments(argv), world);
+  } catch (error) {
+    process.exitCode = report(error, world);
+  }
   // An open stdin would keep the process alive after a command failed partway through its input.
   process.stdin.destroy();
 }
@@ -118,16 +127,22 @@ function askPassword(prompt: string): Promise<string> {
   process.stderr.write(prompt);
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const { createInterface } = process.getBuiltinModule("node:readline");
+  // readline replaces bytes that are not UTF-8, so only the raw input shows whether it has changed the password.
+  const typed: Buffer[] = [];
+  const keep = (chunk: Buffer): void => void typed.push(chunk);
+  process.stdin.on("data", keep);
   const lines = createInterface({ input: process.stdin, output: nowhere, terminal: process.stdin.isTTY === true });
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     // readline intercepts Ctrl-C, so re-raise the signal.
     lines.once("SIGINT", () => process.kill(process.pid, "SIGINT"));
     lines.once("close", () => {
+      process.stdin.off("data", keep);
       process.stderr.write("\n");
       resolve("");
     });
     lines.once("line", (line) => {
-      resolve(line);
+      if (line.includes("\ufffd") && !isUtf8(Buffer.concat(typed))) reject(badArguments("the password is not UTF-8"));
+      else resolve(line);
       lines.close();
     });
   });

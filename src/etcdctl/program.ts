@@ -60,6 +60,7 @@ import {
 } from "./member.ts";
 import { moveLeader, moveLeaderCommand } from "./move-leader.ts";
 import { put, putCommand } from "./put.ts";
+import { requireUtf8 } from "./raw-bytes.ts";
 import { snapshotRestore, snapshotRestoreCommand } from "./restore.ts";
 import { roleGroup } from "./role.ts";
 import { snapshotSave, snapshotSaveCommand, snapshotStatus, snapshotStatusCommand } from "./snapshot.ts";
@@ -73,6 +74,8 @@ import { watch, watchCommand } from "./watch.ts";
 const MESSAGE_FORMATS: readonly Format[] = ["simple", "json", "fields", "protobuf"];
 /** The output formats of commands that print a row for each endpoint. */
 const ENDPOINT_FORMATS: readonly Format[] = ["simple", "json", "fields", "table"];
+/** The commands whose arguments are keys and values, and so may be any bytes. */
+const BINARY_COMMANDS: readonly string[] = ["get", "put", "del", "watch"];
 
 interface Runnable {
   readonly action: Action<never>;
@@ -107,6 +110,8 @@ async function dispatch(argv: readonly string[], world: World): Promise<void> {
   if (wantsHelp || line.wantsHelp) return world.out(command.helpInformation());
   if (line.args.length > 0 && command.registeredArguments.length === 0)
     throw badArguments(`${pathOf(command)} command does not accept any arguments`);
+  for (const [option, value] of line.given) requireUtf8([String(value)], `--${option.name()}`);
+  if (!BINARY_COMMANDS.includes(pathOf(command))) requireUtf8(line.args, `an argument of ${pathOf(command)}`);
   const context = new Context(world, await globalFlags(line, world, runnable.formats));
   try {
     await runnable.action(context, line.args, optionValues<never>(command, line), line.separator);
@@ -185,7 +190,8 @@ function listOptions(context: Context, program: Command): void {
   context.line(/^Options:\n(.*?)\n\n/ms.exec(help)?.[1] ?? help);
 }
 
-function report(error: unknown, world: World): number {
+/** Prints an expected error and returns its exit code. Throws any other. */
+export function report(error: unknown, world: World): number {
   if (error instanceof CommandError) {
     if (error.message !== "") world.error(`Error: ${error.message}`);
     return error.exitCode;

@@ -1,4 +1,5 @@
 /** Reads standard input, whole or by lines. */
+import { isUtf8 } from "node:buffer";
 import { CommandError, ExitCode } from "./errors.ts";
 
 /** Far above any request that a server accepts, so that an endless value or line cannot fill the memory. */
@@ -28,7 +29,9 @@ export async function readLine(stdin: AsyncIterable<Uint8Array>): Promise<string
     length += chunk.length;
     checkLength(length);
   }
-  return Buffer.concat(chunks).toString();
+  const line = Buffer.concat(chunks);
+  if (!isUtf8(line)) throw notUtf8();
+  return line.toString();
 }
 
 /** Reads standard input line by line. As in Go's etcdctl, reading past the end fails the command. */
@@ -54,7 +57,7 @@ async function* splitLines(stdin: AsyncIterable<Uint8Array>): AsyncGenerator<str
     try {
       return decoder.decode(chunk, { stream: true });
     } catch {
-      throw new CommandError(ExitCode.INVALID_INPUT, "standard input is not UTF-8");
+      throw notUtf8();
     }
   };
   let rest = "";
@@ -65,6 +68,10 @@ async function* splitLines(stdin: AsyncIterable<Uint8Array>): AsyncGenerator<str
     yield* lines;
     checkLength(rest.length);
   }
+}
+
+function notUtf8(): CommandError {
+  return new CommandError(ExitCode.INVALID_INPUT, "standard input is not UTF-8");
 }
 
 function checkLength(length: number, what = "a line of standard input"): void {

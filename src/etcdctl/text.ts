@@ -1,10 +1,9 @@
 /** Parsing and formatting of keys, numbers and IDs, matching Go's etcdctl. */
 import { badArguments } from "./errors.ts";
-
-const encoder = new TextEncoder();
+import { encodeLosslessly } from "./raw-bytes.ts";
 
 export function bytesOf(text: string): Uint8Array {
-  return encoder.encode(text);
+  return new Uint8Array(encodeLosslessly(text));
 }
 
 /** A key or value for the simple format: raw, or with `hex` each byte as \xNN. */

@@ -7,7 +7,23 @@ import { type DelOptions, delCommand, delRequest } from "./del.ts";
 import { CommandError, ExitCode } from "./errors.ts";
 import { type GetOptions, getCommand, getRequest } from "./get.ts";
 import { type PutOptions, putCommand, putRequest } from "./put.ts";
+import { characterOfByte, decodeLosslessly, encodeLosslessly } from "./raw-bytes.ts";
 import { bytesOf } from "./text.ts";
+
+/** A word in double quotes, in single quotes, or bare. `\s` would also split at spaces that Go leaves in a word. */
+const WORD = /"[^"\\]*(?:\\.[^"\\]*)*"|'[^']*'|[^"' \t\n\f\r][^ \t\n\f\r]*/gs;
+const ESCAPE = /\\([0-3][0-7]{2}|x[\da-fA-F]{2}|u[\da-fA-F]{4}|U[\da-fA-F]{8}|.)/gs;
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
+  a: "\x07",
+  b: "\b",
+  f: "\f",
+  n: "\n",
+  r: "\r",
+  t: "\t",
+  v: "\v",
+  "\\": "\\",
+  '"': '"',
+};
 
 export function parseCompare(line: string): Compare {
   const match = /^(\w+)\(("(?:[^"\\]|\\.)*"|`[^`]*`)\)\s*(=|!=|<|>)\s*("(?:[^"\\]|\\.)*"|`[^`]*`)$/.exec(line);
@@ -77,9 +93,19 @@ function parseFlags<Options>(
   }
 }
 
-/** Splits a line at spaces. Double quotes allow escapes; single quotes are literal. */
+/** Trims like Go's strings.TrimSpace. JavaScript's `trim` would also take U+FEFF from a key, and leave U+0085. */
+export function trimSpace(line: string): string {
+  let end = line.length;
+  while (/\p{White_Space}/u.test(line.charAt(end - 1))) end--;
+  return line.slice(0, end).replace(/^\p{White_Space}+/u, "");
+}
+
+/**
+ * Splits a line as Go's etcdctl does. A quote is special only at the start of a word, where it is dropped if nothing
+ * closes it. Double quotes allow escapes; single quotes are literal.
+ */
 export function splitWords(line: string): string[] {
-  const words = line.match(/"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"']+/g) ?? [];
+  const words = line.match(WORD) ?? [];
   return words.map((word) => {
     if (word.startsWith('"')) return unquote(word);
     return word.startsWith("'") ? word.slice(1, -1) : word;
@@ -90,17 +116,23 @@ export function splitWords(line: string): string[] {
 function unquote(literal: string): string {
   const inner = literal.slice(1, -1);
   if (literal.startsWith("`")) return inner;
-  const escapes: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", a: "\x07", b: "\b", f: "\f", v: "\v" };
-  return inner.replace(/\\(x[0-9a-f]{2}|u[0-9a-f]{4}|.)/gi, (_, code: string) => {
-    const unit = Number.parseInt(code.slice(1), 16);
-    // In Go, an escape from \x80 to \xff is a single raw byte, which a JavaScript string cannot represent.
-    if (/^x[89a-f]/i.test(code)) throw invalid(`byte escapes above \\x7f are not supported: ${literal}`);
-    if (code.length > 1) return String.fromCharCode(unit);
-    if (code === "\\" || code === '"') return code;
-    const plain = escapes[code];
-    if (plain === undefined) throw invalid(`invalid escape in ${literal}`);
-    return plain;
+  const text = inner.replace(ESCAPE, (_, code: string) => {
+    const character = characterOfEscape(code);
+    if (character === undefined) throw invalid(`invalid escape in ${literal}`);
+    return character;
   });
+  // Escaped bytes may add up to valid text, as "\xc3\xa9" does.
+  return decodeLosslessly(encodeLosslessly(text));
+}
+
+/** `code` is what follows the backslash. Returns undefined if Go rejects it. */
+function characterOfEscape(code: string): string | undefined {
+  if (code.length === 1) return SHORT_ESCAPES[code];
+  if (/^\d/.test(code)) return characterOfByte(Number.parseInt(code, 8));
+  const number = Number.parseInt(code.slice(1), 16);
+  if (code.startsWith("x")) return characterOfByte(number);
+  const isSurrogate = number >= 0xd800 && number <= 0xdfff;
+  return isSurrogate || number > 0x10ffff ? undefined : String.fromCodePoint(number);
 }
 
 function invalid(message: string): CommandError {

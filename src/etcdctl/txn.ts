@@ -4,7 +4,7 @@ import { type Compare, type RequestOp, TxnResponse } from "../proto/gen/etcdserv
 import type { Context } from "./context.ts";
 import { print, printTxn } from "./print.ts";
 import { Lines } from "./stdin.ts";
-import { parseCompare, parseOperation } from "./txn-parse.ts";
+import { parseCompare, parseOperation, trimSpace } from "./txn-parse.ts";
 
 export interface TxnOptions {
   readonly interactive: boolean;
@@ -35,7 +35,7 @@ export async function txn(context: Context, _args: readonly string[], options: T
 
 async function readPart<Item>(lines: Lines, parse: (line: string) => Promise<Item>): Promise<Item[]> {
   const items: Item[] = [];
-  for (let line = (await lines.next()).trim(); line !== ""; line = (await lines.next()).trim())
+  for (let line = trimSpace(await lines.next()); line !== ""; line = trimSpace(await lines.next()))
     items.push(await parse(line));
   return items;
 }

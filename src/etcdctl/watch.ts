@@ -13,6 +13,7 @@ import { keyRange } from "./get.ts";
 import { goJson, goString } from "./json.ts";
 import { pacedWatch } from "./paced-watch.ts";
 import { printKeyValue } from "./print.ts";
+import { requireUtf8 } from "./raw-bytes.ts";
 import { Lines } from "./stdin.ts";
 import { parseInteger } from "./text.ts";
 import { splitWords } from "./txn-parse.ts";
@@ -85,7 +86,9 @@ function parseWatch(
     prevKv: options.prevKv,
     progressNotify: options.progressNotify,
   });
-  return { request, command: args.slice(split) };
+  const command = args.slice(split);
+  requireUtf8(command, "the command to run");
+  return { request, command };
 }
 
 /** Starts a watch for each `watch` line. As in Go's etcdctl, the end of the input ends the command with an error. */

@@ -53,6 +53,30 @@ for (const kind of ["etcd-ts", "etcd"] as const) {
       assert.deepEqual(readdirSync(folder), ["snap.db"]);
     });
 
+    test("the real executable keeps or refuses bytes that are not UTF-8", async () => {
+      // Node cannot pass such bytes to a process, but a shell can.
+      const shell = (line: string): string => {
+        const script = String.raw`ctl() { "$NODE" "$MAIN" "$@"; }; raw=$(printf 'caf\351'); ${line}`;
+        const env = { ...process.env, NODE: process.execPath, MAIN: main, ETCDCTL_ENDPOINTS: server.endpoint };
+        const { status, stderr } = spawnSync("sh", ["-c", script], { env, encoding: "utf8" });
+        return `${status} ${stderr}`;
+      };
+      const put = shell('ctl put "$raw" \ufffd --user ""');
+      const { stdout } = await etcdctl(server.endpoint, ["get", "caf", "--prefix", "--hex"]);
+      if (process.platform === "linux")
+        assert.deepEqual([put, stdout], ["0 ", "\\x63\\x61\\x66\\xe9\n\\xef\\xbf\\xbd\n"]);
+      else assert.deepEqual([put, stdout], ["128 Error: argument 2 is not UTF-8, or contains U+FFFD\n", ""]);
+      for (const line of [
+        'ctl role add "$raw"',
+        'ctl get k --user "u:$raw"',
+        'ctl watch "$raw" --rev 1 -- false "$raw"',
+        'export ETCDCTL_USER="u:$raw"; ctl get k',
+        'echo "$raw" | ctl get k --user u',
+        'echo "$raw" | ctl user add u --interactive=false',
+      ])
+        assert.match(shell(line), /^(128|3) .*Error: .* is not UTF-8/s, line);
+    });
+
     test("the real executable streams watch events until it is killed", async () => {
       const put = await etcdctl(server.endpoint, ["put", "w/1", "before", "-w", "json"]);
       const { revision } = (JSON.parse(put.stdout) as { header: { revision: number } }).header;

@@ -42,6 +42,16 @@ test("quoted words in a txn line are kept together", () => {
   assert.deepEqual(splitWords(`put k "a \\"b\\"\\n" 'c "d"' --lease=1`), ["put", "k", 'a "b"\n', 'c "d"', "--lease=1"]);
 });
 
+test("neither a quote within a word nor a wide space splits it", () => {
+  for (const key of ["app/what's-new", '19"', '{"a":1}', "a\u3000b", "a\u00a0b", "a\vb"])
+    assert.deepEqual(splitWords(`del ${key}`), ["del", key]);
+});
+
+test("escapes give any byte, also beside a character whose second half looks like one", () => {
+  const { key } = parseCompare(String.raw`val("\xff\000\U0001f480\200") = ""`);
+  assert.equal(Buffer.from(key).toString("hex"), "ff00f09f928080");
+});
+
 test("txn input that is not UTF-8 is rejected instead of being mangled", async () => {
   const lines = new Lines(Readable.from([Buffer.from("put k schlüssel\n", "latin1")]));
   await assert.rejects(lines.next(), { message: "standard input is not UTF-8" });
@@ -67,7 +77,7 @@ test("every comparison target is parsed, including the short names", () => {
     assert.deepEqual(compare.key, bytesOf("k"));
   }
   assert.deepEqual(parseCompare('val("k") = "\\x41\\u00e9\\t"').targetUnion, { kind: "value", value: bytesOf("Aé\t") });
-  for (const line of ['val("k") = "\\xff"', 'val("k") = "\\q"', 'mod("k") = "x"', "mod(k) = 1", 'mod("k") ~ "1"', ""])
+  for (const line of ['val("k") = "\\400"', 'val("k") = "\\q"', 'mod("k") = "x"', "mod(k) = 1", 'mod("k") ~ "1"', ""])
     assert.throws(() => parseCompare(line), { exitCode: 3 }, line);
 });
 

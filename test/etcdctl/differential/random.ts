@@ -1,10 +1,15 @@
 /** Generates random command lines that read, write, watch and compact a few keys, in every format and flag order. */
 import type { Prng } from "../../../src/base/prng.ts";
+import { splitWords, trimSpace } from "../../../src/etcdctl/txn-parse.ts";
 import type { Step } from "./pair.ts";
 
 const KEYS = ["a", "ab", "b", '"b c"', "é", '"\\x01<&>"', "z"];
 const VALUES = ["1", "2", '""', '"two\\nlines"', '"\\"q\\" \\\\"', "日本", '"\\u2028\\x7f"'];
 const FORMATS = ["simple", "json", "fields", "protobuf"];
+/** Quotes, and characters that Go or JavaScript takes for a space. */
+const CHARACTERS = [..."ab{é💀`''\"\"  \t\v\f\r\u0085\u00a0\u2028\u3000\ufeff\ufffd"];
+const ESCAPES = String.raw`\n \a \\ \" \x41 \xfF \xc3\xa9 \000 \377 \u00e9 \U0001f480`.split(" ");
+export const INVALID_ESCAPES = String.raw`\' \q \0 \400 \x4 \X41 \udc80 \U0041 \U00110000`.split(" ");
 
 export function* randomSteps(prng: Prng, count: number): Generator<Step> {
   for (let i = 0; i < count; i++) {
@@ -18,7 +23,8 @@ export function* randomSteps(prng: Prng, count: number): Generator<Step> {
       yield { line: `put ${key} ${prng.pick(VALUES)}` };
       // The watch ends at its only event, or at once if revision 1 has been compacted.
       yield { line: `watch ${key} --rev 1 ${output.join(" ")} -- sh -c 'printenv ETCD_WATCH_VALUE; false'` };
-    } else if (kind < 6) {
+    } else if (kind === 19) yield* quotingSteps(prng, 5);
+    else if (kind < 6) {
       const lines = (make: () => string): string => Array.from({ length: prng.below(3) }, () => `${make()}\n`).join("");
       const request = (): string => operation(prng, revision, true).flat().join(" ");
       const stdin = `${lines(() => comparison(prng, revision))}\n${lines(request)}\n${lines(request)}\n`;
@@ -30,6 +36,21 @@ export function* randomSteps(prng: Prng, count: number): Generator<Step> {
       yield { line: words.join(" ") };
     }
   }
+}
+
+/** Puts `count` values with random quotes, spaces and escapes in one transaction, and prints what was stored. */
+export function* quotingSteps(prng: Prng, count: number): Generator<Step> {
+  const text = (pieces: readonly string[]): string =>
+    Array.from({ length: 1 + prng.below(6) }, () => prng.pick(pieces)).join("");
+  const lines: string[] = [];
+  while (lines.length < count) {
+    const quoted = `"${text([...ESCAPES, "'", " ", "💀"])}"`;
+    const line = `put quoting/${lines.length} ${prng.pick([quoted, text(CHARACTERS), text([...CHARACTERS, ...ESCAPES])])}`;
+    // Go's etcdctl ignores further arguments of a put, which etcdctl-ts refuses.
+    if (splitWords(trimSpace(line)).length === 3) lines.push(line);
+  }
+  yield { line: "txn", stdin: `\n${lines.join("\n")}\n\n\n` };
+  yield { line: "get quoting/ --prefix --hex" };
 }
 
 function some(prng: Prng, items: readonly string[]): string[] {
