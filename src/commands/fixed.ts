@@ -3,7 +3,7 @@
 import { InvalidArgumentError } from "commander";
 import { capitalize, plural } from "../harness/model/format.ts";
 import { isExternal, memberCount } from "../harness/model/plan.ts";
-import { whyPromisesLess } from "../harness/plan/concessions.ts";
+import { mustKeepPromises, whyPromisesLess } from "../harness/plan/concessions.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import { nextStepsOf } from "../harness/report/document/head.ts";
 import { type Fact, listedEvidence, type NextStep, type ResultDocument } from "../harness/report/document/result.ts";
@@ -72,7 +72,8 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
     throw new CommandError(`faultline: --new-set must keep the plan's ${lost}, or clean runs would prove no fix`);
   const target = newTarget ?? changed.target;
   const conceded = whyPromisesLess(plan.target, target, ["the old build", "--new"]);
-  if (conceded !== null) throw new CommandError(`faultline: ${conceded}, so clean runs would prove no fix`);
+  if (conceded !== null && mustKeepPromises(plan.target, target))
+    throw new CommandError(`faultline: ${conceded}, so clean runs would prove no fix`);
   const plans = { old: plan, new: { ...changed, target, members: memberCount(target, changed.members) } };
   if (isExternal(plan.target) || isExternal(target))
     throw new CommandError("faultline: the plan's target is an external cluster; name builds with --old and --new");
@@ -83,6 +84,7 @@ async function fixed(options: Options, line: CommandLine<typeof OPTIONS>): Promi
   await enterPrivateNetwork(both, { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: plans.new, registry }]);
+    if (conceded !== null) context.progress.log(`warning: ${conceded}`);
     // One run at a time: a failure rate depends on the load of the host, which must be the same for both builds.
     const series = new Series(context, { firstSeed: plan.seed });
     const result = await verifyFix(plans, known, new TrialRunner(series, trials));
@@ -128,6 +130,8 @@ function stepsAfter({ kind, outcome }: FixedResult): readonly NextStep[] {
       { text: "Add the plan to your suite, so that the bug cannot return unnoticed." },
     ];
   if (kind === "broken") return [{ text: "Read the report of the failed run, correct the fix, and repeat this test." }];
+  if (outcome.reasons[0]?.kind === "usage")
+    return [{ text: "Give both builds target files with the same declarations, and repeat this test." }];
   return outcome.reasons[0]?.cause === "bug-undetected"
     ? [{ text: "Check that `--old` has the bug, and use a plan that provokes it more often, such as a longer one." }]
     : nextStepsOf(outcome);

@@ -153,7 +153,12 @@ async function validateSuite(file: string, text: string, written: object, option
     return [{ name, checks, thresholds: all, metrics, ...(warnings.length > 0 && { warnings }) }];
   });
   const missing = await missingTargets(suite, process.env);
-  const warnings = [...missing.map(({ text }) => text), ...budgetWarnings(suite), ...coverageWarnings(suite)];
+  const warnings = [
+    ...missing.map(({ text }) => text),
+    ...budgetWarnings(suite),
+    ...(suite.concessions ?? []),
+    ...coverageWarnings(suite),
+  ];
   return { kind: "suite", name, plans, ...(warnings.length > 0 && { warnings }) };
 }
 

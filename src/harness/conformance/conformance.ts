@@ -16,7 +16,7 @@ import {
 } from "../model/outcome.ts";
 import { isExternal, isFileTarget } from "../model/plan.ts";
 import { type Deviation, type Profile, traitsOf } from "../model/store-traits.ts";
-import { whyPromisesLess } from "../plan/concessions.ts";
+import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { withPrerequisites } from "./catalogue.ts";
@@ -187,9 +187,11 @@ async function compareRows(
 function evidenceOfConcessions(target: BenchTarget, against: BenchTarget | undefined): readonly Evidence[] {
   if (against === undefined) return [];
   const { name, plan } = target;
-  const summary =
-    whyPromisesLess(against.plan.target, plan.target, [against.name, name]) ?? whySecuresLess(against, target);
-  return summary ? [{ subject: `promise of ${name}`, kind: "threshold", summary }] : [];
+  const old = against.plan.target;
+  const kind = mustKeepPromises(old, plan.target) ? "threshold" : "warning";
+  return [whyPromisesLess(old, plan.target, [against.name, name]), whySecuresLess(against, target)]
+    .filter((summary) => summary !== null)
+    .map((summary) => ({ subject: `promise of ${name}`, kind, summary }));
 }
 
 function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evidence[] {

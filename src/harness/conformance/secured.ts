@@ -7,7 +7,6 @@ import type { BenchTarget } from "../bench/target.ts";
 import { isExternal, isFileTarget, type Plan } from "../model/plan.ts";
 import { FEATURE_NAMES, type SecurityFeature } from "../model/security.ts";
 import { traitsOf } from "../model/store-traits.ts";
-import { SHIPPED_TARGETS } from "../targets/file/kind.ts";
 import { offeredSecurity } from "../targets/security.ts";
 import { type ClusterSetup, type Observations, observeRows } from "./clusters.ts";
 import type { RowObservation } from "./result.ts";
@@ -40,8 +39,6 @@ export function whyInapplicable(row: Row, { target, runtime }: Plan, offered: Su
 /** A target file that drops arguments would take their rows out of a gate. Returns that as a sentence, or null. */
 export function whySecuresLess(old: BenchTarget, changed: BenchTarget): string | null {
   if (!isFileTarget(old.plan.target) || !isFileTarget(changed.plan.target)) return null;
-  // A shipped file gains arguments with a release of faultline, which must not fail a user's unchanged file.
-  if (SHIPPED_TARGETS.includes(old.plan.target.source)) return null;
   const kept = offeredSecurity(changed.plan.target, changed.registry.targets);
   const lost = offeredSecurity(old.plan.target, old.registry.targets).filter((feature) => !kept.includes(feature));
   if (lost.length === 0) return null;

@@ -1,16 +1,43 @@
 /**
  * What a new build's target gives up that the old one's declares. Each such change excuses a failure or leaves a test
- * out, so a comparison of the two builds must not pass.
+ * out, so a comparison of two builds of the user's store must not pass. Any other comparison warns.
  */
+import { dirname, isAbsolute, join } from "node:path";
+import { PACKAGE_FOLDER } from "../host/package.ts";
 import { namesOfRows } from "../model/api-rows.ts";
-import { isFileTarget, RECOVERY_ELECTIONS, type Target } from "../model/plan.ts";
+import { type Failure, HEALTH_ENDPOINT, isLogged } from "../model/failure.ts";
+import { type FileTarget, isFileTarget, RECOVERY_ELECTIONS, type Target } from "../model/plan.ts";
 import { type Loss, lossOf, promisedLoss, type Role } from "../model/roles.ts";
-import { traitsOf } from "../model/store-traits.ts";
+import { type Deviation, traitsOf } from "../model/store-traits.ts";
 import { effectiveSettings } from "./effective-settings.ts";
 import { logPatternsOf } from "./log-patterns.ts";
 
 /** The sizes at which promises are compared for a role that has as many processes as the plan has members. */
 const USUAL_SIZES = [3, 5];
+
+const SHIPPED_FOLDER = join(PACKAGE_FOLDER, "workloads", "targets");
+
+interface Concession {
+  /** A noun without its article, such as "rule against revision-gaps". */
+  readonly text: string;
+  /** Whether a build that still has the failure might pass because of it. True in case of doubt. */
+  readonly mayHide: (failure: Failure) => boolean;
+}
+
+/** For a concession that changes which requests or faults a run has, and so what it can provoke. */
+const anyFailure = (): boolean => true;
+
+/**
+ * Whether `changed` is held to what `old` declares: both are the user's own files for one store. Another store may
+ * differ, and what faultline ships gains promises with its releases, which must not fail a user's unchanged file.
+ */
+export function mustKeepPromises(old: Target, changed: Target): boolean {
+  return isOwnFile(old) && isOwnFile(changed) && old.name === changed.name;
+}
+
+function isOwnFile(target: Target): target is FileTarget {
+  return isFileTarget(target) && isAbsolute(target.source) && dirname(target.source) !== SHIPPED_FOLDER;
+}
 
 /** One sentence that names all that `changed` gives up, or null. The names are those of the two sides. */
 export function whyPromisesLess(
@@ -22,44 +49,59 @@ export function whyPromisesLess(
   return all.length === 0 ? null : `${newName} promises less than ${oldName}: it gives up the ${all.join(", the ")}`;
 }
 
-/** Each is a noun without its article, such as "rule against revision-gaps". */
-export function concessionsOf(old: Target, changed: Target): readonly string[] {
-  return [
+/** The texts of all that `changed` gives up, or only of what may hide `failure`. */
+export function concessionsOf(old: Target, changed: Target, failure?: Failure): readonly string[] {
+  const all = [
     ...lostTraits(old, changed),
     ...lostTolerance(old, changed),
     ...lostRecoveryTime(old, changed),
     ...lostPatterns(old, changed),
     ...lostHealthChecks(old, changed),
   ];
+  return all.filter(({ mayHide }) => failure === undefined || mayHide(failure)).map(({ text }) => text);
 }
 
-function lostPatterns(old: Target, changed: Target): readonly string[] {
+function lostPatterns(old: Target, changed: Target): readonly Concession[] {
   const kept = logPatternsOf({ target: changed });
   const lost = logPatternsOf({ target: old }).filter((pattern) => !kept.includes(pattern));
-  return lost.map((pattern) => `pattern ${pattern} of failOnLog`);
+  return lost.map((pattern) => ({ text: `pattern ${pattern} of failOnLog`, mayHide: isLogged }));
 }
 
-function lostHealthChecks(old: Target, changed: Target): readonly string[] {
+function lostHealthChecks(old: Target, changed: Target): readonly Concession[] {
   // A built-in target is checked without saying so.
   if (!isFileTarget(changed)) return [];
   const before = promisesOf(old);
   const after = promisesOf(changed);
   const isLost = (role: Promised): boolean =>
     role.hasHealthEndpoint === true && successorsOf(role, before, after).some((other) => !other.hasHealthEndpoint);
-  return before.filter(isLost).map(({ name }) => `check of ${name}'s health endpoint`);
+  const mayHide = (failure: Failure): boolean =>
+    failure.kind === "liveness" && (failure.stuck === undefined || failure.stuck === HEALTH_ENDPOINT);
+  return before.filter(isLost).map(({ name }) => ({ text: `check of ${name}'s health endpoint`, mayHide }));
 }
 
-function lostTraits(old: Target, changed: Target): readonly string[] {
+function lostTraits(old: Target, changed: Target): readonly Concession[] {
   const before = traitsOf(old);
   const after = traitsOf(changed);
   // A store that outgrows the profile kubernetes has to list what the profile excluded anyway.
   const isWidened = before.profile === "kubernetes" && after.profile === "etcd";
   const lacked = isWidened ? [] : (after.lacks ?? []).filter((row) => !before.lacks?.includes(row));
-  return [
+  const ofApi = [
     ...(before.profile === after.profile || isWidened ? [] : [`profile ${before.profile}`]),
     ...(lacked.length === 0 ? [] : [`support for ${new Intl.ListFormat("en-GB").format(namesOfRows(lacked))}`]),
-    ...after.deviations.filter((name) => !before.deviations.includes(name)).map((name) => `rule against ${name}`),
   ];
+  return [
+    ...ofApi.map((text) => ({ text, mayHide: anyFailure })),
+    ...after.deviations.filter((name) => !before.deviations.includes(name)).map(lostRule),
+  ];
+}
+
+/** All deviations but one change the history or the model that the checks share, so any check may miss its finding. */
+function lostRule(deviation: Deviation): Concession {
+  return {
+    text: `rule against ${deviation}`,
+    mayHide: (failure) =>
+      failure.kind === "violation" && (deviation !== "cached-serializable-reads" || failure.check === "serializable"),
+  };
 }
 
 /** A role as far as its promise goes. */
@@ -72,10 +114,11 @@ function promisesOf(target: Target): readonly Promised[] {
   return target.roles.map((role) => ({ ...role, loss: promisedLoss(role, target.roles) ?? 0 }));
 }
 
-function lostTolerance(old: Target, changed: Target): readonly string[] {
+function lostTolerance(old: Target, changed: Target): readonly Concession[] {
   const isStated = [old, changed].some((target) => isFileTarget(target) && target.roles[0]?.mayLose !== undefined);
   const before = promisesOf(old);
   const after = promisesOf(changed);
+  const isOutage = ({ kind }: Failure): boolean => kind === "liveness";
   return before.flatMap((role) => {
     const successors = successorsOf(role, before, after);
     const isLess = successors.some((other) =>
@@ -83,8 +126,8 @@ function lostTolerance(old: Target, changed: Target): readonly string[] {
     );
     const isSpared = role.isManaged !== true && successors.some(({ isManaged }) => isManaged === true);
     return [
-      ...(isStated && isLess ? [`promise that ${role.name} may lose ${role.loss}`] : []),
-      ...(isSpared ? [`faults on ${role.name}`] : []),
+      ...(isStated && isLess ? [{ text: `promise that ${role.name} may lose ${role.loss}`, mayHide: isOutage }] : []),
+      ...(isSpared ? [{ text: `faults on ${role.name}`, mayHide: anyFailure }] : []),
     ];
   });
 }
@@ -103,10 +146,12 @@ function successorsOf(role: Promised, before: readonly Promised[], after: readon
   return gone.length === added.length ? added.filter((_, index) => gone[index] === role) : added;
 }
 
-function lostRecoveryTime(old: Target, changed: Target): readonly string[] {
+function lostRecoveryTime(old: Target, changed: Target): readonly Concession[] {
   const recoveryMsOf = (target: Target): number => RECOVERY_ELECTIONS * effectiveSettings({ target }).electionTimeoutMs;
   const isStated = [old, changed].some((target) => isFileTarget(target) && target.availability !== undefined);
+  // The checks also wait longer, for example for the members to converge.
+  const mayHide = ({ kind }: Failure): boolean => kind !== "crash";
   return isStated && recoveryMsOf(changed) > recoveryMsOf(old)
-    ? [`recovery time of ${recoveryMsOf(old) / 1000} s`]
+    ? [{ text: `recovery time of ${recoveryMsOf(old) / 1000} s`, mayHide }]
     : [];
 }

@@ -7,6 +7,7 @@
 import { API } from "../load/kinds/api/kind.ts";
 import { isExternal, isFileTarget, type Plan, type Target } from "../model/plan.ts";
 import { securityOf } from "../model/security.ts";
+import { mustKeepPromises } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
 import { splitSetting } from "../plan/settings.ts";
 import { settingsOf } from "../plan/workloads.ts";
@@ -53,8 +54,8 @@ interface Group {
 }
 
 /**
- * The settings that every side accepts. Rejects with `PlanError` if a target file rules out what that of the
- * previous build allows.
+ * The settings that every side accepts. Rejects with `PlanError` if a side rules out what the previous build
+ * allows, although it must keep that build's promises.
  */
 export async function acceptedSettings(request: SettingsRequest): Promise<readonly string[]> {
   const { plan, sides, previous } = request;
@@ -158,7 +159,6 @@ async function firstWorseOff(
   return null;
 }
 
-/** A target file has to declare what a built-in target has anyway, so only two files show a loss. */
 async function hasLost(side: Side, previous: Side, set: readonly string[]): Promise<boolean> {
-  return isFileTarget(side.target) && isFileTarget(previous.target) && (await previous.prospectWith(set)) === "runs";
+  return mustKeepPromises(previous.target, side.target) && (await previous.prospectWith(set)) === "runs";
 }

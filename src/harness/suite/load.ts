@@ -7,7 +7,7 @@ import { displayName, STANDARD_INPUT } from "../../env/node/text-files.ts";
 import { EXIT } from "../model/exit.ts";
 import type { PlanChange } from "../model/fit.ts";
 import { isFileTarget, type PlannedFault, type Target } from "../model/plan.ts";
-import { whyPromisesLess } from "../plan/concessions.ts";
+import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { PlanError } from "../plan/error.ts";
 import { scaleOf } from "../plan/scale.ts";
 import { noSuchSuite, shippedFile } from "../plan/shipped.ts";
@@ -80,8 +80,14 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     folder,
     trust: options.trust === true,
   });
-  if (options.isAgainstUnknown !== true) refuseConcessions(parsed, options);
-  let suite: Suite = { ...parsed, label, runtime: options.runtime, pluginArguments };
+  const concessions = options.isAgainstUnknown === true ? [] : allowedConcessions(parsed, options);
+  let suite: Suite = {
+    ...parsed,
+    label,
+    runtime: options.runtime,
+    pluginArguments,
+    ...(concessions.length > 0 && { concessions }),
+  };
   for (const known of options.known ?? []) suite = await withKnownFile(suite, known, kinds, target !== null);
   const fitted = thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
   return withBudget(fitted, budget ?? fitted.budgetMs);
@@ -101,17 +107,19 @@ async function withThresholdFile(suite: Suite, file: string): Promise<Suite> {
   throw new PlanError(messages.map((message) => `${displayName(file)}: ${message}`).join("\n"));
 }
 
-/** A build under test must not pass by declaring more than the previous one does. */
-function refuseConcessions(suite: Pick<Suite, "against" | "entries">, options: LoadSuiteOptions): void {
+/** What each target gives up of the previous build's promises. Throws `PlanError` for one that must keep them. */
+function allowedConcessions(suite: Pick<Suite, "against" | "entries">, options: LoadSuiteOptions): readonly string[] {
   const { against } = suite;
-  if (against === null) return;
+  if (against === null) return [];
   const compared = suite.entries.filter((entry) => entry.part === "conformance" || usesPrevious(entry));
   const read = (text: string): Target => readTarget(text, options.registry.targets, "faultline");
-  for (const text of options.target ?? compared.flatMap(({ targets }) => targets)) {
+  const tested = new Set(options.target ?? compared.flatMap(({ targets }) => targets));
+  return [...tested].flatMap((text) => {
     const conceded = whyPromisesLess(read(against), read(text), [against, text]);
-    if (conceded !== null)
+    if (conceded !== null && mustKeepPromises(read(against), read(text)))
       throw new PlanError(`faultline: --against: ${conceded}; if that is intended, declare it for both`);
-  }
+    return conceded ?? [];
+  });
 }
 
 function findSuite(argument: string): string | null {

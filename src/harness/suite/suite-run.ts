@@ -70,7 +70,10 @@ export function concludeSuiteRun(
   // A shard is not compared with the history here; `merge` does that for all shards together.
   const ofHistory =
     by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(baselineDir).suiteRuns);
-  const all = [...interruptEvidence("suite", by), ...evidence, ...ofHistory];
+  const conceded = (suite.concessions ?? []).map(
+    (summary): Evidence => ({ subject: "promise", kind: "warning", summary }),
+  );
+  const all = [...interruptEvidence("suite", by), ...evidence, ...conceded, ...ofHistory];
   const suiteRun = decideSuiteRun(current, expected, all);
   try {
     if (by === null) {

@@ -39,6 +39,8 @@ export interface Suite {
   readonly budgetMs: number;
   /** The previous build, written as on the command line. Null if no plan needs one. */
   readonly against: string | null;
+  /** A warning for each target that promises less than `against`, and may do so. Default: none. */
+  readonly concessions?: readonly string[];
   /** Whether its entries have only the settings that their builds should accept (fit-settings.ts). */
   readonly fitsSettings?: true;
   /** The plans in the order of `PARTS`, except that those of the core follow the first self-checks. */

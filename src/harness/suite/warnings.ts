@@ -48,12 +48,12 @@ export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEn
   return [...missing.values()];
 }
 
-/** The warnings of the budget, and those of each entry under its name. */
+/** The warnings of the whole suite, and those of each entry under its name. */
 export function suiteWarnings(suite: Suite): readonly string[] {
   const ofEntries = suite.entries
     .filter(({ part }) => !SELF_CHECKS.includes(part))
     .flatMap((entry) => entryWarnings(entry, suite).map((warning) => `${entry.name}: ${warning}`));
-  return [...budgetWarnings(suite), ...ofEntries, ...coverageWarnings(suite)];
+  return [...budgetWarnings(suite), ...(suite.concessions ?? []), ...ofEntries, ...coverageWarnings(suite)];
 }
 
 /** Warns of each target for which most entries are skipped. */

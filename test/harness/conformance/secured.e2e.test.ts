@@ -30,7 +30,7 @@ function targetFile(name: string, argumentsFor: object, preload = ""): string {
     ...["--data-dir={data}", "--bcrypt-cost=4", "--listen-peer-urls=http://{peer}"],
     ...["--listen-client-urls={scheme}://{client}", "--advertise-client-urls={scheme}://{client}"],
   ];
-  writeFileSync(path, JSON.stringify({ name, roles: [{ name: "store", command, argumentsFor }] }));
+  writeFileSync(path, JSON.stringify({ name: "store", roles: [{ name: "store", command, argumentsFor }] }));
   return path;
 }
 
@@ -90,6 +90,10 @@ test("a file without the arguments keeps its verdict, unless the user's previous
     JSON.stringify(gated.outcome.reasons),
     /gives up the arguments for JSON Web Tokens.*no selected row applies/,
   );
+
+  const shipped = await conformance(plain, "range.key", "--against", "grpc-proxy");
+  assert.equal(shipped.code, 0);
+  assert.match(JSON.stringify(shipped.outcome.notes), /promises less than grpc-proxy: it gives up the arguments/);
 });
 
 test("a row that is not applicable to the previous build may be unsupported, but not wrong", async () => {

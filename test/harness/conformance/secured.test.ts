@@ -35,10 +35,10 @@ test("only the affected releases of Go etcd are excused, whatever version anothe
   assert.deepEqual(excused("token.no-user", { kind: "success", method: "KV.Range", expectedError: "" }), []);
 });
 
-test("a file must keep the arguments of a user's previous file, but need not have those of a shipped one", () => {
+test("the arguments that only the previous file has are named", () => {
   const target = (name: string) => ({ name, plan: { target: TARGET_FILE.parse(name) }, registry: BUILT_IN });
   const own = target("workloads/targets/kine.yaml");
-  assert.equal(whySecuresLess(target("grpc-proxy"), own), null);
+  assert.equal(whySecuresLess(target("kine"), own), null);
   const reason = whySecuresLess(target("workloads/targets/grpc-proxy.yaml"), own);
   assert.match(`${reason}`, /gives up the arguments for JSON Web Tokens and a revocation list$/);
 });

@@ -80,7 +80,7 @@ test("settings that need each other go together, and never cost the entry its ru
   assert.deepEqual(await leftOut(plans, "kine"), [["peerTls", "leases.count", "leases.ttl", "leases.keepAliveEvery"]]);
 });
 
-test("a target file may not rule out what that of the previous build allows", async () => {
+test("a target file may not rule out what the user's previous file for that store allows", async () => {
   const store = (more: string) => `{ name: s, roles: [{ name: s, command: [s, "{client}"], ${more} }] }`;
   const secure = write("secure.yaml", store('argumentsFor: { tls: ["{tls.cert}", "{tls.key}"] }'));
   const plain = write("plain.yaml", store(""));
@@ -88,6 +88,9 @@ test("a target file may not rule out what that of the previous build allows", as
   await assert.rejects(suiteOf(plans, plain, { against: secure }), /promises less .* rules out clientTls=true/);
   assert.deepEqual(await leftOut(plans, secure, { against: plain }), [["clientTls"]]);
   assert.deepEqual(await leftOut(plans, plain, { against: plain }), [["clientTls"]]);
+  const other = write("other.yaml", store("").replace("name: s", "name: kine"));
+  for (const against of [secure, "kine", "ts"])
+    assert.deepEqual(await leftOut(plans.replace("steady", "objects"), other, { against }), [["clientTls"]]);
 });
 
 test("a target file gets users only if the role that serves the clients checks their tokens", async () => {

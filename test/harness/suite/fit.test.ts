@@ -100,9 +100,9 @@ test("the previous build decides the fit too, wherever both run the plan", async
   assert.deepEqual(isFitted, [true, false, true]);
 });
 
-test("a target that promises less is refused if only a plan compares it with the previous build", async () => {
-  const loading = suiteOf("against: ts, plans: [{ plan: objects, comparePrevious: true }]");
-  await assert.rejects(loading, /kine promises less than ts/);
+test("another store that promises less gets a warning, also if only a plan compares it with the previous build", async () => {
+  const suite = await suiteOf("against: ts, plans: [{ plan: objects, comparePrevious: true }]");
+  assert.match(suiteWarnings(suite).join("\n"), /^kine promises less than ts: it gives up the profile etcd/m);
 });
 
 test("an entry that asks for another size than the target file has is skipped", async () => {

@@ -11,7 +11,7 @@ import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
 import { pairFields } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { whyPromisesLess } from "../../plan/concessions.ts";
+import { mustKeepPromises, whyPromisesLess } from "../../plan/concessions.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
@@ -78,8 +78,7 @@ class ComparisonRunner {
     checkReportsDir(reportsDir);
     for (const { summary } of dropped) progress.log(`warning: ${summary}`);
     for (const text of limitWarnings(this.#options)) progress.log(`warning: ${text}`);
-    const conceded = whyPromisesLess(this.#options.a.target, this.#options.b.target, this.#names);
-    if (conceded !== null) this.#evidence.push({ subject: "promise", kind: "threshold", summary: conceded });
+    this.#comparePromises();
     try {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
@@ -110,6 +109,13 @@ class ComparisonRunner {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
       throw error;
     }
+  }
+
+  #comparePromises(): void {
+    const { a, b } = this.#options;
+    const summary = whyPromisesLess(a.target, b.target, this.#names);
+    const kind = mustKeepPromises(a.target, b.target) ? "threshold" : "warning";
+    if (summary !== null) this.#evidence.push({ subject: "promise", kind, summary });
   }
 
   get #folder(): string {

@@ -6,8 +6,9 @@ import type { DoubtCause } from "../../model/doubts.ts";
 import { type Failure, failureText, followedName } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
+import type { Plan, Target } from "../../model/plan.ts";
 import { asShown } from "../../model/wording.ts";
+import { concessionsOf, whyPromisesLess } from "../../plan/concessions.ts";
 import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
@@ -26,6 +27,8 @@ interface FixedOptions {
   readonly failure: Failure | null;
   /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
   readonly oldRate: Rate | null;
+  /** What the builds declare. Default: the same. */
+  readonly targets?: { readonly old: Target; readonly new: Target };
   readonly log: (text: string) => void;
 }
 
@@ -89,6 +92,7 @@ export async function verifyFix(
   };
   const result = await testFix({
     ...known,
+    targets: { old: plans.old.target, new: plans.new.target },
     old: runOn(plans.old),
     new: runOn(plans.new),
     log: (text) => progress.log(text),
@@ -104,7 +108,10 @@ export async function verifyFix(
 export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const old = await runOld(options);
   const { answer, text, rate, evidence } = await conclude(old, options);
-  const outcome = decideOutcome([SUBJECT], [{ subject: SUBJECT, ...answer, summary: text }, ...evidence]);
+  const outcome = decideOutcome(
+    [SUBJECT],
+    [{ subject: SUBJECT, ...answer, summary: text }, ...evidence, ...concessionWarnings(options)],
+  );
   const isFixed = outcome.status === "PASS";
   return {
     kind: isFixed ? "fixed" : rate.failed > 0 ? "broken" : "unknown",
@@ -115,6 +122,11 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
     hidden: isFixed ? failureRateBound(rate.runs) : null,
     outcome,
   };
+}
+
+function concessionWarnings({ targets }: FixedOptions): readonly Evidence[] {
+  const summary = targets && whyPromisesLess(targets.old, targets.new, ["the old one", "The new build"]);
+  return summary ? [{ subject: "promise", kind: "warning", summary }] : [];
 }
 
 /**
@@ -167,6 +179,12 @@ async function conclude(
   }
   if (failure === null || rate.failed === 0)
     return untested("bug-undetected", `the old build did not fail in ${rate.runs} runs, so a fix cannot be verified`);
+  const { targets } = options;
+  const [conceded] = targets === undefined ? [] : concessionsOf(targets.old, targets.new, failure);
+  if (conceded !== undefined) {
+    const text = `the new build gives up the ${conceded}, which may hide this failure: ${failureText(failure)}`;
+    return { answer: { kind: "usage" }, text, rate: NO_RUNS, evidence: [] };
+  }
   const needed = cleanRunsNeeded(options.oldRate ?? rate, ERROR_PROBABILITY);
   if (needed === null)
     return untested(

@@ -7,7 +7,6 @@ import type { App } from "../../apps/model/app.ts";
 import type { Plan } from "../../model/plan.ts";
 import { quotaBytesOf } from "../../model/quota.ts";
 import { traitsOf } from "../../model/store-traits.ts";
-import { concessionsOf } from "../../plan/concessions.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 
 /** The store and its settings, and what has no effect on the test. Every run has another seed anyway. */
@@ -65,11 +64,12 @@ function changedApps(old: readonly App[], changed: readonly App[]): string | nul
   return null;
 }
 
-/** A target's profile shapes the load, so even a wider one makes another test. */
+/** A target's profile shapes the load, so even a wider one makes another test. So does another deviation. */
 function changedTraits(old: Plan, changed: Plan): string | null {
-  const { profile } = traitsOf(old.target);
+  const { profile, deviations } = traitsOf(old.target);
   if (profile !== traitsOf(changed.target).profile) return `profile ${profile}`;
-  return concessionsOf(old.target, changed.target)[0] ?? null;
+  const added = traitsOf(changed.target).deviations.find((deviation) => !deviations.includes(deviation));
+  return added === undefined ? null : `rule against ${added}`;
 }
 
 function changedKey<Settings extends object>(old: Settings, changed: Settings, free: readonly string[]): string | null {

@@ -41,6 +41,20 @@ test("with a known failure rate, the old build has to fail only once", async () 
   assert.deepEqual([result.kind, result.old, result.new], ["fixed", { failed: 1, runs: 3 }, { failed: 0, runs: 70 }]);
 });
 
+test("a new build that gives up a rule passes with a warning, unless that may hide the failure", async () => {
+  const targets = {
+    old: { kind: "ts" },
+    new: { kind: "ts", traits: { profile: "etcd", deviations: ["revision-gaps"] } },
+  };
+  const after = (failure: Failure) =>
+    testFix({ old: runs(failure), new: runs("PASS"), targets, failure: null, oldRate: null, log: () => {} });
+  const unrelated = await after({ kind: "crash", site: null });
+  assert.equal(unrelated.kind, "fixed");
+  assert.match(JSON.stringify(unrelated.outcome.notes), /gives up the rule against revision-gaps/);
+  const hidden = await after({ kind: "violation", check: "linearizable" });
+  assert.deepEqual([hidden.kind, hidden.outcome.exitCode, hidden.new.runs], ["unknown", 64, 0]);
+});
+
 test("any failure of the new build ends the test", async () => {
   const still = await verify(runs(EXPIRY), runs("PASS", EXPIRY));
   assert.deepEqual([still.kind, still.new], ["broken", { failed: 1, runs: 2 }]);

@@ -61,7 +61,7 @@ test("a store without HashKV passes without the default check, and conformance s
 
 test("a new side that lacks more is refused by a suite and by fixed", async () => {
   const old = write("old", { roles: BEHIND_FRONT });
-  const changed = write("new", { roles: BEHIND_FRONT, lacks: ["lock"] });
+  const changed = write("new", { name: "old", roles: BEHIND_FRONT, lacks: ["lock"] });
   const suite = write("suite", { budget: "1m", conformance: true, plans: [planOf(1)] });
   for (const words of [
     ["suite", suite, "--target", changed, "--against", old, "--list"],
@@ -72,6 +72,16 @@ test("a new side that lacks more is refused by a suite and by fixed", async () =
     match(stderr, /promises less than .*: it gives up the support for lock/);
   }
   equal((await faultline("suite", suite, "--target", old, "--against", changed, "--list")).code, 0);
+});
+
+test("fixed warns of what another store gives up, and does not pass it if that is the rule that failed", async () => {
+  const command = ["sh", "-c", 'echo BUG; exec "$@"', "sh", ...BEHIND_FRONT[0].command];
+  const roles = [{ name: "server", count: 1, command }];
+  const sides = ["--old", write("strict", { roles, failOnLog: ["^BUG"] }), "--new", write("lax", { roles })];
+  const { code, stdout, stderr } = await faultline("fixed", planOf(1), ...sides, "--old-rate", "9/9", ...OUT);
+  equal(code, 64, stdout + stderr);
+  match(stderr, /warning: --new promises less/);
+  match(stdout.replace(/\s+/g, " "), /gives up the pattern \^BUG of failOnLog, which may hide this failure/);
 });
 
 test("an outage fails a store that has promised to serve, and is said to be unchecked without a promise", async () => {

@@ -11,7 +11,7 @@ import { consequenceOn } from "../../../../src/harness/faults/promised.ts";
 import { type Consequence, DELAY, FLOOR, OUTAGE } from "../../../../src/harness/model/consequence.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { type FileTarget, memberNames, roleOf } from "../../../../src/harness/model/plan.ts";
-import { concessionsOf } from "../../../../src/harness/plan/concessions.ts";
+import { concessionsOf, mustKeepPromises } from "../../../../src/harness/plan/concessions.ts";
 import { effectiveSettings } from "../../../../src/harness/plan/effective-settings.ts";
 import { TARGET_FILE } from "../../../../src/harness/targets/file/kind.ts";
 import { between, kindOf, NO_LEADER, S } from "../../checks/liveness/scenario.ts";
@@ -137,6 +137,32 @@ test("whatever excuses more in the new file is a concession, and the reverse is 
   }
   deepEqual(concessionsOf({ kind: "ts" }, targetOf("")), []);
   deepEqual(concessionsOf({ kind: "ts" }, promising("server: 0", FRONT)), ["promise that members may lose minority"]);
+});
+
+test("only the user's own files with one name are held to each other's promises", () => {
+  equal(mustKeepPromises(promising("helper: 1"), targetOf("")), true);
+  const own = { ...targetOf(""), name: "kine" };
+  const shipped = ["kine", "workloads/targets/kine.yaml"].map((text) => TARGET_FILE.parse(text));
+  for (const other of [{ kind: "ts" }, targetOf(""), ...shipped])
+    deepEqual([mustKeepPromises(other, own), mustKeepPromises(own, other)], [false, false]);
+});
+
+test("a concession hides only the failures that it can excuse or avoid", () => {
+  const failures = {
+    stale: { kind: "violation", check: "linearizable" },
+    cached: { kind: "violation", check: "serializable" },
+    outage: { kind: "liveness", cause: "unavailable", stuck: "put" },
+    crash: { kind: "crash", site: null },
+    logged: { kind: "crash", site: "BUG", isLogged: true },
+  };
+  const hidden = (old: string, changed: string) =>
+    Object.keys(failures).filter((name) => concessionsOf(targetOf(old), targetOf(changed), failures[name]).length > 0);
+  deepEqual(hidden("", "deviations: [revision-gaps]"), ["stale", "cached"]);
+  deepEqual(hidden("", "deviations: [cached-serializable-reads]"), ["cached"]);
+  deepEqual(hidden("availability: { mayLose: { helper: 1 } }", ""), ["outage"]);
+  deepEqual(hidden("", "availability: { recoveryTime: 21s }"), ["stale", "cached", "outage"]);
+  deepEqual(hidden("failOnLog: [BUG]", ""), ["logged"]);
+  deepEqual(hidden("", "lacks: [lock]"), Object.keys(failures));
 });
 
 test("a helper role keeps its promise under a new name, and loses it only with the role", () => {
