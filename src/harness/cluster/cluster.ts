@@ -224,6 +224,8 @@ export interface LaunchedCluster extends Cluster {
   readonly failpoints?: MemberFailpoints | undefined;
   /** Absent unless one of the plan's faults has `usesInstruments`. */
   readonly instruments?: MemberInstruments | undefined;
+  /** After `stop`: why the log file of a process of any role may lack lines, or null. Default: it lacks none. */
+  whyLogIncomplete?(member: string): string | null;
   readonly spares: readonly SpareMember[];
   /** @internal Absent unless the plan has `clientTls` or JSON Web Tokens. */
   readonly keys?: ClusterKeys | undefined;

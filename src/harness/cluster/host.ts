@@ -26,6 +26,8 @@ export interface Host {
   /** In a cluster without proxies, `proxyUrl` is empty and `control` is null. */
   readonly proxyUrl: string;
   readonly control: ProxyControl | null;
+  /** Why the copy of a process's log has failed, or null. Absent if the processes write their log files themselves. */
+  whyLogIncomplete?(name: string): string | null;
   readonly disks: MemberDisks;
   readonly failpoints?: MemberFailpoints | undefined;
   readonly instruments?: MemberInstruments | undefined;

@@ -292,6 +292,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     this.host.events.startListeners.push(listener);
   }
 
+  whyLogIncomplete(member: string): string | null {
+    return this.host.whyLogIncomplete?.(member) ?? null;
+  }
+
   logFile(member: string): string {
     return memberLogFile(this.#options.runDir, member);
   }

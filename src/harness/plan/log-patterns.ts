@@ -12,6 +12,15 @@ const ATOM = /\\(?:x[\da-f]{2}|u[\da-f]{4}|0\d\d|.)|\[(?:\\.|[^\\\]])*\]|./gis;
 const POSIX_CLASS = /\[:(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]$/;
 const NEWLINES = ["\n", "\\n"];
 const COLOUR_ESCAPES = ["\x1b", "\\x1b", "\\u001b", "\\033"];
+/** An escape. The group is a letter that the backslash does not change in JavaScript, unlike in Go or Perl. */
+const ESCAPE = /\\(?:[bBdDsSwWfnrtv]|c[a-zA-Z]|k<|x[\da-fA-F]{2}|u[\da-fA-F]{4}|([a-zA-Z])|.)/gs;
+const REPLACEMENTS: Readonly<Record<string, string>> = {
+  A: "^",
+  z: "$",
+  Z: "$",
+  p: "a class such as [A-Za-z]",
+  P: "a class such as [^A-Za-z]",
+};
 
 const pattern = z
   .string()
@@ -29,6 +38,17 @@ export const logPatterns: z.ZodType<string[]> = z
 /** The patterns of the plan and of its target file. */
 export function logPatternsOf({ target, failOnLog = [] }: Pick<Plan, "target" | "failOnLog">): readonly string[] {
   return [...new Set([...failOnLog, ...((isFileTarget(target) && target.failOnLog) || [])])];
+}
+
+/** One line for each escape of another syntax. They are no errors, because 0.5.0 accepted such patterns. */
+export function escapeWarnings(patterns: readonly string[]): readonly string[] {
+  return patterns.flatMap((source) => {
+    const letters = new Set([...source.matchAll(ESCAPE)].flatMap(([, letter]) => letter ?? []));
+    return [...letters].map((letter) => {
+      const replacement = REPLACEMENTS[letter] ?? "it in JavaScript's syntax";
+      return `\`failOnLog\` reads \\${letter} in ${source} as the letter ${letter}: write ${replacement}`;
+    });
+  });
 }
 
 function whyInvalid(source: string): string | null {

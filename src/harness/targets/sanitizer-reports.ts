@@ -35,7 +35,13 @@ const THREAD_HEADER = /^WARNING: ThreadSanitizer: (.+) \(pid=\d+\)/;
 const FATAL_HEADER = /^(?:==[\w.-]+)?==\d+== ?(?:ERROR|WARNING): (\w+Sanitizer): (.+)/;
 /** LSan lists all leaks under one header, ordered by their sizes. Each is a report of its own. */
 const LEAK_HEADER = /^Direct leak of \d+ byte\(s\) in \d+ object\(s\) allocated from:/;
-const UNDEFINED_HEADER = /^([\w./+@~-]+):\d+(?::\d+)?: runtime error: (.+)/;
+const PLAIN_PATH = /[\w./+@~-]+/u;
+/** Other paths need an extension and a column, unlike a timestamp, or a sentence about a recovered panic of Go. */
+const SPACED_PATH = /[\p{L}\w./~][\p{L}\p{M}\w./+@~(),& -]*\.[a-zA-Z][\w+]*(?=:\d+:\d)/u;
+const UNDEFINED_HEADER = new RegExp(
+  `^(${PLAIN_PATH.source}|${SPACED_PATH.source}):\\d+(?::\\d+)?: runtime error: (.+)`,
+  "u",
+);
 const REPORT_END = /^(?:={18}$|SUMMARY: \w+Sanitizer: )/;
 /** What Go prints last when it replaces the exit code 0, and no other, with 66. */
 const GO_SUMMARY = /^Found \d+ data race\(s\)/;

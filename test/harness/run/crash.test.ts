@@ -63,3 +63,17 @@ test("a missing log is a doubt for every process that has started, and for no ot
     ["n1's log cannot be read (ENOENT", "n2's log cannot be read (ENOENT"],
   );
 });
+
+test("a log whose copy has failed is a doubt", async (t) => {
+  const members = [{ name: "n1", pid: null }];
+  const cluster = { members, spares: [], onStart() {}, onExit() {}, whyLogIncomplete: () => "reset" };
+  const runtime = { launch: async () => ({ cluster }) } as unknown as Runtime;
+  const journal = new Journal({ log() {}, status() {}, end() {} });
+  const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
+  const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
+  await logs?.finish();
+  assert.deepEqual(
+    journal.events.map(({ kind, reason }) => [kind, reason]),
+    [["log-unchecked", "n1's log could not be copied (reset)"]],
+  );
+});

@@ -111,7 +111,8 @@ export async function launchMembers(
 
 function watchLogs(cluster: LaunchedCluster, plan: Plan, folder: string, { nowNs, record }: LogRecorder): LogWatch {
   const files = new Map(allProcessNames(cluster).map((name) => [name, memberLogFile(folder, name)]));
-  const logs = new LogWatch({ files, patterns: logPatternsOf(plan), nowNs, record });
+  const whyIncomplete = (member: string): string | null => cluster.whyLogIncomplete?.(member) ?? null;
+  const logs = new LogWatch({ files, whyIncomplete, patterns: logPatternsOf(plan), nowNs, record });
   for (const role of cluster.roles?.values() ?? [cluster])
     for (const { name, pid } of role.members) if (pid !== null) logs.expectLog(name);
   cluster.onStart((member) => logs.expectLog(member));

@@ -6,6 +6,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import { stripVTControlCharacters } from "node:util";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
+import { escapeWarnings } from "../../plan/log-patterns.ts";
 import { redact } from "../../secrets/known.ts";
 import type { LogCut } from "../../stored/epochs/log-trimmer.ts";
 import { type SanitizerReport, SanitizerReports } from "../../targets/sanitizer-reports.ts";
@@ -24,6 +25,8 @@ const SANITIZERS = "the sanitizers";
 interface LogWatchOptions {
   /** Each member's log, which need not exist before `expectLog`. */
   readonly files: ReadonlyMap<string, string>;
+  /** Why a log that is a copy may lack lines, or null. Default: none does. */
+  readonly whyIncomplete?: (member: string) => string | null;
   readonly patterns: readonly string[];
   readonly nowNs: () => number;
   readonly record: (event: RunEvent) => void;
@@ -81,7 +84,21 @@ export class LogWatch {
     for (const log of this.#logs) {
       this.#search(log, [log.lastLine]);
       this.#addReports(log, log.reports.end());
+      const reason = this.#options.whyIncomplete?.(log.member) ?? null;
+      if (reason !== null) this.#doubt(`${log.member}'s log could not be copied (${reason})`);
     }
+    const { patterns, nowNs, record } = this.#options;
+    for (const text of [...escapeWarnings(patterns), ...this.#emptyLogWarnings()])
+      record({ atNs: nowNs(), kind: "log-warning", text });
+  }
+
+  /** An empty log is no doubt, because a store may log only its errors. */
+  #emptyLogWarnings(): readonly string[] {
+    const silent = this.#logs.filter((log) => log.isExpected && log.isEmpty).map(({ member }) => member);
+    if (silent.length === 0 || this.#options.patterns.length === 0) return [];
+    return [
+      `\`failOnLog\` had nothing to search for ${silent.join(", ")}: if the store logs to a file, make it log to stdout or stderr`,
+    ];
   }
 
   #followCut(cut: LogCut): void {
@@ -153,6 +170,8 @@ class FollowedLog {
   readonly name: string;
   /** Whether a missing file is an error. */
   isExpected = false;
+  /** Whether no byte has ever been read. */
+  isEmpty = true;
   readonly reports = new SanitizerReports();
   /** What has been read after the last newline. */
   lastLine = "";
@@ -194,6 +213,7 @@ class FollowedLog {
     try {
       const bytes = readSync(file, chunk, 0, chunk.length, this.#position);
       this.#position += bytes;
+      this.isEmpty &&= bytes === 0;
       const text = this.lastLine + this.#decoder.write(chunk.subarray(0, bytes));
       const lines = text.split(/\r?\n/).map((line) => line.slice(0, LINE_MAX_CHARACTERS));
       this.lastLine = lines.pop() ?? "";

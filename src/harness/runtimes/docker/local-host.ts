@@ -56,6 +56,10 @@ export class ContainerHost extends LocalHost<ContainerSlot> {
     this.owner = newOwner(options.runDir);
   }
 
+  whyLogIncomplete(name: string): string | null {
+    return this.slots.get(name)?.logFailure ?? null;
+  }
+
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNoRoleDiskFault(this.options.target, fault);
   }

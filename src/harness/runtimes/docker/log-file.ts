@@ -2,7 +2,7 @@
 
 import { appendFileSync } from "node:fs";
 import type Dockerode from "dockerode";
-import type { EngineContainer } from "./engine/engine.ts";
+import { type EngineContainer, engineErrorText, isAlreadyDone } from "./engine/engine.ts";
 import { type ContainerOutput, createLogFile, readLines } from "./output.ts";
 
 /** The RFC 3339 timestamp before each frame. Docker's has nine decimals, and Podman 4.3's has none. */
@@ -21,6 +21,9 @@ export class LogFile implements ContainerOutput {
   #cursors = { stdout: new Cursor(), stderr: new Cursor() };
   #request: AbortController | null = null;
   #following: Promise<void> = Promise.resolve();
+  /** The next complete copy makes up for a failed read, because it resumes at the cursors. */
+  #readFailure: string | null = null;
+  #writeFailure: string | null = null;
 
   constructor(path: string, container: EngineContainer, modem: Dockerode["modem"]) {
     this.path = path;
@@ -31,7 +34,7 @@ export class LogFile implements ContainerOutput {
 
   /** Follows the log until the container exits. */
   follow(): void {
-    this.#following = this.#following.then(() => this.#copy()).catch(() => undefined);
+    this.#following = this.#following.then(() => this.#copy());
   }
 
   /** Ends the request, which Podman leaves open if it removes a running container. The next container's log is new. */
@@ -44,15 +47,39 @@ export class LogFile implements ContainerOutput {
     return this.#following;
   }
 
+  get failure(): string | null {
+    return this.#writeFailure ?? this.#readFailure;
+  }
+
+  /** Never rejects. */
   async #copy(): Promise<void> {
+    this.#request = new AbortController();
+    const { signal } = this.#request;
+    try {
+      const end = await this.#read(signal);
+      if (!signal.aborted) this.#readFailure = end === "broken" ? "the engine's stream broke" : null;
+    } catch (error) {
+      // The event of an exit may arrive after the container's removal, which has waited for the previous copy.
+      if (!signal.aborted && !isAlreadyDone(error)) this.#readFailure = engineErrorText(error);
+    }
+  }
+
+  #append(lines: Buffer): void {
+    try {
+      appendFileSync(this.path, lines);
+    } catch (error) {
+      this.#writeFailure ??= (error as Error).message;
+    }
+  }
+
+  async #read(abortSignal: AbortSignal): Promise<"ended" | "broken"> {
     const { stdout, stderr } = this.#cursors;
     const since = Math.max(stdout.second, stderr.second);
-    this.#request = new AbortController();
     const options = { follow: true, stdout: true, stderr: true, timestamps: true, since } as const;
-    const stream = await this.#container.logs({ ...options, abortSignal: this.#request.signal });
+    const stream = await this.#container.logs({ ...options, abortSignal });
     const readers = { stdout: stdout.reader(), stderr: stderr.reader() };
-    const append = (lines: Buffer): void => appendFileSync(this.path, lines);
-    await readLines(stream, this.#modem, append, (frame, source) => readers[source](frame));
+    const append = (lines: Buffer): void => this.#append(lines);
+    return await readLines(stream, this.#modem, append, (frame, source) => readers[source](frame));
   }
 }
 

@@ -32,6 +32,8 @@ export function exitOf(exitCode: number): ProcessExit {
 
 export abstract class MemberContainer implements ProcessHandle {
   readonly logFile: string;
+  /** Why `logFile` was incomplete when it was needed. It is taken before a removal, which may break a copy itself. */
+  logFailure: string | null = null;
   protected supervisor: Supervisor | null = null;
   readonly #container: EngineContainer;
   readonly #log: ContainerOutput;
@@ -127,6 +129,7 @@ export abstract class MemberContainer implements ProcessHandle {
 
   async flushLog(): Promise<void> {
     await flushed(this.#log);
+    this.logFailure ??= this.#log.failure ?? null;
   }
 
   /** Call once the container has been removed. */
@@ -148,6 +151,7 @@ export abstract class MemberContainer implements ProcessHandle {
   /** Removes the stopped container. The data survives: only the anonymous volumes of its image go. */
   protected async remove(): Promise<void> {
     await this.#log.ended;
+    this.logFailure ??= this.#log.failure ?? null;
     await ignoreAlreadyDone(this.#container.remove({ force: true, v: true, ...withTimeout() }));
     this.releaseLog();
   }

@@ -19,6 +19,8 @@ export interface ContainerOutput {
   readonly path: string;
   /** Resolves when the output is complete up to the container's exit, or reading has failed. */
   readonly ended: Promise<void>;
+  /** Why the file may lack lines at present. Null or absent if nothing has failed. */
+  readonly failure?: string | null;
   /** Call before each start, once the container exists. Rejects with the engine's error. */
   attach?(): Promise<void>;
   /** Call after each start, and after each exit. */

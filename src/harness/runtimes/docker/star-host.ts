@@ -87,6 +87,10 @@ class StarHost implements Host {
     this.#proxyLog = this.#logFile(PROXY_NAME, proxyContainer);
   }
 
+  whyLogIncomplete(name: string): string | null {
+    return this.#slots.get(name)?.logFailure ?? null;
+  }
+
   whyNoDiskFault(fault: DiskFaultType): string | null {
     return whyNotInContainers(this.#options.target, fault);
   }

@@ -53,6 +53,7 @@ export const EVENT: Format<StoredEvent> = format(
     }),
     ofMember.extend({ kind: z.literal("failure-logged"), signature: text, lines: texts }),
     event.extend({ kind: z.literal("log-unchecked"), reason: text }),
+    event.extend({ kind: z.literal("log-warning"), text }),
     ofMember.extend({ kind: z.literal("stop-timed-out"), afterNs: number }),
     ofMember.extend({ kind: z.literal("leader"), term: number, isProbed: z.literal(true).optional() }),
     ofMember.extend({ kind: z.literal("election"), term: number }),

@@ -20,7 +20,7 @@ function watch(t: TestContext, patterns: readonly string[] = [], patternTimeoutM
   const logs = new LogWatch({ files, patterns, patternTimeoutMs, nowNs: () => 0, record: (one) => events.push(one) });
   const finish = async (): Promise<readonly string[]> => {
     await logs.finish();
-    return events.map((event) => event.signature ?? event.reason);
+    return events.map((event) => event.signature ?? event.reason ?? event.text);
   };
   return { file, events, finish, logs, trimmer: new LogTrimmer(folder, { headBytes: 100, tailBytes: 200 }) };
 }
@@ -107,4 +107,32 @@ test("lines that are trimmed before they are searched are a doubt, and hide no l
   appendFileSync(file, `BUG two\n${"entry\n".repeat(200)}BUG three\n${"entry\n".repeat(30)}`);
   await logs.whileTrimming(async () => ({ cuts: trimmer.trim() }));
   assert.deepEqual(await finish(), ["BUG one", "n1's log was trimmed before it had been searched", "BUG three"]);
+});
+
+test("an empty log gets a warning only if there are patterns, and its process has started", async (t) => {
+  const warningsOf = async (patterns: readonly string[], content: string) => {
+    const { file, logs, finish } = watch(t, patterns);
+    writeFileSync(file, content);
+    logs.expectLog("n1");
+    return await finish();
+  };
+  assert.match((await warningsOf(["BUG"], "")).join(), /nothing to search for n1: /);
+  assert.deepEqual(await warningsOf(["BUG"], "ready"), []);
+  assert.deepEqual(await warningsOf([], ""), []);
+});
+
+test("an escape that JavaScript reads as a letter gets a warning, and no other does", async (t) => {
+  for (const pattern of ["\\Aa", "a\\z", "\\p{L}", "[\\PL]", "\\x{41}", "\\Qa", "\\\\\\A"])
+    assert.match((await watch(t, [pattern]).finish()).join(), /as the letter/, pattern);
+  assert.deepEqual(await watch(t, ["\\\\A", "\\b\\d\\S\\t\\.\\x41\\u00e9\\cA", "(?<a>b)\\k<a>"]).finish(), []);
+});
+
+test("a path in a report of UBSan may have spaces, but a timestamp or a sentence is no path", async (t) => {
+  const { file, finish } = watch(t);
+  const reports = ["/home/José/My Store (2)/a.c", "my store/b c.cpp"].map(overflowIn).join("");
+  writeFileSync(file, `${reports}2026/01/02 03:04:05: runtime error: a\nrecovered at kv/a.go:12: runtime error: b\n`);
+  assert.deepEqual(
+    (await finish()).map((signature) => signature.split(" in ")[1]),
+    ["a.c", "b c.cpp"],
+  );
 });

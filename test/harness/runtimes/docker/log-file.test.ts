@@ -1,6 +1,6 @@
 /** Copying a container's output from a mock engine. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { type TestContext, test } from "node:test";
@@ -88,6 +88,43 @@ test("a container that replaces another within the same second loses no line", a
   await followed(file);
   file.release();
   assert.equal(await followed(file), "unfinished\nnew\n");
+});
+
+test("a copy has failed until another is complete, unless it was aborted or the container is gone", async (t) => {
+  const container = {} as EngineContainer;
+  const file = new LogFile(join(temporaryDirectory(t), "n1.log"), container, modem);
+  const failureAfter = async (logs: () => Promise<Readable>) => {
+    Object.assign(container, { logs });
+    await followed(file);
+    return file.failure;
+  };
+  const refused = (statusCode: number) => () => Promise.reject(Object.assign(new Error("no logs"), { statusCode }));
+  const broken = async () => {
+    const stream = new Readable({ read: () => stream.destroy(new Error("connection reset")) });
+    return stream;
+  };
+  assert.match(await failureAfter(refused(501)), /no logs/);
+  assert.match(await failureAfter(broken), /stream broke/);
+  assert.match(await failureAfter(refused(404)), /stream broke/);
+  assert.equal(await failureAfter(async () => Readable.from([])), null);
+  assert.equal(await failureAfter(refused(404)), null);
+  for (const respond of [broken, refused(500)]) {
+    const aborted = () => {
+      file.release();
+      return respond();
+    };
+    assert.equal(await failureAfter(aborted), null);
+  }
+});
+
+test("no later copy makes up for a line that could not be written", async (t) => {
+  const file = logged(t, pieces(1, "lost\n"), []);
+  rmSync(file.path);
+  mkdirSync(file.path);
+  file.follow();
+  file.follow();
+  await file.ended;
+  assert.match(file.failure, /EISDIR/);
 });
 
 test("an application's output is passed on in whole lines, up to a limit", async (t) => {

@@ -268,3 +268,16 @@ test("the log has every line once, across restarts and after the exit", async (t
   await engine.log.ended;
   assert.equal(readFileSync(engine.log.path, "utf8"), "first\nsecond, in the same second\nthird\n");
 });
+
+test("a failed copy of the log is remembered when the container is replaced", async (t) => {
+  const engine = await launched(t);
+  await engine.container.flushLog();
+  assert.equal(engine.container.logFailure, null);
+  t.mock.method(engine, "logs", () => Promise.reject(new Error("no logs")), { times: 1 });
+  await engine.member.kill();
+  engine.make = async () => undefined;
+  await engine.member.start();
+  await engine.container.flushLog();
+  assert.equal(engine.log.failure, null);
+  assert.match(engine.container.logFailure, /no logs/);
+});
