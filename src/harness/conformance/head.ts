@@ -1,6 +1,6 @@
 /** The head of a conformance result: the targets that differ from etcd, the first such rows, and what to do next. */
 import { plural } from "../model/format.ts";
-import { type Evidence, headlineOf, isFailure, sourceName } from "../model/outcome.ts";
+import { type Evidence, headlineOf, isFailure, type Outcome, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import type { ConformanceResult } from "./conformance.ts";
 import { changeText, DIFFERENTIAL_CHECK, differentialText } from "./differential/evidence.ts";
@@ -34,8 +34,16 @@ export function conformanceHead(
     next: [
       { text: "Compare the expected and the actual response in the report. After a fix, test that row with `--only`." },
     ],
-    evidence: outcome.reasons.filter((evidence) => evidence.source?.type !== "row" && !isDifference(evidence)),
+    evidence: [
+      ...outcome.reasons.filter((evidence) => evidence.source?.type !== "row" && !isDifference(evidence)),
+      ...targetWarnings(outcome),
+    ],
   };
+}
+
+/** The warnings about a target as a whole. The rows and the differential test have sections of their own. */
+function targetWarnings({ notes }: Outcome): readonly Evidence[] {
+  return notes.filter(({ kind, source, waived }) => kind === "warning" && source === undefined && waived === undefined);
 }
 
 function isDifference(evidence: Evidence): boolean {
@@ -58,7 +66,7 @@ function headOfDifferences({ outcome, targets }: ConformanceResult): ReturnType<
         text: "The report has the requests that show each difference. Accept an intended one under a suite's `known`.",
       },
     ],
-    evidence: outcome.reasons.filter((evidence) => !isDifference(evidence)),
+    evidence: [...outcome.reasons.filter((evidence) => !isDifference(evidence)), ...targetWarnings(outcome)],
   };
 }
 
@@ -84,7 +92,7 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
       (one) => `${one.target}: ${countsText(one)}.${one.differential ? ` ${differentialText(one.differential)}.` : ""}`,
     ),
     next: isPartial ? [{ text: "Run all rows before you call the store compatible." }] : [],
-    evidence: [],
+    evidence: targetWarnings(outcome),
   };
 }
 
