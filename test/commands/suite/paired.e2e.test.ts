@@ -2,9 +2,14 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { after } from "node:test";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+
+const place = new Workspace();
+// This hook also starts Node's reporter when the only test is left to the night.
+after(() => place.remove());
 
 const SUITE = `
 name: own
@@ -17,9 +22,7 @@ compare:
 nightlyTest(
   "slow lists fail a suite without a history, which says how to accept them",
   { timeout: 900_000 },
-  async (t) => {
-    const place = new Workspace();
-    t.after(() => place.remove());
+  async () => {
     const suite = join(place.folder, "suite.yaml");
     const markdown = join(place.folder, "summary.md");
     writeFileSync(suite, SUITE);
