@@ -2,13 +2,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after } from "node:test";
+import { after, test } from "node:test";
 import { isInstalled } from "../../support/etcd-server.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
-import { nightlyTest } from "../../support/nightly.ts";
 
 const place = new Workspace();
-// This hook also starts Node's reporter when the only test is left to the night.
 after(() => place.remove());
 
 const WITHOUT_METRICS = `#!/bin/sh
@@ -26,7 +24,7 @@ against: etcd
 plans: [plan.yaml, { plan: plan.yaml, name: metrics, set: { flags.metrics: extensive } }]
 `;
 
-nightlyTest("a lost flag fails the suite", { skip: !isInstalled("etcd") && "etcd is not installed" }, async () => {
+test("a lost flag fails the suite", { skip: !isInstalled("etcd") && "etcd is not installed" }, async () => {
   const [program, suite] = [join(place.folder, "new-etcd"), join(place.folder, "suite.yaml")];
   writeFileSync(program, WITHOUT_METRICS, { mode: 0o755 });
   writeFileSync(join(place.folder, "plan.yaml"), PLAN);

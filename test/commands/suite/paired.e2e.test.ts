@@ -2,13 +2,12 @@
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after } from "node:test";
+import { after, test } from "node:test";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 
 const place = new Workspace();
-// This hook also starts Node's reporter when the only test is left to the night.
 after(() => place.remove());
 
 const SUITE = `
@@ -18,6 +17,16 @@ mustFail: null
 compare:
   - { plan: paired, skipWithoutAgainst: true, set: { members: 1 }, limits: [list.steady.p50 3x] }
 `;
+
+test("the shipped nightly suite has its comparison only with a pinned build", async () => {
+  const listWith = async (...options: string[]) => {
+    const { code, stdout, stderr } = await faultline("suite", "nightly", "--target", "ts", "--list", ...options);
+    assert.equal(code, 0, stderr);
+    return stdout;
+  };
+  assert.match(await listWith("--against", "ts"), /^compare paired /m);
+  assert.doesNotMatch(await listWith(), /^compare paired /m);
+});
 
 nightlyTest(
   "slow lists fail a suite without a history, which says how to accept them",
