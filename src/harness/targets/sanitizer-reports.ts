@@ -36,8 +36,11 @@ const FATAL_HEADER = /^(?:==[\w.-]+)?==\d+== ?(?:ERROR|WARNING): (\w+Sanitizer):
 /** LSan lists all leaks under one header, ordered by their sizes. Each is a report of its own. */
 const LEAK_HEADER = /^Direct leak of \d+ byte\(s\) in \d+ object\(s\) allocated from:/;
 const PLAIN_PATH = /[\w./+@~-]+/u;
-/** Other paths need an extension and a column, unlike a timestamp, or a sentence about a recovered panic of Go. */
-const SPACED_PATH = /[\p{L}\w./~][\p{L}\p{M}\w./+@~(),& -]*\.[a-zA-Z][\w+]*(?=:\d+:\d)/u;
+/**
+ * Other paths need a slash before their first space, an extension and a column. A timestamp lacks one of those, and so
+ * does a log entry that only quotes a report.
+ */
+const SPACED_PATH = /(?![^/:]* )[\p{L}\w./~][\p{L}\p{M}\w./+@~(),& -]*\.[a-zA-Z][\w+]*(?=:\d+:\d)/u;
 const UNDEFINED_HEADER = new RegExp(
   `^(${PLAIN_PATH.source}|${SPACED_PATH.source}):\\d+(?::\\d+)?: runtime error: (.+)`,
   "u",

@@ -129,7 +129,7 @@ test("an escape that JavaScript reads as a letter gets a warning, and no other d
 
 test("a path in a report of UBSan may have spaces, but a timestamp or a sentence is no path", async (t) => {
   const { file, finish } = watch(t);
-  const reports = ["/home/José/My Store (2)/a.c", "my store/b c.cpp"].map(overflowIn).join("");
+  const reports = ["/home/José/My Store (2)/a.c", "./my store/b c.cpp", "INFO stored kv/d.c"].map(overflowIn).join("");
   writeFileSync(file, `${reports}2026/01/02 03:04:05: runtime error: a\nrecovered at kv/a.go:12: runtime error: b\n`);
   assert.deepEqual(
     (await finish()).map((signature) => signature.split(" in ")[1]),
