@@ -22,6 +22,8 @@ interface Concession {
   readonly text: string;
   /** Whether a build that still has the failure might pass because of it. True in case of doubt. */
   readonly mayHide: (failure: Failure) => boolean;
+  /** True if no file states it. It then counts only for a failure that it may hide. */
+  readonly isImplied?: boolean;
 }
 
 /** For a concession that changes which requests or faults a run has, and so what it can provoke. */
@@ -58,7 +60,9 @@ export function concessionsOf(old: Target, changed: Target, failure?: Failure): 
     ...lostPatterns(old, changed),
     ...lostHealthChecks(old, changed),
   ];
-  return all.filter(({ mayHide }) => failure === undefined || mayHide(failure)).map(({ text }) => text);
+  const counts = ({ mayHide, isImplied }: Concession): boolean =>
+    failure === undefined ? !isImplied : mayHide(failure);
+  return all.filter(counts).map(({ text }) => text);
 }
 
 function lostPatterns(old: Target, changed: Target): readonly Concession[] {
@@ -76,7 +80,9 @@ function lostHealthChecks(old: Target, changed: Target): readonly Concession[] {
     role.hasHealthEndpoint === true && successorsOf(role, before, after).some((other) => !other.hasHealthEndpoint);
   const mayHide = (failure: Failure): boolean =>
     failure.kind === "liveness" && (failure.stuck === undefined || failure.stuck === HEALTH_ENDPOINT);
-  return before.filter(isLost).map(({ name }) => ({ text: `check of ${name}'s health endpoint`, mayHide }));
+  return before
+    .filter(isLost)
+    .map(({ name }) => ({ text: `check of ${name}'s health endpoint`, mayHide, isImplied: !isFileTarget(old) }));
 }
 
 function lostTraits(old: Target, changed: Target): readonly Concession[] {
@@ -110,7 +116,7 @@ interface Promised extends Pick<Role, "name" | "count" | "isManaged" | "hasHealt
 }
 
 function promisesOf(target: Target): readonly Promised[] {
-  if (!isFileTarget(target)) return [{ name: "members", count: null, loss: "minority" }];
+  if (!isFileTarget(target)) return [{ name: "members", count: null, loss: "minority", hasHealthEndpoint: true }];
   return target.roles.map((role) => ({ ...role, loss: promisedLoss(role, target.roles) ?? 0 }));
 }
 
@@ -126,7 +132,9 @@ function lostTolerance(old: Target, changed: Target): readonly Concession[] {
     );
     const isSpared = role.isManaged !== true && successors.some(({ isManaged }) => isManaged === true);
     return [
-      ...(isStated && isLess ? [{ text: `promise that ${role.name} may lose ${role.loss}`, mayHide: isOutage }] : []),
+      ...(isLess
+        ? [{ text: `promise that ${role.name} may lose ${role.loss}`, mayHide: isOutage, isImplied: !isStated }]
+        : []),
       ...(isSpared ? [{ text: `faults on ${role.name}`, mayHide: anyFailure }] : []),
     ];
   });

@@ -138,6 +138,16 @@ test("a new target file may not drop a role's health endpoint", () => {
   assert.deepEqual(concessionsOf(checked, checked), []);
 });
 
+test("what a built-in target promises without saying so counts only for a failure that it may hide", () => {
+  const file = `name: a\nroles: [{ name: db, command: [a, "{client}"] }, { name: api, command: [a, "{client}"] }]`;
+  const proxied = { kind: "target-file", roles: rolesOf(parseTargetFile(file, "a")) };
+  const givenUp = (failure?: object) => concessionsOf({ kind: "ts" }, proxied, failure);
+  assert.deepEqual(givenUp(), []);
+  assert.deepEqual(givenUp(crashWith(RACE)), []);
+  assert.deepEqual(givenUp(unavailable("put")), ["promise that members may lose minority"]);
+  assert.match(givenUp({ kind: "liveness" }).join(), /health endpoint/);
+});
+
 test("an invalid pattern is refused, and a new target file may not drop one", () => {
   assert.throws(() => planWith("failOnLog: ['(']"), /failOnLog.*Invalid regular expression/);
   assert.throws(() => planWith("failOnLog: ['a|']"), /failOnLog.*matches an empty line/);
