@@ -58,6 +58,22 @@ test("a history that is too large for the heap is rejected before memory runs ou
   assert.equal((await checkHistory(file, BUILT_IN, { bytesMax: 200 })).verdict, "valid");
 });
 
+test("a few lines that stand for millions of listed keys are refused in one line", () => {
+  const pair = ["a", "0", 2, 2, 1];
+  // The key follows itself, so the count can be expanded without end.
+  const keys = { type: "list-keys", offset: 0, after: "", kvs: [pair, pair, 15_999_998] };
+  const request = { from: "a", to: "b", limit: 0, revision: 0, countOnly: false, stream: false };
+  const outcome = { kind: "ok", revision: 2, count: 16e6, more: false, keys: 16e6 };
+  const list = { type: "list", member: "n1", request, startNs: 30, endNs: 40, outcome };
+  const lines = [{ ...JSON.parse(HEADER), version: 3 }, JSON.parse(PUT), keys, list];
+  const { status, stderr } = spawnSync(process.execPath, ["--max-old-space-size=128", FAULTLINE, "check", "-"], {
+    input: lines.map((line) => `${JSON.stringify(line)}\n`).join(""),
+    encoding: "utf8",
+  });
+  assert.equal(status, 64, stderr);
+  assert.match(stderr, /^.*:3: too many records for Node's heap.*\n$/);
+});
+
 test("a run whose history has been decompressed gets the same verdict", async () => {
   const run = join(folder, "run");
   cpSync("test/harness/report/released-run", run, { recursive: true });
