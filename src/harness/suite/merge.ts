@@ -4,7 +4,7 @@ import type { Evidence } from "../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../model/suite-run.ts";
 import { historyEvidence } from "./against-history.ts";
 import { mergeSimilarEntries } from "./history-entries.ts";
-import { type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
+import { CONCESSION_SUBJECT, type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
 
 /** The last suite run in one shard's reports directory. */
 interface ShardResult {
@@ -54,7 +54,15 @@ export function mergeShards(
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
-  return decideSuiteRun(merged, expected, [...evidence, ...ofHistory, ...ofMerge]);
+  return decideSuiteRun(merged, expected, [...evidence, ...concessionsIn(suiteRuns), ...ofHistory, ...ofMerge]);
+}
+
+/** The shards' warnings about promises given up, each once. A merge has no target files to derive them from. */
+function concessionsIn(shards: readonly SuiteRun[]): readonly Evidence[] {
+  const all = shards
+    .flatMap(({ outcome }) => outcome?.notes ?? [])
+    .filter(({ subject }) => subject === CONCESSION_SUBJECT);
+  return [...new Map(all.map((warning) => [warning.summary, warning])).values()];
 }
 
 /** The entries of all shards, with those that ended in the same way merged. */

@@ -22,6 +22,9 @@ import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
 
 /** A suite run before it has an outcome. */
+/** The subject of the warnings about what a target promises less than the previous build. */
+export const CONCESSION_SUBJECT = "promise";
+
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
 export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 

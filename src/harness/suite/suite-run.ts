@@ -22,6 +22,7 @@ import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
 import { withKnown } from "./known.ts";
 import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
 import {
+  CONCESSION_SUBJECT,
   type DecidedSuiteRun,
   decideSuiteRun,
   outcomeOfEntry,
@@ -71,7 +72,7 @@ export function concludeSuiteRun(
   const ofHistory =
     by !== null || shard.of > 1 ? [] : historyEvidence(current, current.gate, readSuiteHistory(baselineDir).suiteRuns);
   const conceded = (suite.concessions ?? []).map(
-    (summary): Evidence => ({ subject: "promise", kind: "warning", summary }),
+    (summary): Evidence => ({ subject: CONCESSION_SUBJECT, kind: "warning", summary }),
   );
   const all = [...interruptEvidence("suite", by), ...evidence, ...conceded, ...ofHistory];
   const suiteRun = decideSuiteRun(current, expected, all);

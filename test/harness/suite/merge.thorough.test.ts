@@ -16,13 +16,14 @@ interface ShardOptions {
   readonly of?: number;
   readonly suite?: string;
   readonly label?: string;
+  readonly concessions?: readonly string[];
   readonly startMs?: number;
   readonly result?: ScriptedResult;
 }
 
 /** Runs one shard: three runs on build aaaaaaa, each with a p99 of 5 ms. */
 async function shard(t: TestContext, index: number, options: ShardOptions = {}): Promise<SuiteRun> {
-  const { of = 3, suite = SUITE, label = null, startMs = TODAY_MS, result } = options;
+  const { of = 3, suite = SUITE, label = null, startMs = TODAY_MS, result, concessions } = options;
   const fake = fakeSuiteRunner(t);
   fake.startMs = startMs;
   const resultOf = (_: string, count: number): ScriptedResult => ({
@@ -31,7 +32,7 @@ async function shard(t: TestContext, index: number, options: ShardOptions = {}):
     tookMs: count === 3 ? 10_000_000 : 1,
     ...result,
   });
-  return await fake.run({ ...(await suiteOf(suite)), label }, resultOf, { shard: { index, of } });
+  return await fake.run({ ...(await suiteOf(suite)), label, concessions }, resultOf, { shard: { index, of } });
 }
 
 function builtAt(commit: string): ScriptedResult {
@@ -146,4 +147,11 @@ test("shards with different hashes merge only if they have the same clean commit
   assert.equal(mergeBuilds("aaaaaaa", true, "files:1", "files:2").exitCode, 3);
   assert.equal(mergeBuilds(null, false, "files:1").exitCode, 0);
   assert.match(mergeBuilds(null, false, "files:1", "files:2").headline, /another build of ts: 1 \[files:2\], but/);
+});
+
+test("a merge keeps the shards' warning about promises given up, once", async (t) => {
+  const options = { of: 2, concessions: ["kine promises less than etcd: it gives up the profile etcd"] };
+  const { outcome } = merge([await shard(t, 1, options), await shard(t, 2, options)]);
+  const warnings = outcome.notes.filter(({ kind }) => kind === "warning").map(({ summary }) => summary);
+  assert.deepEqual(warnings, options.concessions);
 });
