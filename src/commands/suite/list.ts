@@ -2,8 +2,9 @@
 import { sum } from "../../base/sum.ts";
 import { plural } from "../../harness/model/format.ts";
 import { redact } from "../../harness/secrets/known.ts";
+import { entryRootNeed, privilegeText } from "../../harness/suite/privileges.ts";
 import { expectedMs, jobsOf } from "../../harness/suite/schedule.ts";
-import { ALL_BUG_PLANS, isRequired, type Part, type Suite } from "../../harness/suite/suite.ts";
+import { ALL_BUG_PLANS, isRequired, type Part, type Suite, type SuitePlan } from "../../harness/suite/suite.ts";
 import type { Printout } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";
 
@@ -34,19 +35,29 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
       expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
       ...(entry.changes && { changes: entry.changes }),
       ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
+      ...needsOf(entry, suite),
     }));
   const rows = entries.map((entry) => [
     entry.name,
-    `${PART_LABELS[entry.part]}${entry.comparePrevious ? ", on both builds" : ""}${entry.optional ? ", optional" : ""}${entry.changes && entry.skipped === undefined ? ", fitted" : ""}`,
+    [
+      PART_LABELS[entry.part],
+      ...(entry.comparePrevious ? ["on both builds"] : []),
+      ...(entry.optional ? ["optional"] : []),
+      ...(entry.changes && entry.skipped === undefined ? ["fitted"] : []),
+      ...(entry.needs === undefined ? [] : [`needs ${entry.needs}`]),
+    ].join(", "),
     entry.skipped === undefined ? timeText(entry.expectedMs) : "skipped",
     entry.targets.join(", "),
   ]);
   const bugJobs = jobsOf(suite, []).filter(({ entry }) => entry.isBugPlan);
   const bugs = [...new Set(bugJobs.map(({ entry }) => entry.name))];
+  const bugsNeedingRoot = bugs.filter((bug) =>
+    bugJobs.some(({ entry }) => entry.name === bug && entryRootNeed(entry, suite) !== null),
+  );
   if (bugs.length > 0)
     rows.push([
       ALL_BUG_PLANS,
-      `search, ${plural(bugs.length, "plan")}`,
+      `search, ${plural(bugs.length, "plan")}${bugsNeedingRoot.length === 0 ? "" : `, needs root for ${bugsNeedingRoot.length}`}`,
       timeText(sum(bugJobs.map(({ entry }) => expectedMs(entry, []))) / bugJobs.length),
       [...new Set(bugJobs.map(({ target }) => target))].join(", "),
     ]);
@@ -61,8 +72,13 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
   ];
   return {
     text: redact(lines.join("\n")),
-    json: redact({ suite: name, budgetMs, against, only, entries, bugs, warnings }),
+    json: redact({ suite: name, budgetMs, against, only, entries, bugs, bugsNeedingRoot, warnings }),
   };
+}
+
+function needsOf(entry: SuitePlan, suite: Suite): { readonly needs?: string } {
+  const need = entryRootNeed(entry, suite);
+  return need === null ? {} : { needs: privilegeText(need) };
 }
 
 function timeText(ms: number): string {

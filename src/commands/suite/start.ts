@@ -1,5 +1,6 @@
 /** What `faultline suite` says before its first run, and when it does not start at all. */
 import { EXIT } from "../../harness/model/exit.ts";
+import { rootWarnings } from "../../harness/suite/privileges.ts";
 import type { Suite } from "../../harness/suite/suite.ts";
 import { missingTargets, suiteWarnings } from "../../harness/suite/warnings.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -27,5 +28,5 @@ export async function warningsAtStart(suite: Suite, surroundings: Surroundings):
     if (isInteractive)
       throw new CommandError([...lines, "to run the rest anyway, add </dev/null"].join("\n"), EXIT.environment);
   }
-  return [...lines, ...suiteWarnings(suite)];
+  return [...lines, ...(isInPods ? [] : rootWarnings(suite)), ...suiteWarnings(suite)];
 }

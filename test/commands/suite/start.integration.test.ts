@@ -1,7 +1,7 @@
 /** What a suite says before its first run. */
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { warningsAtStart } from "../../../src/commands/suite/start.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
@@ -58,4 +58,28 @@ test("the shipped suites have no warning until their budget is too short, and th
   const [warning] = suiteWarnings({ ...release, budgetMs: 28 * 60_000 });
   const [, minutes] = /no time for compare steady on ts: allow at least --budget (\d+)m$/.exec(warning);
   assert.deepEqual(suiteWarnings({ ...release, budgetMs: minutes * 60_000 }), []);
+});
+
+test("a user who is not root learns which entries need it, on the builds that they run on", async (t) => {
+  t.mock.method(process, "getuid", () => 1001);
+  const refused = async (keys: object) =>
+    (await warningsAtStart(await suiteWith(keys), UNATTENDED)).filter((text) => /needs? root/.test(text));
+  const slow = [
+    {
+      plan: "steady",
+      set: { faults: [{ disk: { member: "n1", is: "slow" }, phase: "steady", at: "1s", duration: "1s" }] },
+    },
+  ];
+  assert.deepEqual(await refused({ plans: slow }), []);
+  assert.deepEqual(await refused({ plans: slow, targets: ["ts", "etcd"] }), [
+    "a slow disk needs root, so these entries cannot run: steady",
+  ]);
+  const derived = { against: "ts", compare: ["power"], hunts: [{ plan: "power", name: "hunt", budget: "1m" }] };
+  assert.deepEqual(await refused({ ...derived, bugs: ["etcd-14370", "etcd-15619"] }), [
+    "these plans of old bugs need root, and cannot run: bugs/etcd-14370",
+  ]);
+  const targets = [resolve("test/system/private-network/advertising.yaml")];
+  assert.deepEqual(await refused({ ...derived, targets, conformance: true, plans: ["steady", "safety"] }), [
+    "`peerDialing: redirect` needs root, so these entries cannot run: safety, compare power, hunt",
+  ]);
 });

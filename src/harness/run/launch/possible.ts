@@ -192,7 +192,8 @@ function whyNoFault(target: LaunchedTarget, use: PlanUse): string | null {
   });
 }
 
-function describeBuilds(target: LaunchedTarget, { plan, registry }: LoadedPlan): ClusterBuilds {
+/** What is known of the builds before their programs have been found. */
+export function describeBuilds(target: LaunchedTarget, { plan, registry }: LoadedPlan): ClusterBuilds {
   const others = [...otherTargets(plan, registry)];
   return {
     initial: describeTarget(target, registry.targets),
