@@ -16,6 +16,7 @@ const MODULES = [
   "src/env",
   "src/env/node",
   "src/bundle",
+  "src/action",
   "src/proto",
   "src/grpc",
   "src/etcd/model.ts",
@@ -145,6 +146,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/base": [],
   "src/env": ["src/base"],
   "src/env/node": ["src/base", "src/env"],
+  "src/action": ["src/harness/model", "src/main.ts"],
   "src/bundle": ["src/env/node"],
   "src/etcd/main.ts": ["src/bundle"],
   "src/etcdctl/main.ts": ["src/bundle"],
@@ -793,7 +795,7 @@ test("only the upgrade of stored files searches a result's sentences for words",
 
 test("no file is dead: each is an entry point or imported by another", () => {
   const entries =
-    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|toxiproxy\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
+    /^src\/(main|index|(etcd|mutants|etcdctl)\/(main|entry)|client\/node|(action|toxiproxy)\/main|.*\/(stamp|schemas)-main|bundle\/(\w+-main|prelude))\.ts$/;
   const used = new Set<string>();
   for (const file of [...files, ...sourceFiles("test")])
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));

@@ -6,6 +6,11 @@ inputs:
       The command and its options, such as `run quickstart --target etcd=./bin/etcd`. Split at white space; quotes
       group words, and nothing is expanded.
     required: true
+  root:
+    description: >-
+      Whether to run faultline as root, through sudo. Its new files then go to the job's user, with their modes
+      unchanged.
+    default: "false"
 outputs:
   exit-code:
     description: >-
@@ -27,7 +32,18 @@ runs:
       env:
         # Passed as a variable: text that is substituted into a script would be run by the shell.
         FAULTLINE_ARGS: ${{ inputs.args }}
+        FAULTLINE_ROOT: ${{ inputs.root }}
       run: |
+        main=main.js
+        case "${FAULTLINE_ROOT:-false}" in
+          true) [ "$(id -u)" -eq 0 ] || main=action/main.js ;;
+          false) ;;
+          *)
+            echo "faultline: the action's input root must be true or false" >&2
+            echo "exit-code=64" >>"$GITHUB_OUTPUT"
+            exit 64
+            ;;
+        esac
         words=$(mktemp)
         printf '%s' "$FAULTLINE_ARGS" | xargs printf '%s\0' >"$words"
         args=()
@@ -35,7 +51,7 @@ runs:
         rm "$words"
         # On a cancel or a timeout the runner signals only this shell: SIGINT, and SIGTERM 7.5 s later. Bash runs a trap
         # during `wait`, but not during a foreground command, and `wait` then returns before the child has ended.
-        node "$GITHUB_ACTION_PATH/../../../dist/src/main.js" "${args[@]}" &
+        node "$GITHUB_ACTION_PATH/../../../dist/src/$main" "${args[@]}" &
         child=$!
         for signal in INT TERM HUP; do trap "waiting=yes; kill -$signal $child 2>/dev/null || true" "$signal"; done
         waiting=yes
