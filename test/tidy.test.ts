@@ -726,7 +726,6 @@ test("no code uses a banned API or marker", () => {
 });
 
 const MAY_MATCH_ERRORS = [
-  "cluster/unimplemented.ts",
   "model/etcd-errors.ts",
   // It tests the texts themselves.
   "conformance/",

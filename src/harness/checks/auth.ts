@@ -1,15 +1,17 @@
 /** Checks that authorized users are never rejected and that all others always are. */
 
 import { Operations } from "../history/operations.ts";
-import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
+import { ETCD_MESSAGES, isDeniedInOtherWords } from "../model/etcd-errors.ts";
 import { plural } from "../model/format.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import { isIdle } from "../model/plan.ts";
+import type { HasTraits } from "../model/store-traits.ts";
 import { exemptMembers } from "../policy/exempt.ts";
 import { WHOLE_HISTORY } from "./epochs/epoch.ts";
 import { Findings } from "./findings.ts";
 import type { CheckKind } from "./kind.ts";
 import { checkAttempts, NO_ATTEMPTS, type PermissionsState } from "./permissions/attempts.ts";
+import { isLacked } from "./permissions/lacked.ts";
 
 interface Carried {
   readonly served: number;
@@ -50,7 +52,7 @@ export const AUTH: CheckKind = {
     const texts = responses.map(([name, response]) => `${name} ${response ?? "no response"}`);
     return { members: Object.fromEntries(responses), text: `unauthenticated read: ${texts.join("; ")}` };
   },
-  check({ operations, events, custom = [] }, { epoch = WHOLE_HISTORY }) {
+  check({ header, operations, events, custom = [] }, { epoch = WHOLE_HISTORY }) {
     const earlier = (epoch.carried ?? { served: 0, violations: 0 }) as Carried;
     const findings = new Findings(events);
     const all = Operations.of(operations);
@@ -59,7 +61,7 @@ export const AUTH: CheckKind = {
     for (let row = 0; row < all.length; row++) {
       if (all.isOk(row)) {
         if (all.phase.get(row) !== final) served++;
-      } else if (AUTH_ERRORS.some((error) => all.reason(row).includes(error))) {
+      } else if (isRejection(all.reason(row))) {
         const operation = all.record(row);
         findings.add(
           `${operation.member} rejected an authorized user: ${all.reason(row)}`,
@@ -84,23 +86,49 @@ export const AUTH: CheckKind = {
       return findings.result(AUTH, 0, "missing-data", isProbed ? violated : rejected);
     }
     const exempt = exemptMembers(events, Object.keys(last.members));
-    const required = Object.entries(last.members).flatMap(([name, response]) =>
-      exempt.includes(name) ? [] : [response],
-    );
-    const refused = `${plural(required.filter((response) => response === REFUSED).length, "member")} rejected an unauthenticated client`;
-    const denied = isProbed ? `${plural(permissions.denied, "forbidden request")} denied; ` : "";
-    const unknown = permissions.refused?.join(", ");
-    const gaps = unknown === undefined ? "" : ` Refused for another reason, so their rights are untested: ${unknown}.`;
-    const summary =
-      violations > 0
-        ? violated
-        : `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.${gaps}`;
-    const lacksData = required.includes(null) || (isProbed && (permissions.served === 0 || permissions.denied === 0));
+    const required = Object.keys(last.members).filter((name) => !exempt.includes(name));
     const checked = served + permissions.served + permissions.denied;
-    if (permissions.unanswered !== undefined && violations === 0) {
-      const untested = `No member responded to these requests, so their rights are untested: ${permissions.unanswered.join(", ")}.${gaps}`;
-      return findings.result(AUTH, checked, "missing-data", untested);
-    }
-    return findings.result(AUTH, checked, lacksData ? "missing-data" : "valid", summary);
+    if (violations > 0) return findings.result(AUTH, checked, "valid", violated);
+
+    const { doubts, notes } = untestedRights(permissions, header);
+    if (doubts.length > 0) return findings.result(AUTH, checked, "missing-data", [...doubts, ...notes].join(" "));
+
+    const undecided = required.filter((name) => last.members[name] !== REFUSED);
+    const refused = `${plural(required.length - undecided.length, "member")} rejected an unauthenticated client`;
+    const denied = isProbed ? `${plural(permissions.denied, "forbidden request")} denied; ` : "";
+    const sentences = [
+      `${plural(served + permissions.served, "authorized request")} served; ${denied}${refused}.`,
+      ...notes,
+      ...(undecided.length === 0
+        ? []
+        : [`${undecided.join(", ")} neither served nor denied the unauthenticated read.`]),
+    ];
+    const lacksData = undecided.length > 0 || (isProbed && (permissions.served === 0 || permissions.denied === 0));
+    return findings.result(AUTH, checked, lacksData ? "missing-data" : "valid", sentences.join(" "));
   },
 };
+
+function isRejection(reason: string): boolean {
+  return AUTH_ERRORS.some((error) => reason.includes(error)) || isDeniedInOtherWords(reason);
+}
+
+/** Sentences on the requests that the final sweep left undecided. Only `doubts` prevent a pass. */
+function untestedRights(
+  { unanswered, refused = [], unrecognized = {} }: PermissionsState,
+  store: HasTraits,
+): Readonly<Record<"doubts" | "notes", readonly string[]>> {
+  const doubts: string[] = [];
+  const suspects = Object.keys(unrecognized).filter((kind) => !isLacked(kind, store));
+  if (suspects.length > 0) {
+    const calls = suspects.map((kind) => `${kind} ("${unrecognized[kind]}")`).join(", ");
+    doubts.push(
+      `These calls may be unguarded, since a forbidden caller got the same unrecognized error as root: ${calls}.`,
+    );
+  }
+  if (unanswered !== undefined)
+    doubts.push(`No member responded to these requests, so their rights are untested: ${unanswered.join(", ")}.`);
+
+  const others = refused.filter((kind) => !suspects.includes(kind));
+  const note = `Refused for another reason, so their rights are untested: ${others.join(", ")}.`;
+  return { doubts, notes: others.length === 0 ? [] : [note] };
+}

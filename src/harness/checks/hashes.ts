@@ -2,7 +2,7 @@
 
 import { Operations } from "../history/operations.ts";
 import { formatCount, plural } from "../model/format.ts";
-import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, readHashes } from "../model/hashes.ts";
+import { compactionOf, HASH_AUDIT_ENTRY, type HashAudit, hashesDiverge, isBlank, readHashes } from "../model/hashes.ts";
 import { finalMembers } from "../model/membership.ts";
 import { firstMissing } from "../model/store-traits.ts";
 import { lacksWrites } from "../plan/checks.ts";
@@ -14,6 +14,9 @@ import { rowsWhere } from "./rows.ts";
 
 /** A run with this many comparisons during the load cannot pass unless one of them was complete. */
 const AUDITS_MIN = 3;
+const BLANK =
+  "Every member reported the hash 0, which says nothing about its data. If the store computes none, add maintenance.hash-kv to its `lacks`.";
+const ALONE = "There was no second member to compare the hash with.";
 
 /** What the check has seen so far. `complete` counts among `audits`. */
 type Counts = Readonly<Record<"writes" | "readings" | "audits" | "complete", number>>;
@@ -77,12 +80,16 @@ export const HASHES: CheckKind = {
       );
     if (unresponsive.length > 0)
       return findings.result(HASHES, writes, "missing-data", `${unresponsive.join(", ")} did not report a hash.`);
+    if (members.length > 1 && members.every((member) => isBlank(last.members[member] as string)))
+      return findings.result(HASHES, writes, "missing-data", BLANK);
     const comparisons = `${plural(audits, "comparison")} during the load`;
     if (audits >= AUDITS_MIN && complete === 0)
       return findings.result(HASHES, writes, "missing-data", `None of ${comparisons} got comparable hashes.`);
     const share = complete === audits ? "" : `the complete ${formatCount(complete)} of `;
     const audited = audits === 0 ? "" : `, and in ${share}${comparisons}`;
     const scope = `${plural(members.length, "member")} after ${plural(writes, "acknowledged write")}`;
-    return findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}${audited}.`);
+    const result = findings.result(HASHES, writes, "valid", `Equal hashes on ${scope}${audited}.`);
+    const wasCompared = readings.some((reading) => Object.keys(reading.members).length > 1);
+    return wasCompared ? result : { ...result, unchecked: [ALONE] };
   },
 };

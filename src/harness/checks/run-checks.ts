@@ -267,7 +267,9 @@ function resultOf(kind: CheckKind, report: CheckResult | CheckReport): CheckResu
   const findings = new Findings();
   for (const { text, operations = [], atNs = null } of report.findings) findings.addFinding({ text, operations, atNs });
   const counts = `${plural(findings.total, "violation")} in ${formatCount(report.checked)} checked.`;
-  return findings.result(kind, report.checked, "valid", report.summary ?? counts);
+  // A plugin that computes its count from missing data may arrive at NaN or a negative number.
+  const checked = report.checked > 0 ? report.checked : 0;
+  return findings.result(kind, checked, "valid", report.summary ?? counts);
 }
 
 /**

@@ -5,9 +5,10 @@ import type { EtcdClient } from "../../client/client.ts";
 import type { Login } from "../../client/login.ts";
 import { compare, op } from "../../client/txn.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
+import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 import type { HashKVResponse, ResponseHeader, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { MemberHttp } from "../host/member-http.ts";
-import { classifyError, isCompacted } from "../model/etcd-errors.ts";
+import { classifyError, isCompacted, isDenied } from "../model/etcd-errors.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { clientOf } from "./client.ts";
@@ -129,10 +130,9 @@ export class MemberProbe {
       await anonymous.kv.range({ key: this.#key }, { timeoutMs: UNAUTHENTICATED_TIMEOUT_MS });
       return true;
     } catch (error) {
-      const errorClass = classifyError((error as Error).message);
-      // etcd takes a client certificate without a common name for a user without a name, who has no rights.
+      const { code, message } = error as GrpcError;
       const isRefused =
-        errorClass === "no-user" || (errorClass === "permission-denied" && this.#tls.cert !== undefined);
+        isDenied(message) || code === StatusCode.PERMISSION_DENIED || code === StatusCode.UNAUTHENTICATED;
       return isRefused ? false : null;
     } finally {
       anonymous.close();

@@ -106,6 +106,9 @@ const PATTERNS: readonly (readonly [ErrorClass, RegExp])[] = [
   ["corrupt", /etcdserver: corrupt cluster/],
 ];
 
+/** Not every store uses the code UNIMPLEMENTED: kine sends UNKNOWN and INVALID_ARGUMENT. */
+export const UNSUPPORTED_TEXT: RegExp = /unsupported|not supported|not implemented/i;
+
 /** Stored verdicts hold these names. */
 export const ERROR_CLASSES: readonly ErrorClass[] = [...PATTERNS.map(([name]) => name), "other"];
 
@@ -140,6 +143,11 @@ export function isStreamReset(reason: string): boolean {
 export function isDenied(reason: string): boolean {
   const errorClass = classifyError(reason);
   return errorClass === "permission-denied" || errorClass === "no-user";
+}
+
+/** Whether only the gRPC status says that the client lacks a right, because the message is none of etcd's. */
+export function isDeniedInOtherWords(reason: string): boolean {
+  return reason.startsWith("permission denied:") && classifyError(reason) === "other";
 }
 
 /** Whether the store did not accept the client's password, token or rights. */

@@ -7,7 +7,7 @@ export type MemberHashes = Readonly<Record<string, string | null>>;
 export const HASH_AUDIT_ENTRY = "faultline/hash-audit";
 
 export interface HashAudit {
-  /** Whether every responsive member returned a hash, and all had the same compact revision. */
+  /** Whether every responsive member, and two of several, returned a hash, all with the same compact revision. */
   readonly isComplete: boolean;
 }
 
@@ -36,6 +36,11 @@ export async function readHashes(
  */
 export function compactionOf(hash: string): string {
   return hash.split(", ")[1] ?? "";
+}
+
+/** Whether the hash is 0, which is what a response without that field decodes to. */
+export function isBlank(hash: string): boolean {
+  return /^0+, /.test(hash);
 }
 
 /** Whether two members with the same compact revision have different hashes. */

@@ -120,6 +120,12 @@ export interface AttemptEntry {
   readonly denial: string | null;
 }
 
+/** A harmless request of the final sweep that got the same error as root's, which is none that etcd has for it. */
+export interface UnrecognizedEntry extends Omit<AttemptEntry, "kind" | "denial"> {
+  readonly kind: "unrecognized";
+  readonly error: string;
+}
+
 /** The requests of the final sweep whose rights are unknown. */
 export interface UntestedEntry {
   /** "unanswered": no member responded. "refused": the members refused them for a reason other than rights. */
@@ -127,4 +133,4 @@ export interface UntestedEntry {
   readonly requests: readonly SentKind[];
 }
 
-export type PermissionsEntry = RightsEntry | AttemptEntry | UntestedEntry;
+export type PermissionsEntry = RightsEntry | AttemptEntry | UnrecognizedEntry | UntestedEntry;

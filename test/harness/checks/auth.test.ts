@@ -24,6 +24,7 @@ async function resultOf(
   reason: string,
   serves: Readonly<Record<string, boolean | null>>,
   custom: object[] = [],
+  lacks: string[] = [],
 ): Promise<CheckResult> {
   const unused = async (): Promise<never> => assert.fail();
   const observed = await AUTH.observe?.({
@@ -37,7 +38,8 @@ async function resultOf(
   const [put] = operations;
   assert.ok(put !== undefined);
   const refused = { ...put, id: 1, outcome: { kind: "failed", reason } } as const;
-  const tables = { operations: Operations.of([put, refused]), events, custom } as unknown as RunHistory;
+  const header = { traits: { profile: "etcd", deviations: [], lacks } };
+  const tables = { header, operations: Operations.of([put, refused]), events, custom } as unknown as RunHistory;
   return AUTH.check(tables, OPTIONS) as CheckResult;
 }
 
@@ -73,4 +75,27 @@ test("the summary names a request that the store refused for another reason than
 
 test("a member that does not respond makes the check inconclusive", async () => {
   assert.equal(await verdictOf(LATE, { n1: false, n2: null }), "unknown");
+});
+
+test("a denial in other words is a violation too, but an expired token is none", async () => {
+  assert.match(await verdictOf("permission denied: forbidden", { n1: false }), /^invalid/);
+  assert.equal(await verdictOf("permission denied: invalid auth token", { n1: false }), "valid");
+});
+
+test("root's unrecognized error is a doubt only for a forbidden caller, and a call that the store has", async () => {
+  const verdictFor = async (kind: string, caller: string, lacks: string[] = []): Promise<string> => {
+    const attempt = { kind: "attempt", caller: "restricted", member: "n1" };
+    const entries = [
+      { kind: "rights", grants: [] },
+      { ...attempt, request: { kind: "login" }, denial: null },
+      { ...attempt, request: { kind: "member-remove" }, denial: DENIED },
+      { kind: "unrecognized", caller, member: "n2", request: { kind }, error: "not found: none" },
+    ].map((data, ns) => ({ type: "custom", name: PERMISSIONS_ENTRY, startNs: ns, endNs: ns, data }));
+    return await verdictOf(LATE, { n1: false }, entries, lacks);
+  };
+  assert.equal(await verdictFor("member-remove", "restricted"), "unknown");
+  assert.equal(await verdictFor("member-remove", "restricted", ["member.unknown"]), "valid");
+  assert.equal(await verdictFor("member-remove", "restricted", ["member.list"]), "unknown");
+  assert.equal(await verdictFor("lease-grant", "restricted"), "valid");
+  assert.equal(await verdictFor("lease-grant", "anonymous"), "unknown");
 });

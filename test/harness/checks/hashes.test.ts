@@ -72,3 +72,10 @@ test("a member that refused to start need not report a hash, and the others must
   assert.equal(await verdictOf({ n1: "a", n2: null, n3: null }, put, refused), "unknown");
   assert.match(await verdictOf({ n1: "a", n2: "b", n3: null }, put, refused), /^invalid/);
 });
+
+test("the hash 0 on every member shows no agreement", async () => {
+  const [blank, small] = ["00000000, never compacted", "00000010, never compacted"];
+  assert.equal(await verdictOf({ n1: blank, n2: blank }), "unknown");
+  assert.equal(await verdictOf({ n1: small, n2: small }), "valid");
+  assert.match(await verdictOf({ n1: blank, n2: small }), /^invalid/);
+});

@@ -50,6 +50,7 @@ const CORRECT: Readonly<Record<string, CustomRecord>> = {
   unknown: at(20, 30, increment(0, 2, 1, "unknown")),
   unknownAgain: at(30, 40, increment(0, 2, 1, "unknown")),
   last: at(40, 50, increment(0, 3, 2)),
+  otherFinal: final({ client: 1 }),
   final: final(),
 };
 
@@ -61,7 +62,7 @@ test("a correct history passes, and is inconclusive without any one recipe or th
     "2 locks, 1 leadership, 1 registration, 3 transactions (0 holds lost, 1 write fenced off, 2 unknown outcomes): 0 anomalies.",
   );
   for (const [left, what] of [
-    ["final", "final read"],
+    ["final", "final read of client 0"],
     ["leadership", "leadership"],
     ["registration", "registration"],
   ]) {
@@ -69,6 +70,13 @@ test("a correct history passes, and is inconclusive without any one recipe or th
     assert.deepEqual([partial.verdict, partial.summary.endsWith(`: no ${what} completed.`)], ["unknown", true]);
   }
   assert.equal(checkRecipes([]).verdict, "unknown");
+});
+
+test("a member that may stay down excuses the final read of some clients, but not of all", () => {
+  const { final: first, otherFinal: _other, ...load } = CORRECT;
+  const events = [{ atNs: 1, kind: "member-refused", member: "n1" }];
+  assert.equal(checkRecipes([...Object.values(load), first], undefined, events).verdict, "valid");
+  assert.match(checkRecipes(Object.values(load), undefined, events).summary, /: no final read completed/);
 });
 
 const ANOMALIES: readonly (readonly [rule: string, anomaly: string, text: RegExp, changes: typeof CORRECT])[] = [

@@ -26,6 +26,7 @@ async function audit(
   faultUntilMs = 0,
   consequence = undefined,
   compareMetadata = async (_: (member: string) => boolean) => false,
+  revisions = { n1: 9, n2: 8, n3: null },
 ): Promise<string> {
   const { clock } = new Bench(5);
   const ended = new AbortController();
@@ -38,7 +39,7 @@ async function audit(
   const audits = runAudits(
     {
       everyMs: 10_000,
-      cluster: { revisions: async () => ({ n1: 9, n2: 8, n3: null }), hashes: async () => hashesOf(attempts++) },
+      cluster: { revisions: async () => revisions, hashes: async () => hashesOf(attempts++) },
       readBack: { round: async (mustServe) => void (mustServe("n1") && note(mustServe("n2") ? "read" : "read n1")) },
       compareMetadata,
       availability,
@@ -63,6 +64,11 @@ test("audits recur, and wait until no fault is active", async () => {
   equal(await audit(() => EQUAL), "10 read, 10 equal, 20 read, 20 equal");
   equal(await audit(() => EQUAL, 17_000), "17 read, 17 equal");
   equal(await audit(() => EQUAL, 99_000), "");
+});
+
+test("the hash of the only member that responds completes no comparison", async () => {
+  const alone = await audit(() => ({ ...EQUAL, n2: null }), 0, undefined, undefined, { n1: 9, n2: null, n3: null });
+  match(alone, /^10 read, 11 incomplete/);
 });
 
 test("each audit compares the metadata, until that has diverged", async () => {

@@ -4,11 +4,14 @@ import { join } from "node:path";
 import { serve } from "../../../src/etcd/server/process.ts";
 import { GrpcServer } from "../../../src/grpc/server.ts";
 import { GrpcError, StatusCode } from "../../../src/grpc/status.ts";
-import { KV, Maintenance } from "../../../src/proto/gen/rpc.ts";
+import { Auth, Cluster, KV, Lease, Maintenance } from "../../../src/proto/gen/rpc.ts";
 
 const BROKEN = new GrpcError(StatusCode.INTERNAL, "broken on purpose");
 const BUSY = new GrpcError(StatusCode.FAILED_PRECONDITION, "busy");
 const NO_SPACE = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded");
+const NO_MEMBER = new GrpcError(StatusCode.NOT_FOUND, "no such member");
+const UNSUPPORTED = new GrpcError(StatusCode.UNKNOWN, "this call is not supported");
+const FORBIDDEN = new GrpcError(StatusCode.PERMISSION_DENIED, "forbidden");
 const CRASH_AFTER_MS = 2000;
 
 const FLAWS = {
@@ -33,6 +36,43 @@ const FLAWS = {
       }
     });
     intercept(KV.Txn, (serve) => (isFull ? Promise.reject(NO_SPACE) : serve()));
+  },
+  "unguarded-in-other-words"() {
+    let requests = 0;
+    intercept(Cluster.MemberRemove, () =>
+      Promise.reject(new GrpcError(NO_MEMBER.code, `no such member, request ${++requests}`)),
+    );
+    return { unguardedPaths: [Cluster.MemberRemove.path] };
+  },
+  /** It only differs from etcd: no call serves a forbidden caller. */
+  "guarded-in-other-words"() {
+    intercept(Cluster.MemberRemove, () => Promise.reject(NO_MEMBER));
+    intercept(Maintenance.Downgrade, () => Promise.reject(UNSUPPORTED));
+    intercept(Auth.RoleDelete, (serve) =>
+      serve().catch(({ message }) => Promise.reject(message.includes("role name not found") ? BUSY : FORBIDDEN)),
+    );
+    intercept(KV.Range, (serve, { key }) =>
+      serve().catch((error) =>
+        Promise.reject(
+          Buffer.from(key).includes("probe") && error.message.includes("user name is empty") ? FORBIDDEN : error,
+        ),
+      ),
+    );
+    return { unguardedPaths: [Maintenance.Downgrade.path] };
+  },
+  "says-nothing"() {
+    intercept(Maintenance.HashKV, async (serve) => ({ ...(await serve()), hash: 0 }));
+    intercept(Lease.LeaseLeases, () => Promise.reject(BUSY));
+  },
+  "denies-once-in-other-words"() {
+    let puts = 0;
+    intercept(KV.Put, (serve) => (++puts === 5 ? Promise.reject(FORBIDDEN) : serve()));
+  },
+  "lacks-administration"() {
+    const { MemberList: _list, ...changes } = Cluster;
+    const others = [Maintenance.HashKV, Maintenance.MoveLeader, Maintenance.Downgrade];
+    for (const method of [...Object.values(changes), ...Object.values(Auth), ...others])
+      intercept(method, () => Promise.reject(new GrpcError(StatusCode.INVALID_ARGUMENT, UNSUPPORTED.message)));
   },
   "ignores-sigterm"() {
     const on = process.on.bind(process);
@@ -60,16 +100,16 @@ const FLAWS = {
 export type Flaw = keyof typeof FLAWS;
 
 export function serveFlawed(flaw: Flaw): void {
-  FLAWS[flaw]();
-  serve(process.argv.slice(2), process.env, {});
+  const hooks = FLAWS[flaw]() ?? {};
+  serve(process.argv.slice(2), process.env, hooks);
 }
 
-type Interceptor = (serve: () => Promise<unknown>) => Promise<unknown>;
+type Interceptor = (serve: () => Promise<unknown>, request: object) => Promise<unknown>;
 
 function intercept(wanted: { path: string }, interceptor: Interceptor): void {
   const { unary } = GrpcServer.prototype;
   GrpcServer.prototype.unary = function (method, handler) {
-    const intercepted = (request, call) => interceptor(async () => handler(request, call));
+    const intercepted = (request, call) => interceptor(async () => handler(request, call), request);
     unary.call(this, method, method.path === wanted.path ? intercepted : handler);
   };
 }
@@ -77,7 +117,7 @@ function intercept(wanted: { path: string }, interceptor: Interceptor): void {
 /** One success must not hide the failures that follow. */
 function afterFirst(method: { path: string }, interceptor: Interceptor): void {
   let calls = 0;
-  intercept(method, (serve) => (++calls === 1 ? serve() : interceptor(serve)));
+  intercept(method, (serve, request) => (++calls === 1 ? serve() : interceptor(serve, request)));
 }
 
 function corruptLaterBackups(): void {

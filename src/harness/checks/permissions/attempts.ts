@@ -26,6 +26,8 @@ export interface PermissionsState {
   readonly unanswered?: readonly string[];
   /** The same for those that were refused for a reason other than rights. */
   readonly refused?: readonly string[];
+  /** The error of each kind of request to which a caller without the rights got the same response as root. */
+  readonly unrecognized?: Readonly<Record<string, string>>;
 }
 
 export const NO_ATTEMPTS: PermissionsState = { rights: [], served: 0, denied: 0 };
@@ -46,14 +48,14 @@ export function checkAttempts(
   const rights = [...earlier.rights];
   const indexAt = (ns: number): number => partitionPoint(rights, ({ fromNs }) => fromNs < ns) - 1;
   const untested: { unanswered?: readonly string[]; refused?: readonly string[] } = {};
-  let { served, denied } = earlier;
+  let { served, denied, unrecognized } = earlier;
   for (const record of custom.filter(({ name }) => name === PERMISSIONS_ENTRY)) {
     const entry = record.data as PermissionsEntry;
     if (entry.kind === "rights") {
       rights.push({ ...entry, fromNs: record.endNs });
       continue;
     }
-    if (entry.kind !== "attempt") {
+    if (entry.kind !== "attempt" && entry.kind !== "unrecognized") {
       untested[entry.kind] = entry.requests;
       continue;
     }
@@ -64,13 +66,24 @@ export function checkAttempts(
       .flatMap(({ grants, changing }) => (changing === undefined ? [grants] : [[...grants, changing], grants]))
       .map((grants) => unmetNeed(entry, grants));
     const need = unmet.includes(null) ? null : narrowest(unmet as Need[]);
+    if (entry.kind === "unrecognized") {
+      if (need !== null) unrecognized = { ...unrecognized, [entry.request.kind]: entry.error };
+      continue;
+    }
     const isPermitted = unmet.every((one) => one === null) && !mayBeDenied(entry);
     if (need === null && !isPermitted) continue;
     if (isPermitted !== (entry.denial === null)) findings.addFinding(wrongResponse(record, entry, need));
     else if (isPermitted) served++;
     else denied++;
   }
-  return { ...earlier, ...untested, rights: rights.slice(Math.max(0, indexAt(settledNs))), served, denied };
+  return {
+    ...earlier,
+    ...untested,
+    ...(unrecognized && { unrecognized }),
+    rights: rights.slice(Math.max(0, indexAt(settledNs))),
+    served,
+    denied,
+  };
 }
 
 /** `need` is what the caller lacked, or null if it was denied although it lacked nothing. */

@@ -25,6 +25,8 @@ export type Need = { readonly breach: AnomalyClass } & (
   | { readonly right: "login" | "root" | "password" }
 );
 
+type Attempt = Omit<AttemptEntry, "kind" | "denial">;
+
 const UNBOUNDED = "\0";
 const LOGIN: Need = { right: "login", breach: "unguarded call" };
 const ROOT: Need = { right: "root", breach: "forbidden administration" };
@@ -100,7 +102,7 @@ export function mayBeDenied(attempt: AttemptEntry): boolean {
 }
 
 /** What the attempt needs and its caller lacks, if the restricted user has `grants`. Null if it is permitted. */
-export function unmetNeed(attempt: AttemptEntry, grants: readonly Grant[]): Need | null {
+export function unmetNeed(attempt: Attempt, grants: readonly Grant[]): Need | null {
   const unmet = needsOf(attempt).filter((need) => !isMet(need, attempt, grants));
   return unmet.sort(byBreach)[0] ?? null;
 }
@@ -114,7 +116,7 @@ function byBreach(a: Need, b: Need): number {
   return BREACHES.indexOf(a.breach) - BREACHES.indexOf(b.breach);
 }
 
-function needsOf({ request, leasedKey }: AttemptEntry): readonly Need[] {
+function needsOf({ request, leasedKey }: Attempt): readonly Need[] {
   switch (request.kind) {
     case "range":
     case "put":
@@ -181,7 +183,7 @@ function onKey(right: "read" | "write", key: string | undefined, breach: Anomaly
   return key === undefined ? [] : [{ right, range: { key }, breach }];
 }
 
-function isMet(need: Need, { caller, hasCertificate }: AttemptEntry, grants: readonly Grant[]): boolean {
+function isMet(need: Need, { caller, hasCertificate }: Attempt, grants: readonly Grant[]): boolean {
   // etcd takes any verified certificate for a login (`AuthInfoFromTLS`). Without a common name, it has no rights.
   if (caller === "anonymous") return need === LOGIN && hasCertificate === true;
   if (!("range" in need)) return need.right === "login";

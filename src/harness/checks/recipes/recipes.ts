@@ -1,6 +1,7 @@
 /** Checks what the client library has told the applications of the workload `recipes`. */
 
 import { groupBy } from "../../../base/group-by.ts";
+import type { RunEvent } from "../../model/events.ts";
 import { plural } from "../../model/format.ts";
 import type { CustomRecord } from "../../model/history.ts";
 import type { CheckResult } from "../../model/verdict.ts";
@@ -9,7 +10,7 @@ import { Findings } from "../findings.ts";
 import type { CheckKind } from "../kind.ts";
 import { MemberClocks } from "../member-clocks.ts";
 import { checkFencedWrites, checkFinalState, checkHolds, checkObservers, checkRegistrations } from "./sessions.ts";
-import { entriesOf } from "./steps.ts";
+import { type Entries, entriesOf } from "./steps.ts";
 import { checkExactlyOnce, checkOrder } from "./transactions.ts";
 
 export const RECIPES: CheckKind = {
@@ -20,7 +21,7 @@ export const RECIPES: CheckKind = {
   whenEmpty: "No recipe completed",
   rules: ["MutualExclusion", "Fencing", "Transactions", "Views", "Cleanup"],
   whyNotApplicable: (plan) => lacksWorkload(plan, "recipes"),
-  check: (run) => checkRecipes(run.custom ?? [], new MemberClocks(run)),
+  check: (run) => checkRecipes(run.custom ?? [], new MemberClocks(run), run.events),
 };
 
 const RULES = [
@@ -34,7 +35,11 @@ const RULES = [
 ];
 
 /** Reports the earliest anomaly of each class. Without one, it is inconclusive unless every recipe has completed. */
-export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClocks = new MemberClocks()): CheckResult {
+export function checkRecipes(
+  records: readonly CustomRecord[],
+  clocks: MemberClocks = new MemberClocks(),
+  events: readonly RunEvent[] = [],
+): CheckResult {
   const entries = entriesOf(records);
   const all = RULES.flatMap((rule) => [...rule(entries, clocks)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
   const findings = new Findings();
@@ -50,6 +55,10 @@ export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClo
     transaction: commits,
   };
   const missing = Object.entries({ ...done, "final read": final.length }).flatMap(([what, n]) => (n === 0 ? what : []));
+  const unsettled = unsettledClients(entries);
+  // Every second client knows only one member, which a fault may have permitted to stay down.
+  if (unsettled.length > 0 && !events.some(({ kind }) => kind === "member-refused"))
+    missing.push(`final read of client ${unsettled.join(", ")}`);
   const refused = entries["fenced-write"].filter(({ replaced }) => replaced === null).length;
   const counts = Object.entries(done).map(([what, n]) => plural(n, what));
   const hardships = [
@@ -65,4 +74,10 @@ export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClo
   const checked = hold.length + registration.length + commits;
   const verdict = missing.length === 0 ? "valid" : "missing-data";
   return { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
+}
+
+/** The clients whose views were never compared with the store. Any final entry has a counter for each client. */
+function unsettledClients({ final }: Entries): readonly number[] {
+  const clients = [...(final[0]?.counters.keys() ?? [])];
+  return clients.filter((index) => !final.some(({ client }) => client === index));
 }

@@ -6,6 +6,7 @@
 
 import { isTransient } from "../../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
+import { classifyError, isLoginRefused } from "../../model/etcd-errors.ts";
 import {
   ABSENT,
   type ComparedSection,
@@ -50,8 +51,7 @@ export async function compareSection(source: SectionSource): Promise<MetadataCom
       Object.entries(values).every(([member, value]) => earlier.get(entry)?.[member] === value),
     );
   }
-  const saysUnimplemented = [...errors.values()].some(({ code }) => code === StatusCode.UNIMPLEMENTED);
-  const isDefect = saysUnimplemented && (await source.mustImplement?.()) === true;
+  const isDefect = [...errors.values()].some(isDefectOfEtcd) && (await source.mustImplement?.()) === true;
   return { mismatches: suspects.slice(0, MISMATCHES_MAX), ...omissionsOf(source, errors, isDefect) };
 }
 
@@ -104,6 +104,14 @@ function mismatchesIn(round: Round, source: SectionSource): readonly MetadataMis
 function allows(expected: Expected | undefined, value: string, section: ComparedSection): boolean {
   const parts = section === "roles" ? value.split(REPEATED) : [value];
   return expected === undefined || parts.some((part) => expected.values.includes(part));
+}
+
+/** Whether no state of an etcd that has the call explains the error, as a missing right or a size limit would. */
+function isDefectOfEtcd(error: GrpcError): boolean {
+  const { code, message } = error;
+  if (code === StatusCode.UNIMPLEMENTED) return true;
+  if (code === StatusCode.RESOURCE_EXHAUSTED || isTransient(error) || isLoginRefused(message)) return false;
+  return classifyError(message) === "other";
 }
 
 /** Not every store says UNIMPLEMENTED for what it lacks, so a refusal by all members means the same. */

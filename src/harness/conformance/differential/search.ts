@@ -4,7 +4,7 @@
  */
 import { groupBy } from "../../../base/group-by.ts";
 import { StatusCode } from "../../../grpc/status.ts";
-import { UNSUPPORTED_TEXT } from "../../cluster/unimplemented.ts";
+import { UNSUPPORTED_TEXT } from "../../model/etcd-errors.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import type { Build } from "./build.ts";
 import { type Change, compare, ruleOf, type Tolerance, type Transcript } from "./compare.ts";

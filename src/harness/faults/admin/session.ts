@@ -1,8 +1,11 @@
 /** One injection of the fault `admin`: sends or abandons each request, and applies the rules to its response. */
+
 import { isTransient } from "../../../client/errors.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Member } from "../../../proto/gen/etcdserverpb.ts";
+import { isUnimplemented } from "../../cluster/unimplemented.ts";
 import { ADMIN_RULES, type AdminRule, RULE_METRICS } from "../../model/admin.ts";
+import { isLoginRefused } from "../../model/etcd-errors.ts";
 import type { FaultContext } from "../fault.ts";
 import { isTaskFailure, Operator } from "../members/operator.ts";
 import { type AdminCall, AdminSender, BRIEFLY } from "./sender.ts";
@@ -115,8 +118,8 @@ export class AdminSession {
   }
 }
 
-/** Whether the store has looked at the request and rejected it. */
+/** Whether the store has looked at the request and rejected it, and not merely its call or its caller. */
 function isRefusal(error: unknown): boolean {
   if (!(error instanceof GrpcError) || !error.reached || isTransient(error)) return false;
-  return error.code !== StatusCode.CANCELLED && error.code !== StatusCode.UNIMPLEMENTED;
+  return error.code !== StatusCode.CANCELLED && !isUnimplemented(error) && !isLoginRefused(error.message);
 }

@@ -129,7 +129,9 @@ async function auditHashes(
       return true;
     }
     const hashes = responsive.flatMap((name) => members[name] ?? []);
-    const isComplete = hashes.length === responsive.length && new Set(hashes.map(compactionOf)).size === 1;
+    // The hash of the only member that responds is compared with nothing.
+    const needed = Math.max(responsive.length, Math.min(2, Object.keys(members).length));
+    const isComplete = hashes.length >= needed && new Set(hashes.map(compactionOf)).size === 1;
     if (isComplete || attempt === HASH_ATTEMPTS) {
       recordCustom(HASH_AUDIT_ENTRY, { isComplete } satisfies HashAudit);
       break;

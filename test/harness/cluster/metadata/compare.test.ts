@@ -111,3 +111,7 @@ test("UNIMPLEMENTED skips a section, unless the store is an etcd that has its ca
     deepEqual([event.skipped.length, event.unread.length], isEtcd ? [0, 3] : [1, 0]);
   }
 });
+
+test("an etcd that has the calls cannot skip a section with an unrecognized error either", async () => {
+  equal((await checked("R R", { mustImplement: async () => true })).doubt, "n1 did not report its leases (refused)");
+});

@@ -82,6 +82,13 @@ export class GuardedGenerator {
     }
   }
 
+  /** One of `plainRequests` with new values, since the checker tells writes apart by them. */
+  again(request: SentRequest): SentRequest {
+    const renewed = (call: Call): Call => (call.kind === "put" ? { ...call, value: this.#space.newValue() } : call);
+    if (request.kind === "txn") return { ...request, success: request.success.map(renewed) };
+    return request.kind === "put" ? renewed(request) : request;
+  }
+
   /** A put with the lease is in the branch that is taken, so that its success shows that the lease existed. */
   leaseRequest(lease: string): SentRequest {
     if (this.#prng.below(3) > 0) return { kind: this.#prng.pick(LEASE_REQUESTS), lease };

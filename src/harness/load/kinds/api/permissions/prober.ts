@@ -11,6 +11,7 @@ import {
   PERMISSIONS_ENTRY,
   type SentKind,
   type SentRequest,
+  type UnrecognizedEntry,
 } from "../../../../model/permissions.ts";
 import { rangeRequest } from "../../../call-messages.ts";
 import type { LoadMember, WorkloadContext } from "../../../kind.ts";
@@ -20,7 +21,7 @@ import { accounted, isProvoked, provokingClient } from "../provoked.ts";
 import type { ApiSpace } from "../space.ts";
 import { GuardedGenerator } from "./generator.ts";
 import type { GuardedKeys } from "./keys.ts";
-import { isDenial, sendGuarded } from "./send.ts";
+import { isDenial, mayFollowAuthorization, sendGuarded, sharedError } from "./send.ts";
 import type { RestrictedUser } from "./user.ts";
 
 const ANONYMOUS_SHARE = 0.2;
@@ -117,11 +118,9 @@ export class Prober {
     return response;
   }
 
-  async #attempt(
-    request: SentRequest,
-    caller: Caller = this.#randomCaller(),
-    leasedKey?: string,
-  ): Promise<Response | null> {
+  /** Only the sweep names its caller. */
+  async #attempt(request: SentRequest, sweepCaller?: Caller, leasedKey?: string): Promise<Response | null> {
+    const caller = sweepCaller ?? this.#randomCaller();
     const { user, context } = this.#options;
     const { restricted } = this.clients;
     const client = this.clients[caller];
@@ -139,7 +138,37 @@ export class Prober {
     const send = (): Promise<Ending> => sendGuarded(client, request, user.subjects);
     const isExpected = (reason: string): boolean => isProvoked(reason) || isDenial(request.kind, caller, reason);
     const ending = await accounted(context, client, "permission-probe", send, isExpected);
-    return this.#record({ caller, member, request, ...(leasedKey !== undefined && { leasedKey }) }, ending, startNs);
+    const hasCertificate = caller === "anonymous" && context.tls?.cert !== undefined;
+    const attempt: Attempt = {
+      caller,
+      member,
+      request,
+      ...(leasedKey !== undefined && { leasedKey }),
+      ...(hasCertificate && { hasCertificate }),
+    };
+    const response = this.#record(attempt, ending, startNs);
+    if (sweepCaller === undefined || ending.kind === "ok" || response !== "other") return response;
+    return await this.#compareWithRoot(attempt, ending.reason, startNs);
+  }
+
+  /**
+   * Repeats as root an attempt that was neither served nor denied, and records if the error is the same. That proves no
+   * hole, because a store may validate a request before it authorizes it, but nothing shows a guard either.
+   */
+  async #compareWithRoot(attempt: Attempt, reason: string, startNs: number): Promise<"other" | null> {
+    const { number, user, context } = this.#options;
+    const { request, member } = attempt;
+    if (!mayFollowAuthorization(request.kind, reason)) return "other";
+    // A follower may turn every caller away, and leave the authorization to the leader.
+    if (request.kind === "move-leader" && ((await context.leader()) ?? member) !== member) return "other";
+
+    const ending = await sendGuarded(user.clients[number] as ApiClient, this.#generator.again(request), user.subjects);
+    if (ending.kind === "ok") return "other";
+    const error = sharedError(reason, ending.reason);
+    if (error === null) return undecided(ending.reason);
+    const entry: UnrecognizedEntry = { kind: "unrecognized", ...attempt, error };
+    context.record(PERMISSIONS_ENTRY, entry, startNs);
+    return "other";
   }
 
   #randomCaller(): Caller {
@@ -151,8 +180,7 @@ export class Prober {
     const denial = ending.kind === "ok" ? null : ending.reason;
     if (denial !== null && !isDenial(attempt.request.kind, attempt.caller, denial)) return undecided(denial);
     const { context } = this.#options;
-    const hasCertificate = attempt.caller === "anonymous" && context.tls?.cert !== undefined;
-    const entry: AttemptEntry = { kind: "attempt", ...attempt, ...(hasCertificate && { hasCertificate }), denial };
+    const entry: AttemptEntry = { kind: "attempt", ...attempt, denial };
     context.record(PERMISSIONS_ENTRY, entry, startNs);
     return denial === null ? "served" : "denied";
   }

@@ -1,13 +1,21 @@
 /** Sends a request whose authorization is checked, and tells whether the store let it through. */
+
 import { LeaseGrantRequest, LeaseTimeToLiveRequest } from "../../../../../proto/gen/etcdserverpb.ts";
 import { Election, KV, Lease, Lock } from "../../../../../proto/gen/rpc.ts";
 import type { LeaderKey } from "../../../../../proto/gen/v3electionpb.ts";
 import type { KeyRange } from "../../../../model/calls.ts";
-import { classifyError, type ErrorClass, ETCD_MESSAGES, isDenied } from "../../../../model/etcd-errors.ts";
+import {
+  classifyError,
+  type ErrorClass,
+  ETCD_MESSAGES,
+  isDenied,
+  UNSUPPORTED_TEXT,
+} from "../../../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../../../model/history.ts";
-import type { Caller, SentKind, SentRequest } from "../../../../model/permissions.ts";
+import { type Caller, isLeaseKind, type SentKind, type SentRequest } from "../../../../model/permissions.ts";
 import { deleteRequest, leaseId, rangeRequest } from "../../../call-messages.ts";
 import { type ApiClient, EMPTY_STREAM, type Ending } from "../client.ts";
+import { HARMFUL_KINDS } from "./rpcs.ts";
 import { ABSENT_ID, CLUSTER_SENDERS, type Subjects } from "./send-cluster.ts";
 
 const SERVED: Ending = { kind: "ok" };
@@ -40,6 +48,12 @@ const ERRORS_OF_EXECUTION: { readonly [Kind in SentKind]?: readonly ErrorClass[]
   "role-revoke-permission": ["role-not-found"],
 };
 
+/** The errors with which a member turns every caller away, whatever the request names. */
+const ERRORS_OF_ADMISSION: readonly ErrorClass[] = ["unimplemented", "not-leader", "no-space", "corrupt"];
+/** Such as the ID of a request or a time, which differ between two occurrences of one error. */
+const NUMBERS = /[\da-f-]*\d[\da-f-]*/gi;
+const ERROR_MAX_CHARACTERS = 200;
+
 /** Resolves with "ok" if the store let the request through, even if it then failed. */
 export async function sendGuarded(client: ApiClient, request: SentRequest, subjects: Subjects): Promise<Ending> {
   const ending = await send(client, request, subjects);
@@ -56,6 +70,22 @@ export function isDenial(kind: SentKind, caller: Caller, reason: string): boolea
   if (caller === "restricted") return error === "permission-denied";
   // Old releases look for the roles of the user "". No request names a user that does not exist.
   return isDenied(reason) || error === "user-not-found";
+}
+
+/** Whether an error that is no denial may be the store's own wording of one of `ERRORS_OF_EXECUTION`. */
+export function mayFollowAuthorization(kind: SentKind, reason: string): boolean {
+  // These would have succeeded, had they been let through.
+  if (HARMFUL_KINDS.includes(kind) || kind.startsWith("login")) return false;
+  const error = classifyError(reason);
+  if (isLeaseKind(kind) && error === "lease-not-found") return false;
+  return !ERRORS_OF_ADMISSION.includes(error) && !UNSUPPORTED_TEXT.test(reason);
+}
+
+/** The start of `reason` if `other` is the same error, and otherwise null. */
+export function sharedError(reason: string, other: string): string | null {
+  const startOf = (text: string): string => text.replaceAll(/\s+/g, " ").slice(0, ERROR_MAX_CHARACTERS);
+  const patternOf = (text: string): string => startOf(text).replaceAll(NUMBERS, "N");
+  return patternOf(reason) === patternOf(other) ? startOf(reason) : null;
 }
 
 /**
