@@ -1,7 +1,7 @@
 /**
- * Removes from a history what its store does not promise, so that the reference model can check all the rest. Two
- * deviations cannot be expressed this way, and switch off their rule where it is checked: `revision-gaps` and
- * `cached-serializable-reads`.
+ * Removes from a history what its store does not promise, so that the reference model can check all the rest. Three
+ * deviations cannot be expressed this way, and switch off their rule where it is checked: `revision-gaps`,
+ * `cached-serializable-reads` and `later-txn-headers`.
  */
 import type { RunHistory } from "../history/run-history.ts";
 import type { EventContent, IdentityRecord, ObservedKeyValue } from "../model/history.ts";

@@ -6,9 +6,11 @@ import type { DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { precedingFault, precedingText } from "../model/fault-spans.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
+import { byHarm } from "../model/harm.ts";
 import type { OperationRecord } from "../model/history.ts";
+import { type Deviation, deviationHint } from "../model/store-traits.ts";
 import type { CheckResult, CounterexampleStep, Finding, FindingKind } from "../model/verdict.ts";
-import { harmRank } from "../policy/anomaly-classes.ts";
+import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 
 export const FINDINGS_SHOWN_MAX = 20;
 
@@ -45,8 +47,8 @@ export class Findings {
     this.#total++;
     this.addKind(finding);
     if (finding.class !== undefined && finding.count === undefined) {
-      const group = this.#byClass.get(finding.class) ?? { first: finding, tally: new AnomalyCounts() };
-      this.#byClass.set(finding.class, group);
+      const group = this.#byClass.get(mergeKey(finding)) ?? { first: finding, tally: new AnomalyCounts() };
+      this.#byClass.set(mergeKey(finding), group);
       if (timeOf(finding) < timeOf(group.first)) group.first = finding;
       const { steps, conflict } = finding.counterexample ?? {};
       const wrong = steps?.[conflict?.wrong ?? 0];
@@ -130,9 +132,13 @@ function timeOf(finding: Finding): number {
 
 /** As many findings as are shown: the most harmful first, and of those the earliest. Those without a time come last. */
 export function foremostOf(findings: readonly Finding[]): Finding[] {
-  return findings
-    .toSorted((a, b) => harmRank(a.class) - harmRank(b.class) || timeOf(a) - timeOf(b))
-    .slice(0, FINDINGS_SHOWN_MAX);
+  const inTime = findings.toSorted((a, b) => timeOf(a) - timeOf(b));
+  return byHarm(inTime, harmOfAnomaly).slice(0, FINDINGS_SHOWN_MAX);
+}
+
+/** Anomalies with the same key become one finding. What a deviation covers must not hide the rest of its class. */
+export function mergeKey(anomaly: { readonly class?: string; readonly deviation?: Deviation | undefined }): string {
+  return `${anomaly.class}/${anomaly.deviation}`;
 }
 
 /** Counts anomalies by member and by fault. */
@@ -193,7 +199,7 @@ export function withPrecedingFaults(result: CheckResult, events: readonly RunEve
  * A finding in plain sentences: the anomaly, the other steps of its proof, and how often, where and when it occurred.
  */
 export function findingLines(finding: Finding): string[] {
-  const { text, count: times = 1, byMember = {}, after, counterexample } = finding;
+  const { text, count: times = 1, byMember = {}, after, counterexample, deviation } = finding;
   const listed = (counts: Readonly<Record<string, number>>): string =>
     Object.entries(counts)
       .map(([name, number]) => `${name} (${formatCount(number)})`)
@@ -204,6 +210,7 @@ export function findingLines(finding: Finding): string[] {
     ...(Object.keys(byMember).length === 0 ? [] : [`${plural(times, "time")}. Members: ${listed(byMember)}.`]),
     ...(after === undefined ? [] : [`${times > 1 ? "The first" : "It"} came ${precedingText(after)}.`]),
     ...duringFault(finding),
+    ...(deviation === undefined ? [] : [deviationHint(deviation)]),
   ];
   return [
     text,

@@ -28,7 +28,9 @@ export function identityAnomalies(records: readonly IdentityRecord[], events: re
   ) => {
     const said = (one: IdentityRecord): string =>
       `${one.member} reported ${FIELDS[field]} ${one[field]} at ${formatTimestamp(one.endNs)}`;
-    found.push(anomaly("Identity", name)(`${name}: ${said(wrong)}, after ${said(to)}`, wrong, to));
+    const finding = anomaly("Identity", name)(`${name}: ${said(wrong)}, after ${said(to)}`, wrong, to);
+    const isCovered = field !== "clusterId" || [wrong, to].some(({ clusterId }) => /^0*$/.test(clusterId));
+    found.push(isCovered ? { ...finding, deviation: "backend-member-ids" } : finding);
   };
   const sorted = records.toSorted((a, b) => a.endNs - b.endNs);
   const owners = new Map<string, IdentityRecord>();

@@ -2,6 +2,7 @@
 
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
 import type { DeniedCheck, LoggedFailure, StopSignal } from "../model/events.ts";
+import { byHarm, type Harm, harmField, worstHarm } from "../model/harm.ts";
 import {
   ABOUT_RUN,
   about,
@@ -17,7 +18,7 @@ import { doubtPrefix } from "../model/released.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { amended, inWording, type Wording, worded } from "../model/wording.ts";
-import { harmRank, LEAST_HARM_RANK } from "../policy/anomaly-classes.ts";
+import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
 import { loggedEvidence } from "./logs.ts";
@@ -72,7 +73,7 @@ export function combine(input: VerdictInput): Verdict {
     [
       ...runEvidence(input),
       ...(input.logged ?? []).map(loggedEvidence),
-      ...byHarm(checks).flatMap(checkEvidence),
+      ...checksByHarm(checks).flatMap((result) => checkEvidence(result, harmOfCheck(result, checks))),
       ...(input.liveness ?? []),
       ...declaredEvidence(input),
       ...leftOutEvidence(input),
@@ -95,11 +96,21 @@ export function combine(input: VerdictInput): Verdict {
   };
 }
 
-/** The check with the most harmful finding first. One without findings has not failed, or follows from another's. */
-function byHarm(checks: readonly CheckResult[]): readonly CheckResult[] {
-  const rank = ({ verdict, findings: [first] }: CheckResult): number =>
-    verdict === "invalid" && first !== undefined ? harmRank(first.class) : LEAST_HARM_RANK + 1;
-  return checks.toSorted((a, b) => rank(a) - rank(b));
+/** The most harmful check first. Among equals, one that only follows from another's finding comes last. */
+function checksByHarm(checks: readonly CheckResult[]): readonly CheckResult[] {
+  const hasProof = ({ verdict, findings }: CheckResult): boolean => verdict === "invalid" && findings.length > 0;
+  const ordered = [...checks.filter(hasProof), ...checks.filter((result) => !hasProof(result))];
+  return byHarm(ordered, (result) => harmOfCheck(result, checks));
+}
+
+/** Null unless the check has failed. One without findings has the harm of those that may stand for its anomalies. */
+function harmOfCheck({ verdict, findings, unlisted }: CheckResult, all: readonly CheckResult[]): Harm | null {
+  if (verdict !== "invalid") return null;
+  if (findings.length > 0) return worstHarm(findings.map(harmOfAnomaly));
+  const causes = all
+    .flatMap((other) => other.findings)
+    .filter((finding) => unlisted?.some((kind) => kind.class === finding.class) ?? true);
+  return worstHarm(causes.map(harmOfAnomaly)) ?? "data";
 }
 
 /** A denied check names the missing right or call, or is left out if the plan does not list it. */
@@ -177,16 +188,23 @@ function decided(
   const others = reasons.filter(
     ({ source, kind }) => source?.type !== "check" && (status !== "FAIL" || kind !== "inconclusive"),
   );
-  const ofStore = byHarm(checks).filter(({ subject }) => subject === undefined);
+  const ofStore = checksByHarm(checks).filter(({ subject }) => subject === undefined);
   const ofApps = checks.filter(({ subject }) => subject !== undefined);
   const isStoreAtFault =
     ofStore.some(({ verdict }) => verdict === "invalid") ||
     reasons.some(({ kind }) => kind === "crash" || kind === "liveness");
+  const failures = (wording: Wording): readonly string[] => {
+    const violations = [
+      naming("Consistency violation", "invalid", ofStore),
+      naming("The application failed", "invalid", ofApps),
+    ];
+    const other = headlineOf({ ...outcome, reasons: others }, "", wording);
+    // Scripts may rely on the start of the stored sentence.
+    return wording === "shown" && reasons[0] === others[0] ? [other, ...violations] : [...violations, other];
+  };
   const sentences = (wording: Wording): readonly string[] => [
     ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
-    naming("Consistency violation", "invalid", ofStore),
-    naming("The application failed", "invalid", ofApps),
-    headlineOf({ ...outcome, reasons: others }, "", wording),
+    ...failures(wording),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",
     status === "PASS"
       ? naming("All checks passed", "valid") || "The cluster served afterwards; no requests were checked"
@@ -200,11 +218,11 @@ function decided(
   return { outcome, ...texts, exitCode };
 }
 
-function checkEvidence(result: CheckResult): readonly Evidence[] {
+function checkEvidence(result: CheckResult, harm: Harm | null): readonly Evidence[] {
   const { check, warnings = [], tolerated = [], waived } = result;
   const topic = about("check", check);
   return [
-    verdictEvidence(result),
+    { ...verdictEvidence(result), ...harmField(harm) },
     ...tolerated.map(({ deviation, count, summary }) =>
       waive("deviation", { ...topic, kind: "violation", summary: `Deviation ${deviation}: ${summary}` }, count),
     ),

@@ -25,6 +25,7 @@ import { buildOf } from "./differential/build.ts";
 import { type DifferentialResult, testDifferential } from "./differential/differential.ts";
 import { evidenceOfDifferential } from "./differential/evidence.ts";
 import { whyRedundant } from "./gateway.ts";
+import { rowsByHarm } from "./harm.ts";
 import { isEtcd, observeTarget, whyNotRun } from "./observe.ts";
 import { exemptNewlyApplicable, exemptUnchanged, needsPreviousBuild } from "./previous-build.ts";
 import { hangs } from "./result.ts";
@@ -32,7 +33,6 @@ import type { Row } from "./row.ts";
 import { type InapplicableRow, whySecuresLess } from "./secured.ts";
 import type { Subject, SubjectOptions } from "./subject.ts";
 import {
-  byHarm,
   evidenceOfRow,
   failedRows,
   failuresOfSetup,
@@ -203,7 +203,7 @@ function evidenceOfQuota(subject: string, { nearQuota }: Subject): readonly Evid
 export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean): readonly Evidence[] {
   const { target: subject, profile, rows, crashed } = result;
   const failed = failedRows(result);
-  const ofRows = byHarm(rows).flatMap((row) =>
+  const ofRows = rowsByHarm(rows).flatMap((row) =>
     evidenceOfRow(isOneOfMany ? `${row.id} on ${subject}` : row.id, row, profile).map((evidence) => ({
       ...failuresOfSetup(row, failed),
       ...evidence,

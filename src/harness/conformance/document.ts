@@ -11,6 +11,7 @@ import { saveResult } from "../run/series/save-result.ts";
 import { redact } from "../secrets/known.ts";
 import type { ConformanceResult, TargetConformance } from "./conformance.ts";
 import { differenceTable, differentialSections } from "./differential/sections.ts";
+import { rowsByHarm } from "./harm.ts";
 import { conformanceHead } from "./head.ts";
 import {
   cellText,
@@ -24,7 +25,7 @@ import {
 } from "./matrix.ts";
 import { type Exchange, type Json, type RowState, stateOf, statusText } from "./result.ts";
 import { groupOf } from "./row.ts";
-import { detailOf, failedRows, noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
+import { detailOf, failedRows, hintsOf, noteOf, type ProfileVerdict, type RowResult } from "./verdict.ts";
 
 const ORDER: readonly RowState[] = ["wrong", "crashing", "hanging", "unsupported", "not-tested", "supported"];
 const ANSWER_CLASSES = { yes: "valid", no: "invalid", unknown: "unknown" } as const;
@@ -98,12 +99,14 @@ export function conformanceDocument(result: ConformanceResult, command: string):
 
 /** The rows that fail their targets, each linked to its request and responses; null if there are none. */
 function failureTable(targets: readonly TargetConformance[]): Html | null {
-  const rows = targets.flatMap((one, i) =>
-    failedRows(one).map((row) => [
-      html`<a href="#${i}-${row.id}"><code>${row.id}</code></a><br>${row.title}`,
-      html`<span class="is-${stateOf(row)}">${statusText(stateOf(row))}</span> on ${one.target}<br>${clip(redact(detailOf(row)), DETAIL_MAX_CHARACTERS)}`,
-    ]),
-  );
+  const failed = targets.flatMap((one, index) => failedRows(one).map((row) => ({ ...row, target: one.target, index })));
+  const rows = rowsByHarm(failed).map((row) => {
+    const detail = [clip(redact(detailOf(row)), DETAIL_MAX_CHARACTERS), ...hintsOf(row)].join(". ");
+    return [
+      html`<a href="#${row.index}-${row.id}"><code>${row.id}</code></a><br>${row.title}`,
+      html`<span class="is-${stateOf(row)}">${statusText(stateOf(row))}</span> on ${row.target}<br>${detail}`,
+    ];
+  });
   const columns = [
     { title: "row", kind: "text" },
     { title: "result", kind: "text" },
@@ -143,7 +146,9 @@ function matrix(targets: readonly TargetConformance[]): Html {
 function details({ rows, profile }: TargetConformance, target: number): Html {
   const rank = ({ profiles }: RowResult): number => (profiles.includes(profile) ? 0 : 1);
   const parts = ORDER.flatMap((status) => {
-    const those = rows.filter((row) => stateOf(row) === status).sort((a, b) => rank(a) - rank(b));
+    const those = rowsByHarm(rows)
+      .filter((row) => stateOf(row) === status)
+      .sort((a, b) => rank(a) - rank(b));
     if (those.length === 0) return [];
     return html`<h3 class="is-${status}">${those.length} ${statusText(status)}</h3>
 ${those.map((row) => rowDetails(row, target))}`;

@@ -6,6 +6,7 @@ import { MalformedResponse } from "../load/gateway-response.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
 import { type Difference, type Exchange, type Json, RowEnded } from "./result.ts";
+import type { ServedRequests } from "./served.ts";
 
 const ERROR_MAX_CHARACTERS = 300;
 
@@ -45,6 +46,8 @@ const NO_RESPONSE_CODES: readonly number[] = [
 const NO_RESPONSE_TEXT = /deadline exceeded|context canceled|timed out|too many requests/;
 /** Errors that are about the caller or the cluster's state, and say nothing about the call. */
 const NOT_ADMITTED_TEXT = /permission denied|user name is empty|invalid auth token|auth store is old|space exceeded/;
+/** The codes of a store that has understood a request, and looked up its key or lease. */
+const STATE_CODES: readonly number[] = [StatusCode.NOT_FOUND, StatusCode.ALREADY_EXISTS];
 const REVISION_TEXT = /mvcc: required revision/;
 
 export function methodName({ path }: { readonly path: string }): string {
@@ -70,8 +73,9 @@ export function exchangeOf<Request, Response>(
 export function endingOf<Request, Response>(
   expectation: Expectation<Request, Response>,
   actual: Response | GrpcError,
+  served?: ServedRequests,
 ): RowEnded | null {
-  const { method, expected } = expectation;
+  const { method, request, expected } = expectation;
   const name = methodName(method);
   const end = (how: ConstructorParameters<typeof RowEnded>[0], detail: string, difference?: Difference): RowEnded =>
     new RowEnded(how, `${name}: ${detail}`, exchangeOf(expectation, actual), difference);
@@ -90,7 +94,11 @@ export function endingOf<Request, Response>(
   if (NOT_ADMITTED_TEXT.test(actual.message)) return end("prerequisite", text);
   // Rows only name revisions that the store has acknowledged and must still have.
   if (!expectsError && REVISION_TEXT.test(actual.message)) return end("wrong", text);
-  return expectsError && !isUnimplemented(actual) ? insteadOf(expected, "other-error", text) : end("unsupported", text);
+  if (isUnimplemented(actual)) return end("unsupported", text);
+  if (expectsError) return insteadOf(expected, "other-error", text);
+  // An unsupported row is suggested for `lacks`, which takes its call and the checks of it out of every plan.
+  const hasCall = STATE_CODES.includes(actual.code) || served?.hasLike(method, request) === true;
+  return hasCall ? end("wrong", text, { method: name, kind: "odd-error" }) : end("unsupported", text);
 }
 
 export function errorText({ code, message }: EtcdError | GrpcError): string {

@@ -41,6 +41,11 @@ export function isGatewayRow(one: Pick<Row, "id">): boolean {
   return groupOf(one) === GROUP;
 }
 
+/** The ID of the row that a copy repeats, or else the row's own. */
+export function originalId({ id }: Pick<Row, "id">): string {
+  return isGatewayRow({ id }) && id !== GATEWAY_SERVED.id ? id.slice(GROUP.length + 1) : id;
+}
+
 /** Outages and secured clusters test the store rather than its API, and kube-apiserver never uses the gateway. */
 export function gatewayRowsOf(rows: readonly Row[]): readonly Row[] {
   const copies = rows

@@ -1,12 +1,13 @@
-/** The head of a conformance result: the targets that differ from etcd, the first such rows, and what to do next. */
+/** The head of a conformance result: the targets that differ from etcd, the worst such rows, and what to do next. */
 import { plural } from "../model/format.ts";
 import { type Evidence, headlineOf, isFailure, type Outcome, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
 import type { ConformanceResult } from "./conformance.ts";
 import { changeText, DIFFERENTIAL_CHECK, differentialText } from "./differential/evidence.ts";
+import { rowsByHarm } from "./harm.ts";
 import { countsText } from "./matrix.ts";
 import { stateOf, statusText } from "./result.ts";
-import { detailOf, failedRows, isHarmless } from "./verdict.ts";
+import { detailOf, failedRows, hintsOf, isHarmless } from "./verdict.ts";
 
 const ROWS_MAX = 3;
 
@@ -19,18 +20,19 @@ export function conformanceHead(
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
     return { headline: headlineOf(outcome, "", "shown"), ...stepsAfterDoubt(result) };
-  const rows = failing.flatMap((one) =>
-    failedRows(one).map(
-      (row) => `"${row.title}" (${row.id}) is ${statusText(stateOf(row))} on ${one.target}: ${detailOf(row)}`,
-    ),
-  );
+  const rows = rowsByHarm(failing.flatMap((one) => failedRows(one).map((row) => ({ ...row, target: one.target }))));
+  const lines = rows.slice(0, ROWS_MAX).map((row) => {
+    const what = `"${row.title}" (${row.id}) is ${statusText(stateOf(row))} on ${row.target}: ${detailOf(row)}`;
+    return [what, ...hintsOf(row)].join(". ");
+  });
+  const worst = rows.length > 1 ? [`the most harmful is ${rows[0]?.id}`] : [];
   const counts = failing.map(
     (one) => `${one.target} differs from etcd in ${failedRows(one).length} of ${plural(one.rows.length, "row")}`,
   );
   const hidden = rows.length - ROWS_MAX;
   return {
-    headline: counts.join("; "),
-    proof: [...rows.slice(0, ROWS_MAX), hidden > 0 ? `The report has ${plural(hidden, "more row")}.` : null],
+    headline: [...counts, ...worst].join("; "),
+    proof: [...lines, hidden > 0 ? `The report has ${plural(hidden, "more row")}.` : null],
     next: [
       { text: "Compare the expected and the actual response in the report. After a fix, test that row with `--only`." },
     ],

@@ -127,7 +127,7 @@ function viewOfField(field: FieldInfo, value: unknown, isPattern: boolean): Json
   return `${bytes.toString("utf8", 0, TEXT_MAX_CHARACTERS / 2)}… (${bytes.length} bytes)`;
 }
 
-function isDefault(value: unknown): boolean {
+export function isDefault(value: unknown): boolean {
   return !value || (value as { readonly length?: number }).length === 0;
 }
 

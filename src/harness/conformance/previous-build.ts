@@ -1,7 +1,8 @@
 /** `conformance --against`: a store is held to the rows that its previous build passes. */
 import { isGatewayRow } from "./gateway.ts";
-import { hangs, statusText } from "./result.ts";
-import { hasOtherError, isHarmful, type RowResult } from "./verdict.ts";
+import { hasOtherError, isHarmful } from "./harm.ts";
+import { hangs, hasOddError, statusText } from "./result.ts";
+import type { RowResult } from "./verdict.ts";
 
 /** Whether the previous build's result bears on this one. A row that was cut short says nothing of the store. */
 export function needsPreviousBuild({ status, cause, crashes }: RowResult): boolean {
@@ -52,5 +53,7 @@ function isNoWorse(now: RowResult, before: RowResult): boolean {
   // What was harmless to Kubernetes excuses nothing that harms it.
   if (before.unread) return now.unread === true;
   if (hasOtherError(before)) return hasOtherError(now);
+  // A call that has begun to work, but for one error, is no worse than a missing one.
+  if (before.status === "unsupported" && hasOddError(now)) return true;
   return !isHarmful(now) && now.status === before.status && now.cause === before.cause;
 }

@@ -9,6 +9,7 @@ import { classifyError } from "../model/etcd-errors.ts";
 import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
 import type { Pattern } from "./pattern.ts";
 import { type Exchange, RowEnded, SetupFailed } from "./result.ts";
+import { ServedRequests } from "./served.ts";
 import { requestOf, type SendOptions, type Store } from "./store.ts";
 import { readPartOf } from "./unread.ts";
 
@@ -55,6 +56,7 @@ export class Probe {
   /** The prefix of this row's keys, and the range that holds them all. */
   readonly prefix: string;
   readonly all: { readonly key: string; readonly rangeEnd: string };
+  readonly served: ServedRequests = new ServedRequests();
   /** What to say about the row if it is supported. */
   detail = "";
   #unread: RowEnded | null = null;
@@ -145,7 +147,8 @@ export class Probe {
     actual: NoInfer<Response> | GrpcError,
   ): void {
     const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
-    const ending = endingOf(expectation, actual);
+    if (!(actual instanceof GrpcError)) this.served.add(method, expectation.request);
+    const ending = endingOf(expectation, actual, this.served);
     if (ending === null) {
       this.record(() => exchangeOf(expectation, actual));
       return;

@@ -14,8 +14,9 @@ export interface Exchange {
 
 /**
  * - `supported`: every response was etcd's.
- * - `unsupported`: the store returned an error for a request that etcd accepts, or does not implement the call.
- * - `wrong`: the store accepted a request and then responded differently from etcd, or ignored it.
+ * - `unsupported`: the store does not implement the call, or refuses a form of request that etcd accepts.
+ * - `wrong`: the store accepted a request and then responded differently from etcd, or ignored it. Or it failed
+ *   one request of a call that works.
  */
 export type RowStatus = "supported" | "unsupported" | "wrong" | "not-tested";
 
@@ -30,13 +31,13 @@ export type FieldDifference =
 
 /**
  * How the result of a call differs from etcd's. `success` and `other-error` came in place of `expectedError`,
- * `admitted` in place of a refused connection, and `exit` ended a process.
+ * `odd-error` in place of a response, `admitted` in place of a refused connection, and `exit` ended a process.
  */
 export type Difference = Pick<Exchange, "method"> &
   (
     | FieldDifference
     | { readonly kind: "success" | "other-error"; readonly expectedError: string }
-    | { readonly kind: "admitted" }
+    | { readonly kind: "admitted" | "odd-error" }
     | { readonly kind: "exit"; readonly reason: string }
   );
 
@@ -100,6 +101,11 @@ export class SetupFailed extends RowEnded {
     super("prerequisite", `its setup failed: ${message}`, exchange);
     this.setup = { status, ...(difference && { difference }) };
   }
+}
+
+/** Whether the row is wrong because a call that works has failed one request. */
+export function hasOddError({ difference }: RowObservation): boolean {
+  return difference?.kind === "odd-error";
 }
 
 /** Whether the row got no response on two clusters, whose members kept running. */

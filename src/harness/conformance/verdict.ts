@@ -1,14 +1,16 @@
 /** Turns the observed rows of one store into a verdict for each profile, and into evidence for the outcome. */
 import { assert } from "../../base/assert.ts";
-import { distinctFailures, type Failure, ROW_CHECK, siteOf } from "../model/failure.ts";
+import { distinctFailures, type Failure, ODD_ERROR_SHAPE, ROW_CHECK, siteOf } from "../model/failure.ts";
 import { plural } from "../model/format.ts";
+import { harmField } from "../model/harm.ts";
 import { about, classified, type Evidence, isFailure } from "../model/outcome.ts";
-import type { Deviation, Profile } from "../model/store-traits.ts";
+import { type Deviation, deviationHint, type Profile } from "../model/store-traits.ts";
 import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
 import { GATEWAY_SERVED } from "./gateway.ts";
-import { type Crash, hangs, type RowObservation, type RowState, stateOf, statusText } from "./result.ts";
-import { groupOf, type Row } from "./row.ts";
+import { harmOfResponses, rowsByHarm } from "./harm.ts";
+import { type Crash, hangs, hasOddError, type RowObservation, type RowState, stateOf, statusText } from "./result.ts";
+import type { Row } from "./row.ts";
 import { hasSymptom } from "./symptoms.ts";
 
 /** What is known about a store before any row runs. */
@@ -39,6 +41,8 @@ export interface RowResult extends RowObservation {
   /** The profiles whose verdict depends on this row. */
   readonly profiles: readonly Profile[];
   readonly exemption?: Exemption;
+  /** The deviation that covers the way in which the row is wrong, whether or not the target declares it. */
+  readonly deviation?: Deviation;
 }
 
 export interface ProfileVerdict {
@@ -59,14 +63,20 @@ const QUESTIONS: Readonly<Record<Profile, string>> = {
 };
 
 const NAMED_ROWS_MAX = 3;
-/** The groups whose rows show a lost write, a stale read or a lost event, the most harmful first. */
-const GUARANTEE_GROUPS: readonly string[] = ["durability", "consistency", "delivery"];
 
 export function resultOf(row: Row, observation: RowObservation, facts: StoreFacts): RowResult {
   const fallsBack = row.kubernetes === "optional" && observation.status === "unsupported";
   const profiles: readonly Profile[] = row.kubernetes === undefined || fallsBack ? ["etcd"] : ["etcd", "kubernetes"];
   const exemption = exemptionOf(row, observation, facts);
-  return { id: row.id, title: row.title, profiles, ...observation, ...(exemption === null ? {} : { exemption }) };
+  const deviation = hasSymptom(observation, row.symptom) ? row.deviation : undefined;
+  return {
+    id: row.id,
+    title: row.title,
+    profiles,
+    ...observation,
+    ...(deviation && { deviation }),
+    ...(exemption === null ? {} : { exemption }),
+  };
 }
 
 function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): Exemption | null {
@@ -77,7 +87,7 @@ function exemptionOf(row: Row, observation: RowObservation, facts: StoreFacts): 
     return { kind: "newer-call", text: `added in etcd 3.${since}` };
   if (status === "unsupported" && row === GATEWAY_SERVED && facts.isEtcd !== true)
     return { kind: "optional", text: "only etcd must have one" };
-  if (status === "unsupported" && facts.lacks?.includes((row.original ?? row).id))
+  if ((status === "unsupported" || hasOddError(observation)) && facts.lacks?.includes((row.original ?? row).id))
     return { kind: "lack", text: "declared in `lacks`" };
   if (!hasSymptom(observation, symptom)) return null;
   if (bug !== undefined && hasBug(facts, bug)) return { kind: "known-bug", text: `known bug, etcd issue ${bug}`, bug };
@@ -108,36 +118,6 @@ export function isHarmless({ profiles, unread }: RowResult): boolean {
   return unread === true && profiles.includes("kubernetes");
 }
 
-/** The rows with the most harmful differences first, and otherwise in their order. */
-export function byHarm(results: readonly RowResult[]): readonly RowResult[] {
-  return results.toSorted((a, b) => harmRank(a) - harmRank(b));
-}
-
-/** Whether the row's request was rightly rejected, but with another text or code. */
-export function hasOtherError({ status, difference }: RowResult): boolean {
-  return status === "wrong" && difference?.kind === "other-error";
-}
-
-/** Whether the row is wrong in more than an error's wording, a maintenance call or a field that Kubernetes ignores. */
-export function isHarmful(result: RowResult): boolean {
-  const { status, unread } = result;
-  return status === "wrong" && unread !== true && groupOf(result) !== "maintenance" && !hasOtherError(result);
-}
-
-function harmRank(result: RowResult): number {
-  const { status, unread, profiles } = result;
-  const harms = isHarmful(result);
-  const tiers = [
-    ...GUARANTEE_GROUPS.map((name) => harms && groupOf(result) === name),
-    harms && profiles.includes("kubernetes"),
-    harms,
-    status === "wrong" && unread !== true,
-    status === "wrong",
-    true,
-  ];
-  return tiers.indexOf(true);
-}
-
 function hasFailed(result: RowResult): boolean {
   return result.status === "wrong" || result.status === "unsupported" || hangs(result);
 }
@@ -164,7 +144,7 @@ export function verdictOf(
   const untested = complete.filter((row) => (profile === "etcd" || row.kubernetes) && !tested.has(row.id));
   const answer = failed.length > 0 || crashed.length > 0 ? "no" : untested.length > 0 ? "unknown" : "yes";
   const those = (state: RowState): readonly RowResult[] =>
-    byHarm(failed).filter((result) => (hangs(result) ? "hanging" : result.status) === state);
+    rowsByHarm(failed).filter((result) => (hangs(result) ? "hanging" : result.status) === state);
   const failures = [
     ...(crashed.length === 0 ? [] : [`${crashed.join(", ")} crashed`]),
     ...clause(those("wrong"), "wrong"),
@@ -228,6 +208,11 @@ export function noteOf(result: RowResult): string {
   return excuses.length === 0 ? detail : `${detail} (${excuses.join("; ")})`;
 }
 
+/** Names the deviation that would excuse the row, unless something already does. */
+export function hintsOf({ deviation, exemption }: RowResult): readonly string[] {
+  return deviation === undefined || exemption !== undefined ? [] : [deviationHint(deviation)];
+}
+
 /** What a row contributes to the outcome of a store that is held to `profile`. Only a known bug excuses a crash. */
 export function evidenceOfRow(subject: string, result: RowResult, profile: Profile): readonly Evidence[] {
   if (unexplainedCrashes(result).length === 0) return [evidenceOfResponses(subject, result, profile)];
@@ -252,7 +237,8 @@ function failuresOf(result: RowResult): Pick<Evidence, "failures"> {
   if (!hasFailed(result)) return {};
   if (result.difference?.kind === "exit") return { failures: crashFailures(result) };
   const name = hangs(result) ? "hang" : result.status;
-  return { failures: [{ kind: "violation", check: ROW_CHECK, rule: result.id, class: name }] };
+  const shape = hasOddError(result) ? { shape: ODD_ERROR_SHAPE } : {};
+  return { failures: [{ kind: "violation", check: ROW_CHECK, rule: result.id, class: name, ...shape }] };
 }
 
 /** The failures of those among `failed` that end as the setup of this row did. To accept them is to accept that too. */
@@ -269,7 +255,12 @@ export function failuresOfSetup(
 function endingKey({ status, difference, exchanges }: Pick<RowResult, "status" | "difference" | "exchanges">): string {
   const last = exchanges.at(-1);
   const field = difference !== undefined && "path" in difference ? difference.path.replace(/\[\d+\]/g, "") : undefined;
-  return JSON.stringify([status, last?.method, field ?? last?.actual]);
+  // Whether an error is odd depends on what else its row has sent.
+  return JSON.stringify([
+    difference?.kind === "odd-error" ? "unsupported" : status,
+    last?.method,
+    field ?? last?.actual,
+  ]);
 }
 
 /** The rows that fail the profile, and have no exemption, the most harmful first. */
@@ -280,7 +271,7 @@ export function failedRows({
   readonly rows: readonly RowResult[];
   readonly profile: Profile;
 }): readonly RowResult[] {
-  return byHarm(rows).filter((row) => evidenceOfRow(row.id, row, profile).some(({ kind }) => isFailure(kind)));
+  return rowsByHarm(rows).filter((row) => evidenceOfRow(row.id, row, profile).some(({ kind }) => isFailure(kind)));
 }
 
 /** A row outside the profile can only warn. */
@@ -290,10 +281,22 @@ function evidenceOfResponses(subject: string, result: RowResult, profile: Profil
   if (status === "supported") return { ...about("row", subject), kind: "pass", summary, durationMs };
   const last = hasFailed(result) ? exchanges.at(-1) : undefined;
   const fields = last === undefined ? [] : (["request", "expected", "actual"] as const);
-  const details = [`etcd: ${title}`, ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`)];
+  const details = [
+    `etcd: ${title}`,
+    ...fields.map((field) => `${field}: ${JSON.stringify(last?.[field])}`),
+    ...hintsOf(result),
+  ];
   const kinds = { wrong: "violation", unsupported: "threshold", "not-tested": "inconclusive" } as const;
   const kind = classified(hangs(result) ? "liveness" : kinds[status], "no-result");
-  const evidence = { ...about("row", subject), ...kind, ...failuresOf(result), summary, details, durationMs };
+  const evidence = {
+    ...about("row", subject),
+    ...kind,
+    ...failuresOf(result),
+    ...harmField(harmOfResponses(result)),
+    summary,
+    details,
+    durationMs,
+  };
   if (!countsFor(profile, result)) return waive("outside-profile", evidence);
   if (exemption === undefined) return evidence;
   return waive(exemption.kind === "previous-build" ? "unchanged-row" : "exempt-row", evidence);

@@ -237,7 +237,12 @@ function readDetails(fields: Fields): ResponseDetails {
 }
 
 function readUnexpected(fields: Fields): UnexpectedField {
-  return { field: text(fields, "field"), got: text(fields, "got"), expected: text(fields, "expected") };
+  return {
+    field: text(fields, "field"),
+    got: text(fields, "got"),
+    expected: text(fields, "expected"),
+    ...optional(fields, "isLaterRead", boolean),
+  };
 }
 
 function readRangeSummary(fields: Fields): NonNullable<ResponseDetails["range"]> {

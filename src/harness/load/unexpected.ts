@@ -96,12 +96,14 @@ export class UnexpectedFields {
       // A result has the new revision only from the transaction's first change on.
       const isBeforeChange =
         result.kind === "responseDeleteRange" && result.value.deleted === 0 && i < kinds.length - 1;
-      this.#innerHeader(result.value.header, isBeforeChange ? revision - 1 : revision);
+      this.#innerHeader(result.value.header, isBeforeChange ? revision - 1 : revision, result.kind === "responseRange");
     }
   }
 
-  #innerHeader(header: ResponseHeader | null, revision: number): void {
-    if (header?.revision !== revision) this.#add("responses.header.revision", header?.revision ?? "none", revision);
+  #innerHeader(header: ResponseHeader | null, revision: number, isRead = false): void {
+    if (header?.revision === revision) return;
+    const isLaterRead = isRead && header !== null && header.revision > revision;
+    this.#add("responses.header.revision", header?.revision ?? "none", revision, isLaterRead);
   }
 
   #onlyKey(key: number, { kvs }: RangeResponse): void {
@@ -117,9 +119,9 @@ export class UnexpectedFields {
     if (more) this.#add("more", more, false);
   }
 
-  #add(field: string, got: string | number | boolean, expected: string | number | boolean): void {
+  #add(field: string, got: string | number | boolean, expected: string | number | boolean, isLaterRead = false): void {
     this.#fields ??= [];
-    this.#fields.push({ field, got: String(got), expected: String(expected) });
+    this.#fields.push({ field, got: String(got), expected: String(expected), ...(isLaterRead && { isLaterRead }) });
   }
 }
 

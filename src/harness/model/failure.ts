@@ -17,6 +17,8 @@ export interface Violation {
 /** The `check` of a conformance row that fails. Its `rule` is the row's ID, and its `class` one of `ROW_CLASSES`. */
 export const ROW_CHECK = "row";
 export const ROW_CLASSES = ["wrong", "unsupported", "hang"] as const;
+/** The `shape` of a row that is wrong because a call that otherwise works returned an error. */
+export const ODD_ERROR_SHAPE = "refusal";
 /** The checks of the conformance test. No registry lists their rules. */
 export const CONFORMANCE_CHECKS: readonly string[] = [ROW_CHECK, "differential"];
 

@@ -110,6 +110,8 @@ export interface UnexpectedField {
   readonly field: string;
   readonly got: string;
   readonly expected: string;
+  /** The field is the revision in the header of a read inside a transaction, and too high. Absent up to 0.5.0. */
+  readonly isLaterRead?: boolean;
 }
 
 /**

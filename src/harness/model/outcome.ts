@@ -10,6 +10,7 @@ import type { ErrorClass } from "./etcd-errors.ts";
 import type { StopSignal } from "./events.ts";
 import { EXIT, type Prerequisite, SIGNAL_EXITS } from "./exit.ts";
 import { distinctFailures, type Failure, isLogged } from "./failure.ts";
+import { byHarm, type Harm } from "./harm.ts";
 import type { ValueQualifier } from "./qualifiers.ts";
 import { amended, inWording, type Wording } from "./wording.ts";
 
@@ -111,6 +112,8 @@ export type Evidence = Classification & {
    * conformance row, those that its setup has met.
    */
   readonly failures?: readonly Failure[];
+  /** For a violation: how harmful its worst finding is. Default: `data`. */
+  readonly harm?: Harm;
   /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */
   readonly outages?: readonly Outage[];
   /** For the doubt about an unverified fault: its name. */
@@ -178,7 +181,7 @@ export function sourceName({ source }: Topic, type: "check" | "threshold" | "row
 export interface Outcome {
   readonly status: Status;
   readonly exitCode: number;
-  /** The evidence that prevents a pass, failures first; empty for a pass. */
+  /** The evidence that prevents a pass, the most harmful failure first; empty for a pass. */
   readonly reasons: readonly Evidence[];
   /** The remaining evidence: known failures, warnings and passes. */
   readonly notes: readonly Evidence[];
@@ -226,6 +229,12 @@ export function isFailure(kind: EvidenceKind): kind is FailureKind {
   return statusOf(kind) === "FAIL";
 }
 
+/** Null for anything but a violation, a crash or a liveness failure. */
+export function harmOf({ kind, harm = "data" }: Evidence): Harm | null {
+  if (kind === "violation") return harm;
+  return kind === "crash" || kind === "liveness" ? "availability" : null;
+}
+
 /**
  * Decides the outcome. `expected` lists the subjects that need evidence; one that has none is inconclusive, and so is
  * an empty list. All evidence counts, expected or not, so a later attempt cannot erase an earlier failure.
@@ -246,7 +255,7 @@ export function decideOutcome(expected: readonly string[], evidence: readonly Ev
     missing.push({ subject: "checks", kind: "inconclusive", cause: "no-result", summary: "Nothing was checked" });
   const all = [...evidence, ...missing].sort((a, b) => EVIDENCE_KINDS.indexOf(a.kind) - EVIDENCE_KINDS.indexOf(b.kind));
   const having = (status: Status): readonly Evidence[] => all.filter(({ kind }) => statusOf(kind) === status);
-  const reasons = [...having("FAIL"), ...having("INCONCLUSIVE")];
+  const reasons = [...byHarm(having("FAIL"), harmOf), ...having("INCONCLUSIVE")];
   const waived = countWaivers(all);
   return {
     status: statusOf(reasons[0]?.kind ?? "pass"),

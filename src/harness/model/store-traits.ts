@@ -1,6 +1,7 @@
 /** What a target declares about its store: the API that it offers, and where it departs from etcd by design. */
 import { type ApiRow, namesOfRows } from "./api-rows.ts";
 import type { Capability } from "./capabilities.ts";
+import type { Harm } from "./harm.ts";
 
 /** The APIs that a store may offer. The harness sends nothing outside the target's profile. */
 const PROFILE_MEANINGS = {
@@ -16,6 +17,7 @@ const DEVIATION_MEANINGS = {
   "cached-serializable-reads": "A serializable read may be older than an earlier response to the same client.",
   "own-compaction": "The store decides when it compacts, whatever Compact requests it has acknowledged.",
   "backend-member-ids": "A response header may have the ids and the term of any member behind the endpoint, or none.",
+  "later-txn-headers": "The header of a read inside a transaction may have a later revision than the one that it read.",
 } as const;
 export type Deviation = keyof typeof DEVIATION_MEANINGS;
 
@@ -26,6 +28,7 @@ export const FORFEITS: Readonly<Record<Deviation, string>> = {
   "cached-serializable-reads": "that a client's serializable reads never go back in time",
   "own-compaction": "that history is kept until a client compacts it, and is refused afterwards",
   "backend-member-ids": "that a response header names the member that responded, and its term",
+  "later-txn-headers": "that a watch can start from the header of a read inside a transaction",
 };
 
 export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];
@@ -83,6 +86,16 @@ export function traitNotes({ profile, deviations, lacks = [] }: StoreTraits): re
     ...(lacks.length === 0 ? [] : [`The store lacks ${namesOfRows(lacks).join(", ")}.`]),
     ...deviations.map(deviationNote),
   ];
+}
+
+/** The sentence beside a finding or a row that this deviation would cover. */
+export function deviationHint(name: Deviation): string {
+  return `A store that does this by design can declare the deviation ${name}.`;
+}
+
+/** The harm of what a deviation covers. Only a cached read gives a client other data than etcd would. */
+export function harmOfDeviation(name: Deviation): Harm {
+  return name === "cached-serializable-reads" ? "response" : "difference";
 }
 
 /** The sentence that says what a declared deviation excludes from a verdict. */

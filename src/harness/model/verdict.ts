@@ -7,7 +7,7 @@ import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
 import type { CheckName } from "./plan.ts";
 import type { WindowSummary } from "./samples.ts";
 import type { Side } from "./sides.ts";
-import type { HasTraits } from "./store-traits.ts";
+import type { Deviation, HasTraits } from "./store-traits.ts";
 import type { ThresholdResult } from "./threshold.ts";
 
 export type VerdictKind = "valid" | "invalid" | "unknown";
@@ -68,6 +68,8 @@ export interface Finding {
   readonly shape?: string;
   /** Set if a member list is wrong in this field of a member. */
   readonly field?: "peerURLs";
+  /** The deviation that would cover every anomaly that this finding counts. Absent up to 0.5.0. */
+  readonly deviation?: Deviation;
   /** The number of anomalies of this class. `atNs` is the time of the earliest. */
   readonly count?: number;
   /** Set if the finding describes a later anomaly, which is more convincing than the earliest: its time. */

@@ -1,4 +1,7 @@
 /** The classes of anomaly that the built-in checks of a store report, and that a suite's known failures can name. */
+import type { Failure } from "../model/failure.ts";
+import { type Harm, worstHarm } from "../model/harm.ts";
+import { type Deviation, harmOfDeviation } from "../model/store-traits.ts";
 
 export const ANOMALY_CLASSES = [
   "changed cluster id",
@@ -105,15 +108,23 @@ const COSMETIC_CLASSES: readonly AnomalyClass[] = [
   "malformed response",
   "malformed watch response",
   "term regression",
+  "unexplained revision",
   "wrong metadata",
 ];
 
-export const LEAST_HARM_RANK = 2;
+/** The harm of a finding or a violation. A class that is not known here counts as the worst. */
+export function harmOfAnomaly(anomaly: {
+  readonly class?: string | undefined;
+  readonly deviation?: Deviation | undefined;
+}): Harm {
+  if (anomaly.deviation !== undefined) return harmOfDeviation(anomaly.deviation);
+  if (COSMETIC_CLASSES.some((one) => one === anomaly.class)) return "difference";
+  return MIXED_CLASSES.some((one) => one === anomaly.class) ? "response" : "data";
+}
 
-/** Sorts the most harmful classes first: lost writes, stale reads, missed events, and any that is not known here. */
-export function harmRank(name: string | undefined): number {
-  if (COSMETIC_CLASSES.some((one) => one === name)) return LEAST_HARM_RANK;
-  return MIXED_CLASSES.some((one) => one === name) ? 1 : 0;
+/** The worst harm among failures of which only the identities are known. */
+export function harmOfFailures(failures: readonly Failure[]): Harm | null {
+  return worstHarm(failures.map((failure) => (failure.kind === "violation" ? harmOfAnomaly(failure) : "availability")));
 }
 
 /** The classes which show that a store's contents or revision are wrong, after which any response can be. */

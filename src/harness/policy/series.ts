@@ -1,7 +1,8 @@
 /** The one rule for how many inconclusive runs a series may contain, and of which causes. */
 import { addCoverage, coverageText } from "../model/coverage.ts";
 import { plural } from "../model/format.ts";
-import { type Evidence, failuresIn, statusOf, withPrefix } from "../model/outcome.ts";
+import { byHarm } from "../model/harm.ts";
+import { type Evidence, failuresIn, harmOf, statusOf, withPrefix } from "../model/outcome.ts";
 import { asShown } from "../model/wording.ts";
 import { WAIVER_LIMITS, waive } from "./waivers.ts";
 
@@ -62,7 +63,7 @@ export function evidenceKey({ subject, kind, cause, waived }: Evidence): string 
   return JSON.stringify([subject, kind, cause, waived?.by]);
 }
 
-/** The first piece of evidence with each key, which also has the failures of the others and counts their waivers. */
+/** The first of the most harmful pieces with each key. It also has the failures and waivers of the others. */
 export function mergeEvidence(all: readonly Evidence[]): readonly Evidence[] {
   const merged = new Map<string, Evidence>();
   for (const evidence of all) {
@@ -77,8 +78,9 @@ function mergePair(first: Evidence, later: Evidence): Evidence {
   const failures = failuresIn([first, later]).slice(0, MERGED_FAILURES_MAX);
   const count = (first.waived?.count ?? 1) + (later.waived?.count ?? 1);
   const coverage = first.coverage && later.coverage && addCoverage(first.coverage, later.coverage);
+  const [worst = first] = byHarm([first, later], harmOf);
   return {
-    ...first,
+    ...worst,
     ...(coverage && { coverage, summary: coverageText(coverage) }),
     ...(failures.length > 0 && { failures }),
     ...(first.waived && { waived: { ...first.waived, count } }),

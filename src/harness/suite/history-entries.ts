@@ -138,7 +138,9 @@ function measuredEntry(
   const shown = ended.findLast((one) =>
     reason === undefined
       ? one.missed.length === 0
-      : one.evidence.some(({ subject, kind }) => subject === reason.subject && kind === reason.kind),
+      : one.evidence.some(
+          ({ subject, kind, harm }) => subject === reason.subject && kind === reason.kind && harm === reason.harm,
+        ),
   );
   const line = {
     ...entryOf(job, shown ?? (ended.at(-1) as Attempt), ended, evidence, facts),

@@ -4,14 +4,18 @@ import {
   CONFORMANCE_CHECKS,
   type Failure,
   failureText,
+  ODD_ERROR_SHAPE,
+  ROW_CHECK,
   severestKind,
   siteOf,
   stuckOfLabel,
   unavailable,
   type Violation,
 } from "../model/failure.ts";
-import { about, type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../model/outcome.ts";
+import { harmField, harmRank } from "../model/harm.ts";
+import { about, type Evidence, failuresIn, harmOf, isFailure, isOfLogs, sourceName } from "../model/outcome.ts";
 import { amended } from "../model/wording.ts";
+import { harmOfFailures } from "../policy/anomaly-classes.ts";
 import { watchRulesOf } from "../policy/known-issues.ts";
 import { type FailurePattern, matchesAny } from "../policy/match.ts";
 import { waive } from "../policy/waivers.ts";
@@ -121,6 +125,9 @@ function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePa
   const violations = rules.flatMap((rule) =>
     classes.map((name) => ({ check, rule, class: name === "" ? null : name })),
   );
+  // Up to 0.5.0, a row with one odd error was unsupported.
+  if (check === ROW_CHECK && entry.class?.includes("unsupported"))
+    return [...violations, ...rules.map((rule) => ({ check, rule, shape: ODD_ERROR_SHAPE }))];
   return check === LIVENESS ? [{ kind: "liveness" }, ...violations] : violations;
 }
 
@@ -160,7 +167,10 @@ function matchViolation(
       [rule ?? [], isByClass ? name : []].flat().join(", "),
     );
     const summary = `Consistency violation (${check}: ${[...new Set(names)].join("; ")}), which is not listed as known`;
-    return [amended(violation, (own) => ({ summary, details: [own.summary, ...(own.details ?? [])] }))];
+    // A known lost write must not put a mere difference before the failures of other entries.
+    const harm = harmOfFailures(unlisted);
+    const open = harmRank(harm) > harmRank(harmOf(violation)) ? { ...violation, ...harmField(harm) } : violation;
+    return [amended(open, (own) => ({ summary, details: [own.summary, ...(own.details ?? [])] }))];
   }
   const matches = entries.filter((entry) => found.some((failure) => coversFailure(entry, failure, registry)));
   const needsRule = rulesOfCheck(check, registry).length > 0 && !RULE_IS_OPTIONAL.includes(check);

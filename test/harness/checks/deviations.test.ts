@@ -3,12 +3,16 @@ import { deepEqual, equal, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { checkDocument } from "../../../src/commands/run/verdict-document.ts";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { amendVerdict } from "../../../src/harness/checks/verdict.ts";
 import { readHeader } from "../../../src/harness/history/records.ts";
 import { addToDigest } from "../../../src/harness/model/calls.ts";
 import type { IdentityRecord, ListRecord, OperationRecord } from "../../../src/harness/model/history.ts";
+import { harmOf } from "../../../src/harness/model/outcome.ts";
 import { DEVIATIONS, type Deviation, PROFILES, type Profile } from "../../../src/harness/model/store-traits.ts";
 import type { Verdict } from "../../../src/harness/model/verdict.ts";
+import { mergeEvidence } from "../../../src/harness/policy/series.ts";
 import { checksSection } from "../../../src/harness/report/run/checks-section.ts";
+import { failuresOf } from "../../../src/harness/reproduce/trials/problems.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkSome, type PartialHistory } from "./check-one.ts";
 
@@ -60,6 +64,18 @@ function identities(...later: readonly Partial<IdentityRecord>[]): PartialHistor
   return { ...recordsOf(written()), identities: all, events: [{ atNs: 0, kind: "note", text: "a run" }] };
 }
 
+/** A transaction at revision 4 that puts `b` and reads `a` twice. `headers` has the revision of each result. */
+function transaction(headers: readonly [number, number, number], last = kv("2", 3, 2, 2)): PartialHistory {
+  const get = { kind: "range", key: "a" } as const;
+  const got = (revision: number, shown: ReturnType<typeof kv>) =>
+    ({ kind: "range", revision, kvs: [{ key: "a", ...shown }], count: 1, more: false }) as const;
+  const request = { kind: "txn", compare: [], success: [{ kind: "put", key: "b", value: "3" }, get, get], failure: [] };
+  const responses = [{ kind: "put", revision: headers[0] }, got(headers[1], kv("2", 3, 2, 2)), got(headers[2], last)];
+  const outcome = { kind: "ok", response: { kind: "txn", revision: 4, succeeded: true, responses } };
+  const call = { type: "call", client: 9, member: "n1", request, startNs: 20e6, endNs: 25e6, outcome };
+  return { ...recordsOf(written()), calls: [call] };
+}
+
 const compactions = [
   { type: "compaction", member: "n1", revision: 3, startNs: 20e6, endNs: 25e6, outcome: { kind: "ok" } },
 ] as const;
@@ -91,6 +107,7 @@ const EXCUSED: Readonly<Record<Deviation, Histories>> = {
     "no ids": identities({ clusterId: "0", memberId: "0", term: 0 }),
     "lower term": identities({ term: 1 }),
   },
+  "later-txn-headers": { "later read": transaction([4, 5, 4]) },
 };
 
 const UNREAD_DEVIATIONS: readonly Deviation[] = ["no-key-version", "backend-member-ids"];
@@ -115,6 +132,9 @@ const VIOLATIONS: Histories = {
     written().get("a", null, 0, { ...at(20), serializable: true }),
   ),
   "a wrong read of a compacted revision": { ...list(2, kv("2", 3, 2, 2)), compactions },
+  "an earlier header of a read in a transaction": transaction([4, 3, 4]),
+  "a later header of a put in a transaction": transaction([5, 4, 4]),
+  "a stale read after a later header": transaction([4, 5, 4], kv("1", 2)),
   "a wrong error": { ...recordsOf(written()), lists: [listed(2, failure("is a future revision"))] },
 };
 
@@ -127,6 +147,47 @@ test("a deviation's anomalies pass if it is declared, and otherwise only where K
       const underKubernetes = UNREAD_DEVIATIONS.includes(deviation) ? "valid" : "invalid";
       equal(verdictOf(history, others, "kubernetes").verdict, underKubernetes, `kubernetes: ${name}`);
     }
+});
+
+test("a finding names a deviation only if that covers it", () => {
+  const named = (history: PartialHistory) =>
+    new Set(verdictOf(history, []).checks.flatMap(({ findings }) => findings.map(({ deviation }) => deviation)));
+  for (const deviation of DEVIATIONS)
+    for (const [name, history] of Object.entries(EXCUSED[deviation]))
+      deepEqual(named(history), new Set([deviation]), name);
+  for (const [name, history] of Object.entries({ ...VIOLATIONS, ...UNREAD_VIOLATIONS }))
+    equal(named(history).has(undefined), true, name);
+});
+
+test("what a deviation covers does not hide the rest of its class", () => {
+  const history = written()
+    .get("a", kv("2", 3, 0, 2), 3, at(20))
+    .get("a", kv("2", 3, 2, 3), 3, at(30));
+  deepEqual(
+    verdictOf(recordsOf(history), []).checks[0]?.findings.map((finding) => [finding.class, finding.deviation]),
+    [
+      ["wrong metadata", "no-key-version"],
+      ["wrong metadata", undefined],
+    ],
+  );
+});
+
+test("an outage comes after a lost write and before a gap, which keeps its exit code and stored headline", () => {
+  const outage = { subject: "liveness", kind: "liveness", summary: "No write succeeded" } as const;
+  const gap = amendVerdict(verdictOf(read(kv("2", 7, 2, 2), 9, 7), []), [outage]);
+  deepEqual(
+    [gap.exitCode, gap.headline, gap.shown?.headline],
+    [
+      2,
+      "Consistency violation: linearizable. No write succeeded",
+      "No write succeeded. Consistency violation: linearizable",
+    ],
+  );
+  equal(failuresOf(gap)[0]?.kind, "liveness");
+  const lost = amendVerdict(verdictOf(read(kv("1", 2), 9, 7), []), [outage]);
+  equal(failuresOf(lost)[0]?.class, "lost write");
+  const merged = mergeEvidence([...gap.outcome.reasons, ...lost.outcome.reasons]);
+  deepEqual(merged.map(harmOf), ["availability", "data"]);
 });
 
 test("an undeclared version 0 is wrong metadata, not a lost write", () => {

@@ -84,6 +84,23 @@ test("waiver known-failure stops at another row, another way to fail, and anothe
   assert.deepEqual(await acceptedBy("crash: out of memory"), []);
 });
 
+test("a row with one odd error is known as wrong, and as unsupported, which earlier releases called it", async () => {
+  const result = { status: "wrong", difference: { method: "KV.Range", kind: "odd-error" } };
+  const row = { id: "range.key", title: "", profiles: ["etcd"], detail: "", exchanges: [], ...result };
+  const attempt = {
+    part: "conformance",
+    plan: "conformance",
+    target: "ts",
+    evidence: evidenceOfRow(row.id, row, "etcd"),
+  };
+  const kindKnowing = async (keys: string) =>
+    withKnown(attempt, (await suiteKnowing(`check: row, ${keys}`)).known, BUILT_IN)[0].kind;
+  assert.equal(await kindKnowing("rule: range.key, class: wrong"), "known");
+  assert.equal(await kindKnowing("rule: range.key, class: unsupported"), "known");
+  assert.equal(await kindKnowing("rule: range.key, class: hang"), "violation");
+  assert.equal(await kindKnowing("rule: range.limit, class: unsupported"), "violation");
+});
+
 test("waiver after-known-row stops at another call, error or field, and at a row that is not listed", async () => {
   const refused = (method: string, error: string) => new RowEnded("unsupported", "", { method, actual: { error } });
   const wrong = (path: string) => new RowEnded("wrong", "", { method: "KV.Range" }, { kind: "value", path });

@@ -97,5 +97,5 @@ function unlessFailed(run: BenchResult): BenchResult {
   const failure = run.reasons.find(({ kind }) => statusOf(kind) === "FAIL");
   if (failure === undefined) return run;
   const text = [failure.summary, ...(failure.details ?? [])].join("; ");
-  throw new RunError(text, failure.kind === "violation" ? "safety" : "gate");
+  throw new RunError(text, run.reasons.some(({ kind }) => kind === "violation") ? "safety" : "gate");
 }

@@ -8,7 +8,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { Checked, CheckResult, Finding, StalenessSummary } from "../../model/verdict.ts";
 import { CHECK_KINDS } from "../catalogue.ts";
-import { Findings, foremostOf, increase } from "../findings.ts";
+import { Findings, foremostOf, increase, mergeKey } from "../findings.ts";
 import { mergeTolerated } from "../tolerated.ts";
 import { worstOf } from "../verdict.ts";
 
@@ -71,7 +71,9 @@ function mergeFindings(
   const listed = [...earlier.findings];
   let findingsTotal = earlier.findingsTotal + later.findingsTotal;
   for (const finding of later.findings) {
-    const index = earlier.findings.findIndex((other) => other.class !== undefined && other.class === finding.class);
+    const index = earlier.findings.findIndex(
+      (other) => other.class !== undefined && mergeKey(other) === mergeKey(finding),
+    );
     if (index === -1) listed.push(finding);
     else {
       listed[index] = addOccurrences(listed[index] as Finding, finding);

@@ -1,5 +1,6 @@
 /** Compares every field of a recorded response with the response of the reference model. */
 import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCall } from "../../model/calls.ts";
+import type { Deviation } from "../../model/store-traits.ts";
 import { type Expected, sortField } from "./execute.ts";
 import {
   inRange,
@@ -26,6 +27,8 @@ export type Difference =
       readonly got: string;
       readonly expected: string;
       readonly isMalformed: boolean;
+      /** The deviation that covers this difference. */
+      readonly deviation?: Deviation | undefined;
     };
 
 /** Whether a response's key-value pair equals the model's. Null stands for an absent key. */
@@ -40,6 +43,12 @@ export function isSameState(expected: KeyState | null, got: KeyState | null): bo
       got.createRevision === UNKNOWN) &&
     (expected.lease === got.lease || expected.lease === null || got.lease === null)
   );
+}
+
+/** The deviation that covers the difference between two states of a key, if there is one. */
+export function deviationOfState(expected: KeyState | null, got: KeyState | null): Deviation | undefined {
+  if (expected === null || got === null || got.version !== 0 || expected.version === 0) return undefined;
+  return isSameState(expected, { ...got, version: UNKNOWN }) ? "no-key-version" : undefined;
 }
 
 /** What a range response reveals of a key. With `keysOnly`, etcd 3.7 omits the lease as well as the value. */
@@ -61,6 +70,7 @@ export class ResponseComparison {
   readonly #store: ModelStore;
   readonly #revision: number;
   readonly #matched: (change: KeyChange) => void;
+  #laterHeader: Difference | null = null;
 
   /** `matched` is called for each state that the response shows correctly. */
   constructor(store: ModelStore, revision: number, matched: (change: KeyChange) => void) {
@@ -69,11 +79,21 @@ export class ResponseComparison {
     this.#matched = matched;
   }
 
+  /** What `later-txn-headers` covers. `difference` passes over it, so that it cannot hide a worse one. */
+  get laterHeader(): Difference | null {
+    return this.#laterHeader;
+  }
+
   difference(call: Call, expected: Expected, got: CallResult, isNested = false): Difference | null {
     const content = this.#content(call, expected, got);
     // etcd leaves the header of a nested transaction empty.
     if (content !== null || (isNested && (!got.revision || got.kind === "txn"))) return content;
-    return got.revision === expected.revision ? null : wrongField("header.revision", got.revision, expected.revision);
+    if (got.revision === expected.revision) return null;
+    const header = wrongField("header.revision", got.revision, expected.revision);
+    const isLaterRead = isNested && got.kind === "range" && (got.revision ?? 0) > expected.revision;
+    if (!isLaterRead) return header;
+    this.#laterHeader ??= { ...header, deviation: "later-txn-headers" };
+    return null;
   }
 
   #content(call: Call, expected: Expected, got: CallResult): Difference | null {

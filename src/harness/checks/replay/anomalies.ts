@@ -1,8 +1,9 @@
 /** Collects the anomalies of a history, and reduces them to one finding per root cause. */
 
+import { harmRank } from "../../model/harm.ts";
 import type { Finding, FindingKind } from "../../model/verdict.ts";
-import { harmRank } from "../../policy/anomaly-classes.ts";
-import { AnomalyCounts, faultsOver, increase } from "../findings.ts";
+import { harmOfAnomaly } from "../../policy/anomaly-classes.ts";
+import { AnomalyCounts, faultsOver, increase, mergeKey } from "../findings.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
 import { type Anomaly, type AnomalySource, type Explanation, findingOf } from "./anomaly.ts";
@@ -59,7 +60,7 @@ export class Anomalies {
     if (history.continuation !== null) this.ofWindow.push(anomaly);
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
-    const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${isRightWrite} ${key?.name}`;
+    const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${isRightWrite} ${anomaly.deviation} ${key?.name}`;
     const group: Group = this.#groups.get(name) ?? {
       first: anomaly,
       atNs,
@@ -149,6 +150,10 @@ function explanationOf(anomaly: Anomaly): Explanation {
   };
 }
 
+function kindOf({ first, explanation }: Explained): Pick<Explanation, "class"> & Pick<Anomaly, "deviation"> {
+  return { class: explanation.class, deviation: first.deviation };
+}
+
 /** Assigns each group to the earliest one of its class, or to the cause that it follows from. */
 function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Explained[]; followers: Explained[] }> {
   const roots = new Map<Explained, { merged: Explained[]; followers: Explained[] }>();
@@ -160,22 +165,23 @@ function rootCauses(groups: readonly Explained[]): Map<Explained, { merged: Expl
   const rank = ({ explanation: { cause } }: Explained): number =>
     ["store", "key", "revision", undefined].indexOf(cause?.scope);
   // A response that is stale and also has a wrong field must not count as only the latter.
-  const harm = ({ explanation }: Explained): number => harmRank(explanation.class);
+  const harm = (group: Explained): number => harmRank(harmOfAnomaly(kindOf(group)));
   for (const group of [...groups].sort((a, b) => rank(a) - rank(b) || harm(a) - harm(b))) {
     const { first, explanation } = group;
     const own = explanation.cause;
     // A revision without a writer is usually the other half of a write that went wrong.
     const candidates =
       own?.scope === "revision" ? [...causes.values()] : [causes.get(undefined), causes.get(first.key)];
+    const sameResponse = bySource.get(first.source);
     const cause =
       candidates.find((one) => one && (own?.scope === "revision" || one.revision <= first.revision + 1)) ??
-      bySource.get(first.source);
-    const root = cause?.root ?? byClass.get(explanation.class) ?? group;
+      (sameResponse && harm(sameResponse.root) <= harm(group) ? sameResponse : undefined);
+    const root = cause?.root ?? byClass.get(mergeKey(kindOf(group))) ?? group;
     const entry = roots.get(root) ?? { merged: [], followers: [] };
     roots.set(root, entry);
     entry[cause === undefined ? "merged" : "followers"].push(group);
     if (cause !== undefined) continue;
-    byClass.set(explanation.class, root);
+    byClass.set(mergeKey(kindOf(group)), root);
     if (own?.scope !== "key") bySource.set(first.source, { root });
     if (own?.scope === "store") causes.set(undefined, { root, revision: own.revision });
     else if (own?.scope === "key")

@@ -1,6 +1,7 @@
 /** One response that cannot be right, and its finding: the requests that prove it, as data and in a sentence. */
 
 import type { WatcherRecord } from "../../model/history.ts";
+import type { Deviation } from "../../model/store-traits.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { sentenceOf } from "../findings.ts";
@@ -34,6 +35,8 @@ export interface Anomaly {
   readonly isHeaderOnly?: boolean;
   /** The response shows the right write. Such anomalies are grouped apart, so that they cannot hide a wrong one. */
   readonly isRightWrite?: boolean;
+  /** The deviation that would cover it, had the target declared it. Such anomalies are grouped apart too. */
+  readonly deviation?: Deviation | undefined;
   /** Called for few anomalies, after all have been collected. */
   explain(): Explanation;
 }
@@ -60,7 +63,7 @@ export interface Explanation {
 
 export function findingOf(
   history: IndexedHistory,
-  { check, rule, source, key }: Anomaly,
+  { check, rule, source, key, deviation }: Anomaly,
   explanation: Explanation,
 ): Finding {
   const { against = -1, context = [], reason } = explanation;
@@ -86,6 +89,7 @@ export function findingOf(
     rule,
     class: explanation.class,
     ...(shape !== undefined && { shape }),
+    ...(deviation !== undefined && { deviation }),
     counterexample: { steps, conflict: { wrong, against: other < 0 ? null : other, reason } },
   };
 }

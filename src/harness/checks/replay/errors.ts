@@ -46,7 +46,8 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     if (wrong === null) continue;
     const { isProven = true } = wrong;
     const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
-    anomalies.add({ ...anomaly, explain: () => wrong });
+    const isCovered = error === undefined || (!compactions.hasOwn && isCompactable(replay, i, error));
+    anomalies.add({ ...anomaly, deviation: isCovered ? "own-compaction" : undefined, explain: () => wrong });
   }
 }
 
@@ -60,6 +61,12 @@ function neededCompaction({ history, gaps }: Replay, i: number): number | null {
   const named = simpleCalls(call).flatMap((step) => (step.kind === "range" && step.revision) || []);
   const read = named.length > 0 ? Math.min(...named) : gaps.clock.revisionBefore(history.startNs(i));
   return read + 1;
+}
+
+/** Whether an automatic compaction would explain the error of request `i`. */
+function isCompactable(replay: Replay, i: number, error: string): boolean {
+  const needed = error === ETCD_MESSAGES.compacted ? neededCompaction(replay, i) : null;
+  return needed !== null && needed <= replay.gaps.clock.revisionBefore(replay.history.endNs(i));
 }
 
 function noteLoss(replay: Replay, check: ModelCheck, i: number): void {

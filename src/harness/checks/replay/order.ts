@@ -129,7 +129,8 @@ export function checkMonotonicReads(replay: Replay): void {
     const revision = history.revision(read);
     let against = mayBeCached ? undefined : newest.get(sessionOf(read));
     // In a shared store, a member may lag behind writes from before the run.
-    let least = against === undefined ? (history.isExclusive ? initialRevision : 0) : history.revision(against);
+    const oldest = history.isExclusive ? initialRevision : 0;
+    let least = against === undefined ? oldest : history.revision(against);
     const earlier = mayBeCached ? undefined : released.get(sessionOf(read));
     if (earlier !== undefined && earlier.endNs < history.startNs(read) && earlier.revision > least) {
       least = earlier.revision;
@@ -147,8 +148,9 @@ export function checkMonotonicReads(replay: Replay): void {
       against,
       context: [missed?.writer ?? -1],
     });
-    const isHeaderOnly = missed === null;
-    replay.anomalies.add({ check: "serializable", rule: "Monotonic", source: read, revision, isHeaderOnly, explain });
+    const deviation = revision >= oldest ? "cached-serializable-reads" : undefined;
+    const anomaly = { check: "serializable", rule: "Monotonic", source: read, revision } as const;
+    replay.anomalies.add({ ...anomaly, isHeaderOnly: missed === null, deviation, explain });
   }
 }
 
@@ -179,6 +181,7 @@ export function checkGaps(replay: Replay): void {
       revision,
       key: pin?.key,
       isProven,
+      deviation: pin === undefined && !declares(history.recorded.header, "revision-gaps") ? "revision-gaps" : undefined,
       explain: () => classifier.gap(gap, pin?.key),
     });
   }

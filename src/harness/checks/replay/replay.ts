@@ -4,6 +4,7 @@ import type { Doubt } from "../../model/doubts.ts";
 import { increase } from "../findings.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import type { IndexedHistory } from "../index/history.ts";
+import { deviationOfState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/store.ts";
 import type { Oracle } from "../search/oracle.ts";
 import type { Prover } from "../search/prover.ts";
@@ -96,7 +97,19 @@ export class Replay {
       ? `${got.version - expected.version} ${got.createRevision}`
       : `${expected?.modRevision}`;
     const explain = (): ReturnType<Classifier["state"]> => this.classifier.state(key, revision, got);
-    this.anomalies.add({ check, rule: "Contents", source, key, revision, isProven, signature, isRightWrite, explain });
+    const deviation = deviationOfState(expected, got);
+    this.anomalies.add({
+      check,
+      rule: "Contents",
+      source,
+      key,
+      revision,
+      isProven,
+      signature,
+      isRightWrite,
+      deviation,
+      explain,
+    });
   }
 
   /** Notes a response that shows `change`. It is still wrong if no request explains that change. */

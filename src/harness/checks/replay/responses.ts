@@ -118,7 +118,8 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
       ? { ...explanation, cause: { revision, scope: "key", keys } }
       : explanation;
   };
-  replay.anomalies.add({ check, rule, source: i, key, revision, isProven, explain });
+  const deviation = difference.kind === "field" ? difference.deviation : undefined;
+  replay.anomalies.add({ check, rule, source: i, key, revision, isProven, deviation, explain });
 }
 
 function explainField(
@@ -154,10 +155,16 @@ function checkDetails(
       revision,
       isProven,
       isOptional: true,
+      deviation: difference.deviation,
       explain,
     });
   };
-  for (const { field, got, expected } of unexpected) add(wrongField(field, got, expected));
+  const { header } = replay.history.recorded;
+  for (const { field, got, expected, isLaterRead } of unexpected) {
+    const deviation = isLaterRead ? "later-txn-headers" : undefined;
+    if (deviation === undefined || !declares(header, deviation))
+      add({ ...wrongField(field, got, expected), deviation });
+  }
   if (replaced !== undefined) {
     const key = replay.history.keyOf(replay.history.operations.key.get(row));
     const existed = key.at(revision - 1) === null ? 0 : 1;
@@ -170,9 +177,9 @@ function checkDetails(
   if (range === undefined || unexpected.length > 0) return;
   const { store } = replay.history;
   const keyRange = { key: range.from, rangeEnd: range.to };
-  const { header } = replay.history.recorded;
   const isKubernetes = traitsOf(header).profile === "kubernetes";
   const mayLackVersions = isKubernetes || declares(header, "no-key-version");
+  const showsNoVersions = !range.sums?.[3];
   let total = 0;
   let digest = 0;
   let versionless = 0;
@@ -182,21 +189,27 @@ function checkDetails(
     total++;
     const value = typeof kv.value === "number" ? kv.value : -1;
     digest = addToDigest(digest, value, kv.createRevision, kv.modRevision, kv.version);
-    versionless = mayLackVersions ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0) : digest;
+    versionless =
+      mayLackVersions || showsNoVersions
+        ? addToDigest(versionless, value, kv.createRevision, kv.modRevision, 0)
+        : digest;
     bare = isKubernetes ? addToDigest(bare, value, 0, kv.modRevision, 0) : digest;
   }
-  if (total === range.count && [digest | 0, versionless | 0, bare | 0].includes(range.digest | 0)) return;
+  const matches = (expected: number): boolean => total === range.count && (expected | 0) === (range.digest | 0);
+  if (matches(digest) || matches(bare) || (mayLackVersions && matches(versionless))) return;
+  const deviation = matches(versionless) ? "no-key-version" : undefined;
   const keys = store.keysIn(keyRange);
   if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, row, SHARED);
     return;
   }
   const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
-  const lacksVersions = mayLackVersions && !range.sums?.[3];
+  const lacksVersions = mayLackVersions && showsNoVersions;
   const omissions = { lacksCreateRevisions: isKubernetes, lacksVersions };
   const exact = (): Explanation | null => (isProven ? explainWrongKey(range, keys, revision, omissions) : null);
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven, exact);
-  else if (isProven) add(wrongField("the digest of its keys", range.digest, bare, false), true, exact);
+  else if (isProven)
+    add({ ...wrongField("the digest of its keys", range.digest, bare, false), deviation }, true, exact);
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
   else replay.skip(check, row, "unobserved writes of unknown outcome may matter");
 }

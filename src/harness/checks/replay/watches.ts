@@ -7,7 +7,7 @@ import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
-import { isSameState } from "../model/difference.ts";
+import { deviationOfState, isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { AnomalySource, Explanation } from "./anomaly.ts";
@@ -481,7 +481,9 @@ class SessionCheck {
     const change = key.lastChange(revision);
     const isRightWrite = change?.modRevision === revision && change.value === history.stateDelivered(row).value;
     const source = history.eventIndex(row);
-    anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, explain });
+    const shown = rule === "PrevKV" ? history.previousDelivered(row) : history.stateDelivered(row);
+    const deviation = deviationOfState(change, shown ?? null);
+    anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, deviation, explain });
   }
 
   #add(rule: string, source: AnomalySource, revision: number, explanation: Explanation, isProven = true): void {

@@ -1,5 +1,6 @@
 /** Tells whether a response fits the log as it stands, and turns the responses into the constraints of the search. */
 import type { Call, CallResult } from "../../model/calls.ts";
+import { declares } from "../../model/store-traits.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import { holds } from "../gaps/key-timeline.ts";
 import { keysOfOthers } from "../gaps/outside.ts";
@@ -60,7 +61,9 @@ export class Oracle {
       errors: [error],
     } = new Execution(store, revision, i, call, result, this.#snapshots);
     if (error !== undefined) return wrongField("outcome", "success", `the error "${error}"`, error !== "key not found");
-    return new ResponseComparison(store, revision, matched).difference(call, expected, result);
+    const comparison = new ResponseComparison(store, revision, matched);
+    const difference = comparison.difference(call, expected, result);
+    return difference ?? (declares(this.history.recorded.header, "later-txn-headers") ? null : comparison.laterHeader);
   }
 
   /** Whether keys that the model cannot know may account for a difference in the response to request `i`. */

@@ -36,6 +36,7 @@ export function evidenceOfDifferential(target: string, result: DifferentialResul
       ...topic,
       subject: `${difference.rule} on ${target}`,
       kind: "violation",
+      harm: "response",
       summary: `Changed response: ${changeText(difference)}`,
       details: stepLines(difference),
       failures: [{ kind: "violation", check: DIFFERENTIAL_CHECK, rule: difference.rule }],

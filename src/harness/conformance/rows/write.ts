@@ -1,7 +1,9 @@
 /** The rows for Put and DeleteRange, and for the revisions and versions that writes produce. */
 
-import { KV } from "../../../proto/gen/rpc.ts";
+import { GrpcError } from "../../../grpc/status.ts";
+import { KV, Lease } from "../../../proto/gen/rpc.ts";
 import { atLeast } from "../pattern.ts";
+import type { Probe } from "../probe.ts";
 import {
   afterPut,
   create,
@@ -20,6 +22,19 @@ import { grant, unknownLease } from "./lease.ts";
 
 const MIB = 2 ** 20;
 const GAP_ROUNDS = 10;
+/** No other row has this TTL, so the lease has no keys even in a store that uses the TTL as the ID. */
+const UNUSED_LEASE_TTL = 901;
+
+/** In etcd, a lease without keys takes no revision. Whether these calls work is left to the rows for leases. */
+async function grantAndRevoke(t: Probe): Promise<void> {
+  const request = { ttl: UNUSED_LEASE_TTL };
+  const granted = await t.attempt(Lease.LeaseGrant, request);
+  if (granted instanceof GrpcError) return;
+  t.check(Lease.LeaseGrant, request, null, granted);
+  const { id } = granted;
+  const revoked = await t.attempt(Lease.LeaseRevoke, { id });
+  if (!(revoked instanceof GrpcError)) t.check(Lease.LeaseRevoke, { id }, null, revoked);
+}
 
 export const PUT_ROWS: readonly Row[] = [
   row("put.create", "Put creates a key", {}, async (t) => {
@@ -122,6 +137,7 @@ export const KEY_ROWS: readonly Row[] = [
       let { key, modRevision: revision } = await create(t, "a");
       for (let i = 0; i < GAP_ROUNDS; i++) {
         await t.call(KV.Txn, createTxn(key, "again"), { succeeded: false });
+        if (i === GAP_ROUNDS - 1) await grantAndRevoke(t);
         const txn = updateTxn(key, revision++, `${i}`);
         // The deviation excuses only the second comparison: a revision may be skipped, but not used again.
         const response = await t.call(KV.Txn, txn, { header: { revision: atLeast(revision) }, succeeded: true });

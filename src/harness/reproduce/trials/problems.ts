@@ -40,8 +40,13 @@ export function failuresOf(
   const timeouts = (["restart-timeout", "membership-timeout"] as const)
     .filter((cause) => unexcused.some((fault) => fault.cause === cause))
     .map((cause): Failure => ({ kind: "liveness", cause }));
-  const shown = failuresIn(outcome.reasons);
-  return [...shown.filter(isViolationOrCrash), ...timeouts, ...shown.filter((failure) => !isViolationOrCrash(failure))];
+  const harmful = failuresIn(outcome.reasons.filter(({ harm }) => harm !== "difference"));
+  const differences = failuresIn(outcome.reasons.filter(({ harm }) => harm === "difference"));
+  const outages = harmful.filter((failure) => !isViolationOrCrash(failure));
+  const worst = harmful.filter(isViolationOrCrash);
+  // A timeout alone is only a doubt of the run, so it does not go before the failure that the headline names.
+  if (outages.length === 0) return [...worst, ...differences, ...timeouts];
+  return [...worst, ...timeouts, ...outages, ...differences];
 }
 
 export function doubtsOf({ checks, silentPhases = [], outcome }: Verdict): readonly TrialDoubt[] {

@@ -6,6 +6,7 @@ import { CAVEAT_NAMES } from "../../model/caveats.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import { ERROR_CLASSES } from "../../model/etcd-errors.ts";
 import { type Failure, LIVENESS_CAUSES } from "../../model/failure.ts";
+import { HARMS } from "../../model/harm.ts";
 import type { MetricUnit } from "../../model/metric.ts";
 import { EVIDENCE_KINDS, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { WindowSummary } from "../../model/samples.ts";
@@ -84,6 +85,7 @@ const evidence = z.object({
   details: texts.optional(),
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
+  harm: z.enum(HARMS).optional(),
   outages: z.array(outage).optional(),
   fault: text.optional(),
   issues: texts.optional(),

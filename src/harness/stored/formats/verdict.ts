@@ -5,6 +5,7 @@ import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { STRENGTHS } from "../../model/known-bug.ts";
 import { SIDES } from "../../model/sides.ts";
+import { DEVIATIONS } from "../../model/store-traits.ts";
 import { WAIVER_NAMES } from "../../policy/waivers.ts";
 import type { StoredVerdict } from "../upgrade/causes.ts";
 import { type Format, format, number, numbers, text, texts } from "./format.ts";
@@ -39,6 +40,7 @@ const finding = z.object({
   class: text.optional(),
   shape: text.optional(),
   field: z.literal("peerURLs").optional(),
+  deviation: z.enum(DEVIATIONS).optional(),
   count: number.optional(),
   shownNs: number.nullish(),
   byMember: z.record(text, number).optional(),

@@ -79,7 +79,6 @@ export async function readIncidents(
   const proofs = detailed.map(({ finding }) => proofOf(finding, operations ?? new Map()));
   const surroundings = await attempt("the history", readSurroundings(folder, proofs));
   const members = new Set(run.events.flatMap((event) => (event.kind === "member-started" ? [event.member] : [])));
-  // Incidents without a time come last, so the moments keep their indexes.
   const moments = detailed.flatMap(({ atNs }) => atNs ?? []);
   const end = run.events.find((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE);
   const loadNs = run.events.find(({ kind }) => kind === "phase-started" || kind === "fault-injected")?.atNs ?? Infinity;
@@ -104,7 +103,8 @@ export async function readIncidents(
     // The load's requests and the members' logs say nothing about an application.
     if (check?.subject === "application" && atNs !== null && run.appRecords?.length)
       return { proof, surroundings: null, logs: outputExcerpt(run.appRecords, atNs) };
-    return { proof, surroundings: surroundings?.[i] ?? null, logs: logs?.[i] ?? null, lastLines: ends?.[i] };
+    const excerpt = atNs === null ? undefined : logs?.[moments.indexOf(atNs)];
+    return { proof, surroundings: surroundings?.[i] ?? null, logs: excerpt ?? null, lastLines: ends?.[i] };
   });
   return { all, details, liveness, folder, isInEpochs: isInEpochs(folder), problems: [...problems] };
 }

@@ -2,13 +2,15 @@
 import { CHECK_KINDS } from "../../../checks/catalogue.ts";
 import { type LoggedFailure, loggedFailures, type RunEvent } from "../../../model/events.ts";
 import { loggedText } from "../../../model/exit-texts.ts";
+import type { Harm } from "../../../model/harm.ts";
 import type { CheckResult, Finding, Verdict } from "../../../model/verdict.ts";
+import { harmOfAnomaly } from "../../../policy/anomaly-classes.ts";
 import { shapeOf } from "../../document/text-shape.ts";
 
 export interface Incident {
   /** The id of its element in the report. */
   readonly id: string;
-  /** Counted from 1, in order of time. */
+  /** Counted from 1. */
   readonly number: number;
   /** A few words: "stale read", "n2 crashed". */
   readonly title: string;
@@ -25,14 +27,23 @@ export interface Incident {
   readonly similar: readonly Finding[];
 }
 
-/** The incidents in order of time. Those without a time come last. */
+export function harmOfIncident({ check, finding }: Pick<Incident, "check" | "finding">): Harm {
+  return check === null ? "availability" : harmOfAnomaly(finding);
+}
+
+/**
+ * The incidents in order of time, and then those without one. Mere differences follow all others: they begin with the
+ * load, and would take the room for details.
+ */
 export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonly RunEvent[]): readonly Incident[] {
   const violations = checks
     .filter(({ verdict }) => verdict === "invalid")
     .flatMap((check) =>
-      groupBy(check.findings, (one) => JSON.stringify([one.rule, one.class])).map(([finding, ...similar]) => {
-        return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
-      }),
+      groupBy(check.findings, (one) => JSON.stringify([one.rule, one.class, one.deviation])).map(
+        ([finding, ...similar]) => {
+          return { title: finding.class ?? `${check.check} violation`, check, finding, similar };
+        },
+      ),
     );
   const exits = events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   const crashes = groupBy(exits, ({ reason }) => shapeOf(reason ?? "")).map(([first, ...rest]) => {
@@ -53,8 +64,9 @@ export function incidentsOf({ checks }: Pick<Verdict, "checks">, events: readonl
     return { title: `${event.member} logged a failure`, check: null, logged: event, finding, similar: [] };
   });
   const time = ({ atNs }: Finding): number => atNs ?? Number.MAX_SAFE_INTEGER;
+  const tier = (one: Pick<Incident, "check" | "finding">): number => (harmOfIncident(one) === "difference" ? 1 : 0);
   return [...violations, ...crashes, ...logged]
-    .sort((a, b) => time(a.finding) - time(b.finding))
+    .sort((a, b) => tier(a) - tier(b) || time(a.finding) - time(b.finding))
     .map((one, i) => ({
       ...one,
       id: `incident-${i + 1}`,

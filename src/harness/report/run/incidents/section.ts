@@ -6,9 +6,11 @@ import type { RunEvent } from "../../../model/events.ts";
 import { failureName } from "../../../model/failure.ts";
 import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
 import { capitalize, clip, formatCount, formatTimestamp, plural } from "../../../model/format.ts";
+import { byHarm } from "../../../model/harm.ts";
 import { NPX_FAULTLINE } from "../../../model/npx.ts";
 import { isExternal, type Plan } from "../../../model/plan.ts";
 import type { Samples } from "../../../model/samples.ts";
+import { deviationHint } from "../../../model/store-traits.ts";
 import type { Finding, Verdict } from "../../../model/verdict.ts";
 import { loggedWith } from "../../../policy/identify.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
@@ -20,7 +22,7 @@ import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
 import { findingText, incidentLinks } from "./finding-text.ts";
-import { checkLabel, type Incident } from "./incidents.ts";
+import { checkLabel, harmOfIncident, type Incident } from "./incidents.ts";
 import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
 import { surroundingsPlot } from "./surroundings-plot.ts";
 
@@ -40,7 +42,7 @@ interface IncidentContext {
 }
 
 interface IncidentParts {
-  /** The proof of the first violation, or else of the first crash, for the first screen. Null if there is neither. */
+  /** The proof of the most harmful incident, for the first screen. Null if there is none, or an outage is worse. */
   readonly lead: Answer | null;
   readonly section: Section;
 }
@@ -67,7 +69,7 @@ function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, s
   const { all, problems, folder } = incidents;
   const title = titleOf(all);
   const entries = incidents.details.slice(0, detailed).map((details, i) => ({ ...(all[i] as Incident), ...details }));
-  const first = entries.find(({ check }) => check !== null) ?? entries[0];
+  const first = run.verdict.outcome.reasons[0]?.kind === "liveness" ? undefined : byHarm(entries, harmOfIncident)[0];
   const articles = entries.map((entry) => {
     const context = contextOf(run, incidents, entry, entry !== first);
     return entry === first
@@ -99,6 +101,7 @@ type Entry = Incident & IncidentDetails;
 function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
   const { id, finding, proof, surroundings, logged } = entry;
   const lastLines = logged?.lines ?? entry.lastLines ?? [];
+  const hint = finding.deviation === undefined ? null : html`<p>${deviationHint(finding.deviation)}</p>`;
   const around = {
     bands: faultBands(run.events, run.samples.durationNs),
     marks: leaderMarks(run.events),
@@ -106,7 +109,7 @@ function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
   };
   return html`${heading(entry)}
 ${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
-${breakdown(finding, run.events)}
+${breakdown(finding, run.events)}${hint}
 ${lastLines.length === 0 ? null : html`<pre class="log" tabindex="0">${lastLines.join("\n")}</pre>`}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}`;

@@ -2,6 +2,7 @@
 import type { StopSignal } from "../../../model/events.ts";
 import { failureName, failureText, severestKind } from "../../../model/failure.ts";
 import { formatDuration, plural } from "../../../model/format.ts";
+import { harmField } from "../../../model/harm.ts";
 import { matchText } from "../../../model/known-bug.ts";
 import {
   classified,
@@ -12,6 +13,7 @@ import {
   isFailure,
   type Outcome,
 } from "../../../model/outcome.ts";
+import { harmOfFailures } from "../../../policy/anomaly-classes.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../../policy/series.ts";
 import { waive } from "../../../policy/waivers.ts";
 import { isDoubt, isViolationOrCrash, problemName, problemText } from "../../trials/problems.ts";
@@ -104,6 +106,7 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
     subject: cause,
     kind: severestKind(symptoms.map(({ failure }) => failure)),
     failures: symptoms.map(({ failure }) => failure),
+    ...harmOfSymptoms(symptoms),
     ...(match && { issues: [match.bug] }),
     summary,
     details: [
@@ -123,6 +126,11 @@ function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): re
   if (failing.length === 0) return [note];
   const unlisted = failing.map(({ failure }) => failureText(failure)).join("; ");
   return [describe(failing, `${unlisted}: followed ${cause}, but is not one of its known symptoms`), note];
+}
+
+function harmOfSymptoms(symptoms: readonly GroupSymptom[]): Pick<Evidence, "harm"> {
+  const failures = symptoms.map(({ failure }) => failure);
+  return severestKind(failures) === "violation" ? harmField(harmOfFailures(failures)) : {};
 }
 
 function symptomLines(symptoms: readonly GroupSymptom[], { cause, match }: CauseGroup): readonly string[] {
