@@ -124,6 +124,7 @@ const ROUTES: readonly Route[] = [
     methods: { GET: ({ events }, { query }) => json(200, events.since(Number(query.get("after") ?? 0) || 0)) },
   },
   { path: /^\/x\/traffic$/, methods: { GET: ({ proxies }) => json(200, proxies.traffic()) } },
+  { path: /^\/x\/delays$/, methods: { GET: ({ proxies }) => json(200, proxies.delays()) } },
   { path: /^\/x\/connections$/, methods: { GET: ({ proxies }) => json(200, proxies.connections()) } },
   {
     path: /^\/x\/proxies\/(?<proxy>[^/]+)\/stall$/,

@@ -2,6 +2,7 @@
 import { Toxiproxy } from "toxiproxy-node-client";
 import type { ConnectionPorts } from "./connection.ts";
 import type { EventsPage } from "./events.ts";
+import type { DelaysJson } from "./toxic.ts";
 import type { TrafficJson } from "./traffic.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
@@ -164,8 +165,17 @@ export class ToxiproxyClient {
    * endpoint.
    */
   async traffic(): Promise<Readonly<Record<string, TrafficJson>> | null> {
+    return await this.#extension("traffic");
+  }
+
+  /** The measured delays of each proxy, by name. Returns null for Shopify's server. */
+  async delays(): Promise<Readonly<Record<string, DelaysJson>> | null> {
+    return await this.#extension("delays");
+  }
+
+  async #extension<Json>(name: string): Promise<Json | null> {
     try {
-      return (await this.#toxiproxy.api.get<Readonly<Record<string, TrafficJson>>>(`${this.url}/x/traffic`)).data;
+      return (await this.#toxiproxy.api.get<Json>(`${this.url}/x/${name}`)).data;
     } catch (error) {
       if (error instanceof ToxiproxyRequestError && error.status === 404) return null;
       throw error;

@@ -184,6 +184,9 @@ class Slot implements Receiver {
       reportRate: (bytesPerSecond) => {
         toxic.peakBytesPerSecond = Math.max(toxic.peakBytesPerSecond ?? 0, bytesPerSecond);
       },
+      reportDelay: (heldMs) => {
+        toxic.shortestDelayMs = Math.round(Math.min(toxic.shortestDelayMs ?? heldMs, heldMs));
+      },
       forward: (chunk) => {
         if (this.#outputEnded) return;
         this.next.receive(chunk);

@@ -5,6 +5,7 @@ import type { Context } from "./context.ts";
 import { ApiError, missingField, proxyExists, proxyNotFound } from "./errors.ts";
 import { asArray, asObject, booleanField, type JsonObject, stringField } from "./json.ts";
 import { type ProxyJson, type ProxySpec, ToxicProxy } from "./proxy.ts";
+import type { DelaysJson } from "./toxic.ts";
 import type { TrafficJson } from "./traffic.ts";
 
 interface ProxyRequest extends ProxySpec {
@@ -37,6 +38,11 @@ export class Proxies {
   /** The traffic counts of each proxy, by name (an extension). */
   traffic(): Readonly<Record<string, TrafficJson>> {
     return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.traffic()]));
+  }
+
+  /** The measured delays of each proxy, by name (an extension). */
+  delays(): Readonly<Record<string, DelaysJson>> {
+    return Object.fromEntries([...this.#proxies].map(([name, proxy]) => [name, proxy.delays()]));
   }
 
   /** The open connections of each proxy, by name (an extension). */

@@ -7,7 +7,15 @@ import type { Context } from "./context.ts";
 import { toxicExists, toxicNotFound } from "./errors.ts";
 import type { JsonObject } from "./json.ts";
 import { bind } from "./listen.ts";
-import { createToxic, type Direction, type Toxic, type ToxicJson, toxicJson, updateToxic } from "./toxic.ts";
+import {
+  createToxic,
+  type DelaysJson,
+  type Direction,
+  type Toxic,
+  type ToxicJson,
+  toxicJson,
+  updateToxic,
+} from "./toxic.ts";
 import { Traffic, type TrafficJson } from "./traffic.ts";
 
 const CONNECTIONS_MAX = 16_384;
@@ -123,6 +131,11 @@ export class ToxicProxy {
   /** The traffic since the proxy was created, including open connections (an extension). */
   traffic(): TrafficJson {
     return this.#traffic.json(this.#connections);
+  }
+
+  /** The delays that the toxics have caused (an extension). */
+  delays(): DelaysJson {
+    return Object.fromEntries(this.#toxics.map(({ name, shortestDelayMs = null }) => [name, shortestDelayMs]));
   }
 
   /** The ports of the open connections (an extension). */

@@ -21,7 +21,12 @@ export interface Toxic {
   lost?: number;
   /** The most that one connection has sent through a `tcp_loss` in a second. Absent until the first byte. */
   peakBytesPerSecond?: number;
+  /** The shortest time for which a `latency` or `bandwidth` has held data. Absent until it has passed some on. */
+  shortestDelayMs?: number;
 }
+
+/** The `shortestDelayMs` of a proxy's toxics, by name. It is not in `ToxicJson`, which for these equals Shopify's. */
+export type DelaysJson = Readonly<Record<string, number | null>>;
 
 export interface ToxicJson {
   readonly attributes: Attributes;

@@ -80,6 +80,7 @@ class BandwidthStage implements Stage {
     this.#heldBytes -= pieceBytes;
     if (pieceBytes === chunk.bytes.length) this.#queue.shift();
     else this.#queue[0] = { bytes: chunk.bytes.subarray(pieceBytes), readAtMs: chunk.readAtMs };
+    this.#port.reportDelay(this.#port.clock.monotonicMs() - chunk.readAtMs);
     this.#port.forward({ bytes: chunk.bytes.subarray(0, pieceBytes), readAtMs: chunk.readAtMs });
     if (this.#queue.length > 0) this.#sendNext();
     else if (this.#ended) this.#port.end();

@@ -80,6 +80,7 @@ class LatencyStage implements Stage {
     let next = this.#queue[this.#head];
     while (next !== undefined && next.dueMs <= nowMs) {
       this.#head++;
+      this.#port.reportDelay(nowMs - next.chunk.readAtMs);
       // Use the due time as the new read time, so that chained latency toxics add up.
       this.#port.forward({ bytes: next.chunk.bytes, readAtMs: next.dueMs });
       next = this.#queue[this.#head];

@@ -44,6 +44,8 @@ export interface StagePort {
   countLoss(): void;
   /** Reports this link's traffic. The toxic keeps the highest rate of any of its links. */
   reportRate(bytesPerSecond: number): void;
+  /** Reports for how long data was held. The toxic keeps the shortest time of any of its links. */
+  reportDelay(heldMs: number): void;
   forward(chunk: Chunk): void;
   /** Sends EOF onwards, and drops any later input. Further calls do nothing. */
   end(): void;

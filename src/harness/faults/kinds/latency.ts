@@ -1,6 +1,8 @@
 /** The fault `latency`: adds delay, jitter or a bandwidth limit to links, and verifies it by round trips or traffic. */
 
 import { z } from "zod";
+import { nodeClock } from "../../../env/node/clock.ts";
+import { pollUntil } from "../../../env/poll.ts";
 import type { ToxicSettings } from "../../../toxiproxy/client.ts";
 import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { optionalApp } from "../../apps/faults/instances.ts";
@@ -12,11 +14,13 @@ import { traitsOf } from "../../model/store-traits.ts";
 import { isSiteChoice } from "../../model/topology.ts";
 import { withKeyAliases } from "../../plan/aliases.ts";
 import { durationOrZero } from "../../plan/duration.ts";
+import { ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
 import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { wordMemberOrSite } from "../members/choose.ts";
 import { every, flap, flapText } from "../network/flap.ts";
+import { readLinkDelay } from "../network/link-delay.ts";
 import { watchLinkUse } from "../network/link-use.ts";
 import { type DirectedLink, receiversOn } from "../network/links.ts";
 import { watchTraffic } from "../network/probe-link.ts";
@@ -48,6 +52,7 @@ const TRANSFER_MAX_BYTES = 1_000_000;
  * compensating for an earlier late timer.
  */
 const TRANSFER_SHARE = 0.5;
+const LINK_POLL_MS = 50;
 
 interface Latency extends LinkSelection {
   /** The one-way delay. */
@@ -200,11 +205,20 @@ export const LATENCY: BuiltInFault<Latency> = {
       consequence: { ...DELAY, links: linkFaultOf(latency, links) },
       description: `${text}: ${effectText(latency)}${flapText(everyMs)}`,
       async verify(ended) {
-        const trips = await measure(ended).finally(seen);
-        recordRoundTrips("during", trips);
-        return isProvenByTraffic ? null : whyUnproven(trips, minRoundTripNs(latency));
+        try {
+          const trips = await measure(ended);
+          recordRoundTrips("during", trips);
+          return isProvenByTraffic ? null : await whyNotDelayed(latency, trips, toxics.flat(), context, ended);
+        } finally {
+          seen();
+        }
       },
-      verifyAtEnd: async () => (await whyUnused()) ?? (await whyNoTraffic?.()),
+      async verifyAtEnd() {
+        const result = (await whyUnused()) ?? (await whyNoTraffic?.());
+        if (result !== undefined) return result;
+        // The store may have left the probe without a response until now.
+        return (await readLinkDelay(toxics.flat(), context.toxiproxy)) === "delayed" ? null : undefined;
+      },
       // Flapping starts only after the delay has been measured.
       ...(everyMs === undefined
         ? {}
@@ -297,6 +311,29 @@ function minRoundTripNs(latency: Latency): number {
   const { way, delayMs, jitterMs, kilobytesPerSecond } = latency;
   const transferMs = kilobytesPerSecond === null ? 0 : transferBytes(latency) / kilobytesPerSecond;
   return ((way === null ? 2 : 1) * (delayMs - jitterMs) + TRANSFER_SHARE * transferMs) * 1e6;
+}
+
+/** If the round trips do not show the delay, the store may be at fault, so the links decide. */
+async function whyNotDelayed(
+  latency: Latency,
+  trips: RoundTrips,
+  toxics: readonly PlacedToxic[],
+  { name, cluster, toxiproxy, storeSettings, log }: FaultContext,
+  ended: AbortSignal,
+): Promise<string | null> {
+  const doubt = whyUnproven(trips, minRoundTripNs(latency));
+  if (doubt === null || ended.aborted) return doubt;
+  // Even idle members send a heartbeat within an election timeout.
+  const timeoutMs = latency.delayMs + latency.jitterMs + (storeSettings?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS);
+  const hasResult = async (): Promise<boolean> => (await readLinkDelay(toxics, toxiproxy)) !== "idle";
+  await pollUntil(hasResult, { clock: nodeClock, intervalMs: LINK_POLL_MS, timeoutMs, signal: ended });
+  if (ended.aborted) return doubt;
+  const found = await readLinkDelay(toxics, toxiproxy);
+  // Without a measurement, the toxics count only for members that are up and known to dial through the proxies.
+  const usesLinks = cluster.builds.initial.role === undefined && Object.values(trips).some((ns) => ns !== null);
+  if (found !== "delayed" && !(found === "unmeasured" && usesLinks)) return doubt;
+  log(`${name}: the links are delayed, but ${doubt}`);
+  return null;
 }
 
 function whyUnproven(trips: RoundTrips, minNs: number): string | null {

@@ -1,0 +1,31 @@
+/**
+ * Measures a delay at the proxies. A round trip cannot disprove one: a store may respond without the quorum that it
+ * should wait for, or not at all.
+ */
+import type { ToxiproxyClient } from "../../../toxiproxy/client.ts";
+import type { PlacedToxic } from "./toxics.ts";
+
+/**
+ * `delayed`: data has crossed the links, and all of it was held for long enough.
+ * `idle`: the toxics are in place, but have passed on no data yet.
+ * `unmeasured`: they are in place in Shopify's server, which measures nothing.
+ * `undelayed`: a toxic is gone, or has passed data on too early.
+ */
+type LinkDelay = "delayed" | "idle" | "unmeasured" | "undelayed";
+
+export async function readLinkDelay(placed: readonly PlacedToxic[], toxiproxy: ToxiproxyClient): Promise<LinkDelay> {
+  const delays = await toxiproxy.delays();
+  if (delays === null) {
+    const exists = async ({ proxy, toxic }: PlacedToxic) => (await toxiproxy.toxics(proxy)).includes(toxic.name);
+    return (await Promise.all(placed.map(exists))).every(Boolean) ? "unmeasured" : "undelayed";
+  }
+  let result: LinkDelay = "idle";
+  for (const { proxy, toxic } of placed) {
+    const heldMs = delays[proxy]?.[toxic.name];
+    if (heldMs === null) continue;
+    const minMs = toxic.type === "latency" ? toxic.attributes.latency - toxic.attributes.jitter : 0;
+    if (heldMs === undefined || heldMs < minMs) return "undelayed";
+    result = "delayed";
+  }
+  return result;
+}
