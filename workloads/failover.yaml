@@ -1,5 +1,6 @@
 # Two members of three must serve without the third. Each fault, and the quiet end, outlasts the recovery time by 15 s,
 # in which every connected member gets at least 20 requests of each shape. A shorter `--duration` defeats that.
+# A suite stretches the plan for a target file with a longer recovery time.
 # On Go etcd 3.4.23 this plan can also find etcd issues 11456 (locks) and 15220 (watch progress).
 name: failover
 description: Lists, locks, watches and leases while the leader is killed for 25 s, and the next one is isolated for 25 s.

@@ -1,6 +1,6 @@
 /** Restates what a fault explains for a store that is not a single Raft group, by the promise in its target file. */
 import { clientsTalkToVoters, type LaunchedCluster } from "../cluster/cluster.ts";
-import { type Consequence, explainsNothing, OUTAGE } from "../model/consequence.ts";
+import { CLIENTS, type Consequence, explainsNothing, OUTAGE } from "../model/consequence.ts";
 import { isRaftGroup, lossOf, toleratedLosses } from "../model/roles.ts";
 
 /**
@@ -28,6 +28,8 @@ export function consequenceOn(
 
   const promise = { role: role.name, isServing, mayLose };
   if (stated.demands === "nothing") return stated;
+  // The store's own processes and links are untouched, so its design does not matter.
+  if (isServing && onlyDelaysClients(stated)) return stated;
   // A promise is about processes that are gone. It says nothing of slow ones, or of links that work in part.
   if (stated.demands !== undefined || stated.links !== undefined) return undefined;
   if (stated.members !== undefined) {
@@ -38,4 +40,11 @@ export function consequenceOn(
   // To the roles that dial it, a process without clients is gone.
   if (stated.clients !== undefined && !isServing) return { members: stated.clients, promise };
   return isServing ? stated : undefined;
+}
+
+function onlyDelaysClients({ demands, links }: Consequence): boolean {
+  if (demands !== undefined || links?.effect !== "delay") return false;
+  return Object.entries(links.receivers).every(
+    ([sender, receivers]) => sender === CLIENTS || receivers.every((receiver) => receiver === CLIENTS),
+  );
 }

@@ -11,6 +11,7 @@ export type DoubtCause =
   | "other-clients"
   | "store-failed"
   | "fault-unverified"
+  | "no-failover"
   | "harness-failed"
   | "ended-early"
   | "near-quota"
@@ -87,6 +88,12 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
     advice:
       "If the fault never began, make the load longer or check its trigger. If its site was not reached, add the load or fault that leads there. Otherwise make the fault longer, or move it away from other faults.",
+  },
+  "no-failover": {
+    meaning:
+      "A target file promises to survive a loss, but a suite's entry `failover` checked too few requests after one. The run alone passes, and says how much it checked.",
+    advice:
+      "Look at the entry's `duration` and `set`. A fault must take the leader or a process that the store may lose away for longer than the recovery time, under a load whose errors count.",
   },
   "harness-failed": {
     meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",

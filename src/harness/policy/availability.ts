@@ -87,9 +87,11 @@ export class Availability {
     });
   }
 
-  /** The processes that are taken out under a target file's promise. */
-  get lostUnderPromise(): readonly string[] {
-    return this.#consequences().flatMap(({ promise, members = [] }) => (promise === undefined ? [] : members));
+  /** The processes that are taken out under a target file's promise, in roles whose leader the run does not follow. */
+  get lostWithoutLeader(): readonly string[] {
+    return this.#consequences().flatMap(({ promise, members = [] }) =>
+      promise === undefined || (promise.isServing && this.#leader !== null) ? [] : members,
+    );
   }
 
   /** Whether a fault is active that can explain anything. */

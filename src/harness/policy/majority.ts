@@ -61,13 +61,19 @@ export function workingMajority(view: ClusterView): readonly string[] | null {
 
 /** The members on which the delays and losses of the links explain errors. */
 export function delayedMembers(view: ClusterView): readonly string[] | "all" {
-  const { running, leader, network } = view;
+  const { running, network } = view;
   const states = network.statesAmong([...running, CLIENTS]);
   if (states.has("unreliable")) return "all";
   if (!states.has("slow")) return [];
-  if (leader === null || leadersMajority(view) === null) return "all";
-  const undelayed = network.withSoundClients(network.soundlyReachedBy(leader, running));
+  const undelayed = network.withSoundClients(withSoundPeers(view));
   return undelayed.length === 0 ? "all" : running.filter((member) => !undelayed.includes(member));
+}
+
+/** The members whose requests need no slow link between members. Without a leader, they may need any. */
+function withSoundPeers(view: ClusterView): readonly string[] {
+  const { running, leader, network } = view;
+  if (leader === null) return [...network.statesAmong(running)].every((state) => state === "sound") ? running : [];
+  return leadersMajority(view) === null ? [] : network.soundlyReachedBy(leader, running);
 }
 
 /** The leader and the fit voters to which it has sound links, if it is fit itself and they are a majority. */

@@ -17,10 +17,20 @@ export function withFittedEntries(suite: Suite): Suite {
   const fittedTargets = new Set(fits.filter(([, fit]) => isChanged(fit)).map(([target]) => target));
   const entries = suite.entries.flatMap(({ fits: own, ...entry }) => {
     if (own === undefined || SELF_CHECKS.includes(entry.part)) return [entry];
-    if (!entry.targets.some((target) => fittedTargets.has(target))) return [entry];
-    return entry.targets.map((target) => fittedEntry({ ...entry, targets: [target] }, own[target] as TargetFit));
+    if (!entry.targets.some((target) => fittedTargets.has(target))) return [withFailoverDemands(entry, own)];
+    return entry.targets.map((target) =>
+      fittedEntry(withFailoverDemands({ ...entry, targets: [target] }, own), own[target] as TargetFit),
+    );
   });
   return { ...suite, entries: entries.map((entry) => withOwnChanges(entry, entries)) };
+}
+
+function withFailoverDemands(entry: SuitePlan, fits: Readonly<Record<string, TargetFit>>): SuitePlan {
+  const demands = entry.targets.flatMap((target) => {
+    const demand = fits[target]?.failoverDemand;
+    return demand === undefined ? [] : [[target, demand] as const];
+  });
+  return demands.length === 0 ? entry : { ...entry, failoverDemands: Object.fromEntries(demands) };
 }
 
 /** A skipped entry need not report a threshold or a metric that it shares with one that runs on the same target. */

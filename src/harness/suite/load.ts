@@ -31,6 +31,7 @@ import {
   readThresholdFile,
 } from "../run/plan-file.ts";
 import { withBudget } from "./budget.ts";
+import { failoverDemandOf, runsShippedFailover, stretchTo } from "./failover.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
 import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
 import { withFittedEntries } from "./fitted-entries.ts";
@@ -136,7 +137,7 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
     const argument = pathArgument(isFile(beside) ? beside : request.argument);
     try {
       const all = await Promise.all(
-        request.targets.map((target) => loadWithAcceptedSettings(target, { ...request, argument }, options)),
+        request.targets.map((target) => loadEntry(target, { ...request, argument }, options)),
       );
       if (all[0] === undefined) return "no target";
       const shipped = shippedFile(argument);
@@ -161,6 +162,27 @@ function finderIn(folder: string, options: LoadSuiteOptions): PlanFinder {
 interface PlanOnTarget {
   readonly written: LoadedPlan;
   readonly fit: TargetFit;
+}
+
+/** Fits the plan to the target. The shipped `failover` is then stretched for the slowest build that shares it. */
+async function loadEntry(target: string, request: PlanRequest, options: LoadSuiteOptions): Promise<PlanOnTarget> {
+  const { written, fit } = await loadWithAcceptedSettings(target, request, options);
+  if (fit.whyUnfit !== null || !runsShippedFailover(request)) return { written, fit };
+  const set = [...request.set.filter((text) => !fit.dropped?.includes(text)), ...fit.settings];
+  const loadWith = (side: string, more: readonly string[]): Promise<LoadedPlan> =>
+    load(side, { ...request, set: [...set, ...more] }, options, () => null);
+
+  const failoverDemand = failoverDemandOf(fit.plan);
+  let recoveryMs = failoverDemand?.recoveryMs ?? 0;
+  for (const side of sidesOf(target, request, options).filter((name) => name !== target)) {
+    const other = await orRefusal(loadWith(side, []));
+    if (!(other instanceof Error)) recoveryMs = Math.max(recoveryMs, failoverDemandOf(other.plan)?.recoveryMs ?? 0);
+  }
+  const stretch = stretchTo(recoveryMs, fit.plan, request);
+  if (stretch === null) return { written, fit: { ...fit, failoverDemand } };
+  const { plan } = await loadWith(target, stretch.settings);
+  const settings = [...fit.settings, ...stretch.settings];
+  return { written, fit: { ...fit, plan, settings, changes: [...fit.changes, ...stretch.changes], failoverDemand } };
 }
 
 /** Like `loadOn`, but first applies `fitSettings`. */

@@ -30,6 +30,7 @@ import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { comparisonRecord } from "./comparison-record.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
+import { withFailoverRequired } from "./failover.ts";
 import { trackedValues } from "./metrics.ts";
 import { expectedMs, type Job } from "./schedule.ts";
 import { serviceLevelsOf } from "./service-levels.ts";
@@ -107,7 +108,11 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     ...(job.isPrevious && { isPrevious: true }),
   };
   if (report === null) return base;
-  if ("samples" in report) return { ...base, ...factsOf(report, request) };
+  if ("samples" in report) {
+    const attempt = { ...base, ...factsOf(report, request) };
+    const demand = job.isPrevious ? undefined : job.entry.failoverDemands?.[job.target];
+    return demand === undefined ? attempt : withFailoverRequired(attempt, demand);
+  }
   if ("kinds" in report)
     return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
   if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };

@@ -79,6 +79,8 @@ export interface SuitePlan {
   readonly fits?: Readonly<Record<string, TargetFit>>;
   /** How the entry was fitted to its target, of which it then has only one. */
   readonly changes?: readonly PlanChange[];
+  /** By target: the failover that its runs must check. */
+  readonly failoverDemands?: Readonly<Record<string, FailoverDemand>>;
   /** Why the entry is skipped: its target would leave nothing of what it tests. */
   readonly whyUnfit?: string;
   /** What the plan measures on each target, which may decide the cluster's size. */
@@ -143,6 +145,14 @@ export interface TargetFit {
   readonly settings: readonly string[];
   readonly changes: readonly PlanChange[];
   readonly whyUnfit: string | null;
+  readonly failoverDemand?: FailoverDemand | undefined;
+}
+
+/** A target file's promise to survive a loss, which an entry is there to test (failover.ts). */
+export interface FailoverDemand {
+  readonly recoveryMs: number;
+  /** Whether the floor is evidence enough. It is all that applies while a file's command isolates the leader. */
+  readonly acceptsFloor: boolean;
 }
 
 export function isChanged({ dropped = [], settings, whyUnfit }: TargetFit): boolean {

@@ -15,6 +15,7 @@ import { whyImpossible } from "../run/launch/possible.ts";
 import { planWarnings } from "../run/plan-warnings.ts";
 import { trackedMetricWarnings } from "../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
+import { failoverWarnings } from "./failover.ts";
 import { mostlySkipped } from "./outcome.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
 import { isRequired, type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
@@ -86,7 +87,13 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
     const refusal = whyImpossible({ plan, registry });
     return refusal === null ? warningsOf(plan) : [`it cannot run on ${text}: ${refusal}`];
   });
-  return [...fitted, ...new Set(ofTargets), ...comparisonWarnings(entry), ...unknownClassWarnings(known, name)];
+  return [
+    ...fitted,
+    ...new Set(ofTargets),
+    ...failoverWarnings(entry),
+    ...comparisonWarnings(entry),
+    ...unknownClassWarnings(known, name),
+  ];
 }
 
 function comparisonWarnings(entry: SuitePlan): readonly string[] {

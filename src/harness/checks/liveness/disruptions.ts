@@ -177,8 +177,8 @@ class Timeline {
     this.#explained.setAll(explained.errors, atNs, this.#recoveryNs);
     this.#delayed.setAll(delayed === "all" ? [] : delayed, atNs, this.#recoveryNs);
     const leaders = takenOut.filter((member) => member === this.#leader || this.#awayLeaders.isOpen(member));
-    // In a store without a leader, the others take over from whichever process is lost.
-    this.#awayLeaders.setAll(this.#leader === null ? this.#state.lostUnderPromise : leaders, atNs);
+    // In a role without a leader, the others take over from whichever process is lost.
+    this.#awayLeaders.setAll([...leaders, ...this.#state.lostWithoutLeader], atNs);
   }
 
   #recordExcusing(atNs: number): void {

@@ -101,7 +101,7 @@ function overlap(a: PlannedFault, b: PlannedFault): boolean {
 }
 
 /** The roles that faults may disrupt, and of which the store promises to survive the loss of a process. */
-function redundantRoles({ target, members }: Plan): readonly RoleName[] {
+export function redundantRoles({ target, members }: Plan): readonly RoleName[] {
   if (!isFileTarget(target)) return [undefined];
   return target.roles.toReversed().flatMap((role, index) => {
     const isServing = index === 0;

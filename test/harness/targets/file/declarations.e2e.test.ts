@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { faultline } from "../../../support/faultline.ts";
+import { nightlyTest } from "../../../support/nightly.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "declarations-"));
 after(() => rmSync(FOLDER, { recursive: true }));
@@ -94,6 +95,37 @@ test("an outage fails a store that has promised to serve, and is said to be unch
   const silent = await runWith({});
   equal(silent.code, 0, silent.stdout + silent.stderr);
   match(silent.stdout.replace(/\s+/g, " "), /not across a failover.*target file has no `availability\.mayLose`/);
+});
+
+test("a short delay of its clients excuses no outage of a store with a promise", async () => {
+  const roles = [BEHIND_FRONT[0], { ...BEHIND_FRONT[1], environment: { OUTAGE: "40-100" } }];
+  const store = write("store", { roles, availability: { mayLose: { front: 0 } } });
+  const plan = planOf(2, { faults: [{ latency: { between: "clients", delay: "1ms" }, at: "0s", duration: "2s" }] });
+  const { code, stdout, stderr } = await faultline("run", plan, "--target", store, ...OUT);
+  equal(code, 1, stdout + stderr);
+  match(stdout, /FAIL.*put/s);
+});
+
+/** Runs a suite's `failover` on a store that promises to do without its only backend within 30 s. */
+async function failoverWith(entry: object) {
+  const availability = { recoveryTime: "30s", mayLose: { backend: "all" } };
+  const store = write("store", { roles: BEHIND_FRONT, availability });
+  const set = { leases: null, locks: null, api: null, kubernetes: null, "faults.1": null };
+  const suite = write("gate", { budget: "10m", mustFail: null, plans: [{ plan: "failover", set, ...entry }] });
+  const { code, stdout, stderr } = await faultline("suite", suite, "--target", store, ...OUT);
+  return { code, output: (stdout + stderr).replace(/\s+/g, " ") };
+}
+
+test("a suite's failover is inconclusive if it has checked none", async () => {
+  const { code, output } = await failoverWith({ duration: "2s" });
+  equal(code, 3, output);
+  match(output, /No failover was checked, although the target file promises one within 30s/);
+});
+
+nightlyTest("a suite fails a store that promises a slow failover and has none", { timeout: 300_000 }, async () => {
+  const { code, output } = await failoverWith({});
+  equal(code, 1, output);
+  match(output, /--set faults\.0\.duration=65s/);
 });
 
 test("a role's own probe finds the leader", async () => {

@@ -13,6 +13,7 @@ import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { type FileTarget, memberNames, roleOf } from "../../../../src/harness/model/plan.ts";
 import { concessionsOf, mustKeepPromises } from "../../../../src/harness/plan/concessions.ts";
 import { effectiveSettings } from "../../../../src/harness/plan/effective-settings.ts";
+import { Availability } from "../../../../src/harness/policy/availability.ts";
 import { TARGET_FILE } from "../../../../src/harness/targets/file/kind.ts";
 import { between, kindOf, NO_LEADER, S } from "../../checks/liveness/scenario.ts";
 
@@ -99,6 +100,31 @@ test("Raft's rules for partial faults apply only to a Raft group that depends on
   const front = promising("server: 2, helper: 1", FRONT);
   deepEqual(restated(front, "server", { members: ["helper-n1"] }, ["n1", "n2"])?.members, ["n1", "n2"]);
   deepEqual(restated(front, "helper", { clients: ["helper-n1"] })?.members, ["helper-n1"]);
+});
+
+test("only a steady delay of the store's own clients is held to etcd's rules", () => {
+  const target = promising("server: 1, helper: 1", FRONT);
+  const links = { effect: "delay", receivers: { n1: ["clients"], clients: ["n1"] }, delayMs: 300 } as const;
+  const consequence = { ...DELAY, links };
+  equal(restated(target, "server", consequence), consequence);
+  equal(restated(target, "helper", consequence), undefined);
+  equal(restated(targetOf("", FRONT), "server", consequence), undefined);
+  equal(restated(target, "server", { ...DELAY, links: { ...links, effect: "unreliable" } }), undefined);
+
+  const leaderless = new Availability(memberNames(3), { deadlineMs: 1000, electionTimeoutMs: 1000, topologyRttMs: 0 });
+  leaderless.advance({ atNs: 0, kind: "fault-injected", fault: "slow", members: ["n1"], description: "", consequence });
+  deepEqual(leaderless.delayed, ["n1"]);
+});
+
+test("beside a known leader, the loss of another role's process is a failover, and that of a follower is not", () => {
+  const target = promising("server: 1, helper: 1", FRONT);
+  const state = new Availability(memberNames(3));
+  state.advance({ atNs: 0, kind: "leader", member: "n1", term: 1 });
+  for (const [role, member] of Object.entries({ server: "n2", helper: "helper-n1" })) {
+    const consequence = restated(target, role, { members: [member] });
+    state.advance({ atNs: 0, kind: "fault-injected", fault: role, members: [member], description: "", consequence });
+  }
+  deepEqual(state.lostWithoutLeader, ["helper-n1"]);
 });
 
 test("the recovery time overrides the file's own flag, but not the plan's", () => {
