@@ -8,7 +8,7 @@ import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { deviationOfState, isSameState } from "../model/difference.ts";
-import { type Key, type KeyChange, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
+import { type Key, type KeyChange, type KeyState, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { AnomalySource, Explanation } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
@@ -328,7 +328,7 @@ class SessionCheck {
         isRightValue && (got.version === 1 || change.version <= 1 || got.version === change.version)
           ? "IsCreate"
           : "Reliable";
-      this.#wrong(rule, row, key, `its ${mismatchText(change, got)}`, writer);
+      this.#wrong(rule, row, key, `its ${mismatchText(change, got)}`, writer, { shown: got });
       return;
     }
     this.#replay.matched("watch", history.eventIndex(row), change, modRevision);
@@ -360,7 +360,7 @@ class SessionCheck {
       before === null || previous === null
         ? `the store had ${stateText(key.name, before)} before`
         : `prev_kv's ${mismatchText(before, previous)}`;
-    this.#wrong("PrevKV", row, key, reason, before?.writer, modRevision - 1);
+    this.#wrong("PrevKV", row, key, reason, before?.writer, { at: modRevision - 1, shown: previous });
   }
 
   #notice(record: WatcherRecord): void {
@@ -462,8 +462,15 @@ class SessionCheck {
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
   }
 
-  /** Reports an event that differs from the log's state of its key at `revision`. */
-  #wrong(rule: string, row: number, key: Key, reason: string, against: number | undefined, at?: number): void {
+  /** Reports an event that differs from the log's state of its key. `shown` is the pair that differs, if any. */
+  #wrong(
+    rule: string,
+    row: number,
+    key: Key,
+    reason: string,
+    against: number | undefined,
+    { at, shown = null }: { readonly at?: number; readonly shown?: KeyState | null } = {},
+  ): void {
     const { history, prover, sharedKeys, anomalies } = this.#replay;
     if (sharedKeys.has(key)) {
       this.#replay.skip("watch", history.eventIndex(row), SHARED);
@@ -481,8 +488,7 @@ class SessionCheck {
     const change = key.lastChange(revision);
     const isRightWrite = change?.modRevision === revision && change.value === history.stateDelivered(row).value;
     const source = history.eventIndex(row);
-    const shown = rule === "PrevKV" ? history.previousDelivered(row) : history.stateDelivered(row);
-    const deviation = deviationOfState(change, shown ?? null);
+    const deviation = deviationOfState(change, shown);
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, deviation, explain });
   }
 
