@@ -32,9 +32,10 @@ import {
 import { compactsTooMuch } from "./compaction.ts";
 import { expiresEarly, forwardsExpiry, keepsCheckpoints, skipsLeaderCheck } from "./leases.ts";
 import type { MutantName } from "./names.ts";
-import { fromCache } from "./reads.ts";
+import { fromCache, withoutLocalHistory } from "./reads.ts";
 import { losesNewest } from "./snapshots.ts";
 import {
+  cancelsOnCompaction,
   dropDeletes,
   dropSome,
   duplicateSome,
@@ -185,6 +186,23 @@ export const MUTANTS: readonly Mutant[] = [
   watchMutant("watch-previous", "sends the new value as prev_kv in some watch events", () => mixUpPrevious),
   watchMutant("watch-old-value", "sends the previous value in some watch events", () => sendOldValues),
   watchMutant("watch-order", "delivers some watch events out of order", outOfOrder),
+  {
+    name: "watch-cancelled",
+    description: "cancels the watchers that started below a compaction, even if they are up to date",
+    requests: (requests, member) => ({
+      ...withRange(requests, requests.range.bind(requests)),
+      compact: cancelsOnCompaction(requests, member),
+    }),
+  },
+  {
+    name: "future-revision",
+    description: 'rejects serializable reads of past revisions as "future revision"',
+    requests: (requests) =>
+      withRange(
+        requests,
+        withoutLocalHistory((request) => requests.range(request)),
+      ),
+  },
   {
     name: "defragment-brittle",
     description: "defragments into a file that crashes it at the next large commit and at every later start",

@@ -54,6 +54,8 @@ export const MUTANT_NAMES = [
   "watch-previous",
   "watch-old-value",
   "watch-order",
+  "watch-cancelled",
+  "future-revision",
   "defragment-brittle",
   "restore-short",
   "restore-gap",

@@ -58,6 +58,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "watch-previous": "clients",
   "watch-old-value": "clients",
   "watch-order": "clients",
+  "watch-cancelled": "kubernetes",
+  "future-revision": "api",
   "defragment-brittle": "operators",
   "restore-short": "restore",
   "restore-gap": "restore",

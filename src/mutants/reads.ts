@@ -1,4 +1,4 @@
-/** A mutation that serves stale reads. */
+/** Mutations of serializable reads. */
 import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
 type Range = ClientRequests["range"];
@@ -20,4 +20,10 @@ export function fromCache(range: Range): Range {
     cache.set(name, { response, left: REUSES });
     return response;
   };
+}
+
+/** Takes every revision that a serializable read names for a future one, like a member that lags without limit. */
+export function withoutLocalHistory(range: Range): Range {
+  return (request) =>
+    range(request.serializable && request.revision > 0 ? { ...request, revision: Number.MAX_SAFE_INTEGER } : request);
 }

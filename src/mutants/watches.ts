@@ -1,8 +1,13 @@
-/** Mutations that send watchers wrong events. */
+/** Mutations that send watchers wrong events or cancellations. */
+import type { Revision } from "../base/ids.ts";
+import { isEtcdError } from "../etcd/errors.ts";
+import type { Member } from "../etcd/member/member.ts";
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import type { StoreEvent } from "../etcd/model.ts";
+import type { ClientRequests } from "../etcd/service/mutation-hooks.ts";
 
+type WatchStream = ReturnType<Member["watches"]["openStream"]>;
 type EventMutation = (changes: readonly StoreEvent[]) => readonly StoreEvent[];
 
 /** One revision in this many is affected, so that watches look healthy at first. */
@@ -46,5 +51,26 @@ export function outOfOrder(): EventMutation {
     const late = held;
     held = late.length === 0 && isSelected(changes) ? changes : [];
     return held.length > 0 ? [] : [...changes, ...late];
+  };
+}
+
+/** After a Compact request, cancels each watcher of the member that started below it, even one that is up to date. */
+export function cancelsOnCompaction(requests: ClientRequests, { watches }: Member): ClientRequests["compact"] {
+  const streams = new Set<WeakRef<WatchStream>>();
+  const open = watches.openStream.bind(watches);
+  watches.openStream = (sink) => {
+    for (const held of streams) if (held.deref() === undefined) streams.delete(held);
+    const stream = open(sink);
+    streams.add(new WeakRef(stream));
+    return stream;
+  };
+  return async (request) => {
+    const result = await requests.compact(request);
+    if (isEtcdError(result)) return result;
+    watches.flush();
+    for (const watcher of [...streams].flatMap((held) => [...(held.deref()?.watchers ?? [])]))
+      if (0 < watcher.start && watcher.start < request.revision)
+        watcher.stream.cancelCompacted(watcher, request.revision as Revision);
+    return result;
   };
 }

@@ -23,6 +23,7 @@ const CAUGHT_BY: Readonly<Partial<Record<MutantName, string>>> = {
   "watch-previous": "delivery.complete",
   "watch-old-value": "delivery.complete",
   "watch-order": "delivery.complete",
+  "watch-cancelled": "compact.watch-synced",
 };
 
 const names = process.argv.slice(2);

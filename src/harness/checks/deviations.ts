@@ -1,11 +1,12 @@
 /**
- * Removes from a history what its store does not promise, so that the reference model can check all the rest. Three
- * deviations cannot be expressed this way, and switch off their rule where it is checked: `revision-gaps`,
- * `cached-serializable-reads` and `later-txn-headers`.
+ * Removes from a history what its store does not promise, so that the reference model can check all the rest. Some
+ * deviations cannot be expressed this way, and switch off their rule where it is checked, such as `revision-gaps`,
+ * `cached-serializable-reads` and `shared-watches`.
  */
 import type { RunHistory } from "../history/run-history.ts";
 import type { EventContent, IdentityRecord, ObservedKeyValue } from "../model/history.ts";
 import { declares, type HasTraits, traitsOf } from "../model/store-traits.ts";
+import { isLostClaim } from "./index/calls.ts";
 import { asKubernetesReads } from "./kubernetes-view.ts";
 import { UNKNOWN } from "./model/store.ts";
 import { withEvents, withPairs } from "./rewrite.ts";
@@ -17,7 +18,7 @@ export function withinTraits(history: RunHistory): RunHistory {
   if (traitsOf(header).profile === "kubernetes") relaxed = asKubernetesReads(relaxed);
   else if (declares(header, "no-key-version"))
     relaxed = withEvents(withPairs(relaxed, relaxedKv), eventWithoutVersions);
-  if (declares(header, "own-compaction")) relaxed = withUncertainCompactions(relaxed);
+  if (declares(header, "own-compaction")) relaxed = withoutLostClaims(withUncertainCompactions(relaxed));
   return relaxed;
 }
 
@@ -36,6 +37,14 @@ function withUncertainCompactions(history: RunHistory): RunHistory {
   const outcome = { kind: "unknown", reason: "the store decides when it compacts" } as const;
   const { compactions = [] } = history;
   return { ...history, compactions: compactions.map((one) => (one.outcome.kind === "ok" ? { ...one, outcome } : one)) };
+}
+
+/**
+ * A store can keep API servers from compacting by letting each lose on `compact_rev_key`, with a fixed response that
+ * says nothing about its state. A claim that wins is a write like any other, and one that loses must not write.
+ */
+function withoutLostClaims(history: RunHistory): RunHistory {
+  return { ...history, calls: (history.calls ?? []).filter((call) => !isLostClaim(call)) };
 }
 
 function eventWithoutVersions(event: EventContent): EventContent {

@@ -1,6 +1,7 @@
 /** Describes the records of a history as the steps of a counterexample or a timeline. */
 
 import type { Call, CallResult, KeyRange } from "../model/calls.ts";
+import { ETCD_MESSAGES } from "../model/etcd-errors.ts";
 import { formatCount, plural } from "../model/format.ts";
 import {
   type CustomRecord,
@@ -106,6 +107,7 @@ function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep
     return { ...step, response, entries: [{ key, value: kind === "put" ? short(value) : null }] };
   }
   const { compactRevision: compacted } = record;
+  const end = record.reason.endsWith(ETCD_MESSAGES.compacted) ? '"compacted"' : `nothing after revision ${revision}`;
   const response = {
     opened: `the confirmation of its start at revision ${revision}`,
     "progress-requested": `nothing after revision ${revision}`,
@@ -113,7 +115,7 @@ function watchStep(record: WatchEventRecord | WatcherRecord): CounterexampleStep
     refused: compacted === undefined ? short(record.reason) : `"compacted" at revision ${compacted}`,
     "cancel-requested": `nothing after revision ${revision}`,
     unexpected: short(record.reason),
-    closed: compacted === undefined ? `nothing after revision ${revision}` : `"compacted" at revision ${compacted}`,
+    closed: compacted === undefined ? end : `"compacted" at revision ${compacted}`,
   }[record.what];
   return { ...step, response, entries: [] };
 }

@@ -98,7 +98,7 @@ const ROWS_BY_GROUP = {
     "move-leader",
     "downgrade",
   ],
-  compact: ["keeps", "physical", "no-silent-gap", "range", "watch", "watch-delete", "invalid"],
+  compact: ["keeps", "physical", "no-silent-gap", "range", "watch", "watch-delete", "watch-synced", "invalid"],
   member: ["list", "unknown", "learner"],
   auth: ["status", "roles", "users", "login", "permissions"],
   quorum: ["require-leader"],

@@ -10,6 +10,9 @@ const PROFILE_MEANINGS = {
 } as const;
 export type Profile = keyof typeof PROFILE_MEANINGS;
 
+/** The key on which API servers agree who compacts. Only its version may be compared under the profile `kubernetes`. */
+export const COMPACT_REV_KEY = "compact_rev_key";
+
 /** The departures from etcd that a target may declare. Each switches off one rule of the checks. */
 const DEVIATION_MEANINGS = {
   "no-key-version": "A key's version may be reported as 0.",
@@ -18,6 +21,7 @@ const DEVIATION_MEANINGS = {
   "own-compaction": "The store decides when it compacts, whatever Compact requests it has acknowledged.",
   "backend-member-ids": "A response header may have the ids and the term of any member behind the endpoint, or none.",
   "later-txn-headers": "The header of a read inside a transaction may have a later revision than the one that it read.",
+  "shared-watches": "A watch that is up to date may be cancelled as compacted, along with one that is behind.",
 } as const;
 export type Deviation = keyof typeof DEVIATION_MEANINGS;
 
@@ -29,6 +33,7 @@ export const FORFEITS: Readonly<Record<Deviation, string>> = {
   "own-compaction": "that history is kept until a client compacts it, and is refused afterwards",
   "backend-member-ids": "that a response header names the member that responded, and its term",
   "later-txn-headers": "that a watch can start from the header of a read inside a transaction",
+  "shared-watches": "that a compaction cancels only the watches that are behind it",
 };
 
 export const PROFILES = Object.keys(PROFILE_MEANINGS) as readonly Profile[];
@@ -93,9 +98,9 @@ export function deviationHint(name: Deviation): string {
   return `A store that does this by design can declare the deviation ${name}.`;
 }
 
-/** The harm of what a deviation covers. Only a cached read gives a client other data than etcd would. */
+/** The harm of what a deviation covers. A cached read returns old data, and a cancellation forces a list. */
 export function harmOfDeviation(name: Deviation): Harm {
-  return name === "cached-serializable-reads" ? "response" : "difference";
+  return name === "cached-serializable-reads" || name === "shared-watches" ? "response" : "difference";
 }
 
 /** The sentence that says what a declared deviation excludes from a verdict. */

@@ -101,12 +101,17 @@ function lostTraits(old: Target, changed: Target): readonly Concession[] {
   ];
 }
 
-/** All deviations but one change the history or the model that the checks share, so any check may miss its finding. */
+/** The deviations that concern one check. Others change the history or the model, so any check may miss its finding. */
+const ONLY_CHECKS: Readonly<Partial<Record<Deviation, string>>> = {
+  "cached-serializable-reads": "serializable",
+  "shared-watches": "watch",
+};
+
 function lostRule(deviation: Deviation): Concession {
+  const only = ONLY_CHECKS[deviation];
   return {
     text: `rule against ${deviation}`,
-    mayHide: (failure) =>
-      failure.kind === "violation" && (deviation !== "cached-serializable-reads" || failure.check === "serializable"),
+    mayHide: (failure) => failure.kind === "violation" && (only === undefined || failure.check === only),
   };
 }
 

@@ -214,6 +214,8 @@ export const BUGS: readonly Bug[] = [
     symptoms: [
       { check: "watch", rule: "Ordered" },
       { check: "watch", rule: "Unique" },
+      // The member cancels the watch instead if the events that it would repeat have been compacted.
+      { check: "watch", rule: "Resumable", class: "wrong cancellation" },
     ],
     plans: ["etcd-15271"],
     trigger: "snapshot-repeats-events",

@@ -36,6 +36,8 @@ export class HistoricalReaders {
   readonly #kinds: readonly (keyof HistoryMix)[];
   /** The first hash reported for each pair of revision and compacted revision. */
   readonly #hashes = new Map<string, { readonly hash: number; readonly machine: string }>();
+  /** The highest header revision of a read from each process, by its KV service. */
+  readonly #shown = new WeakMap<object, { revision: number }>();
   /** The highest acknowledged compaction. */
   #compacted = 1;
   #written = 0;
@@ -120,18 +122,29 @@ export class HistoricalReaders {
     const serializable = this.#rng.float() < 0.3;
     const key = `${KEY_PREFIX}${this.#rng.below(this.#parts.world.scenario.load.keys)}`;
     const text = `${machine.name} get ${key} at revision ${revision}${serializable ? " serializable" : ""}`;
+    let shown = { revision: 1 };
+    let shownBefore = 1;
     probes.issue({
       machine,
       text,
       isLinearizable: !serializable,
-      send: ({ kv }) => kv.range(RangeRequest.create({ key: bytesOf(key), revision, serializable })),
+      send: ({ kv }) => {
+        shown = this.#shown.get(kv) ?? shown;
+        this.#shown.set(kv, shown);
+        shownBefore = shown.revision;
+        return kv.range(RangeRequest.create({ key: bytesOf(key), revision, serializable }));
+      },
       check: ({ kvs }, at, span) => {
+        shown.revision = Math.max(shown.revision, at);
         this.#expectReadable(text, revision, at, { ...span, isLinearizable: !serializable });
         checker.expectContent(text, key, revision, kvs[0]);
         return `${kvs.length} at revision ${at}`;
       },
-      checkError: (error, span) =>
-        this.#expectUnreadable(text, error, revision, { ...span, isLinearizable: !serializable }),
+      checkError: (error, span) => {
+        this.#expectUnreadable(text, error, revision, { ...span, isLinearizable: !serializable });
+        const isMonotonic = error !== ETCD_ERRORS.futureRevision || revision > shownBefore;
+        checker.expect(isMonotonic, text, () => `"future revision", but the member had shown ${shownBefore}`);
+      },
     });
   }
 

@@ -82,6 +82,27 @@ const compactions = [
 const failure = (error: string) =>
   ({ kind: "failed", reason: `out of range: etcdserver: mvcc: required revision ${error}` }) as const;
 
+/** A watch that has both writes, and is cancelled. */
+function cancelled(compactRevision: number): PartialHistory {
+  const records = recordsOf(watched().event(0, "a", "1", 2, 1, 6).event(0, "a", "2", 3, 2, 16));
+  const closed = { ...records.watchers[0]!, what: "closed", atNs: 30e6, revision: 3, compactRevision } as const;
+  return { ...records, watchers: [...records.watchers, closed], compactions };
+}
+
+/** An API server's first compare-and-swap for the right to compact. */
+function claimed(key: string, succeeded: boolean, revision: number): PartialHistory {
+  const compare = [{ key, target: "version", result: "=", operand: 0 }] as const;
+  const request = { kind: "txn", compare, success: [{ kind: "put", key, value: "0" }], failure: [] } as const;
+  const response = {
+    kind: "txn",
+    revision,
+    succeeded,
+    responses: succeeded ? [{ kind: "put" } as const] : [],
+  } as const;
+  const call = { type: "call", client: 9, member: "n1", request, startNs: 20e6, endNs: 25e6 } as const;
+  return { ...recordsOf(written()), calls: [{ ...call, outcome: { kind: "ok", response } }] };
+}
+
 type Histories = Readonly<Record<string, PartialHistory>>;
 
 const EXCUSED: Readonly<Record<Deviation, Histories>> = {
@@ -97,7 +118,10 @@ const EXCUSED: Readonly<Record<Deviation, Histories>> = {
   },
   "revision-gaps": { gap: read(kv("2", 7, 2, 2), 9, 7) },
   "cached-serializable-reads": { "older read": goesBack(kv("1", 2), true) },
+  "shared-watches": { "cancelled although up to date": cancelled(3) },
   "own-compaction": {
+    "a lost claim without a revision": claimed("compact_rev_key", false, 0),
+    "a lost claim that should have won": claimed("compact_rev_key", false, 3),
     "served after a compaction": { ...list(2, kv("1", 2)), compactions },
     "compacted unasked": { ...recordsOf(written()), lists: [listed(2, failure("has been compacted"))] },
   },
@@ -135,6 +159,8 @@ const VIOLATIONS: Histories = {
   "an earlier header of a read in a transaction": transaction([4, 3, 4]),
   "a later header of a put in a transaction": transaction([5, 4, 4]),
   "a stale read after a later header": transaction([4, 5, 4], kv("1", 2)),
+  "a wrong comparison of another key": claimed("other", false, 3),
+  "a claim that wins without a revision of its own": claimed("compact_rev_key", true, 3),
   "a wrong error": { ...recordsOf(written()), lists: [listed(2, failure("is a future revision"))] },
 };
 

@@ -92,18 +92,21 @@ function progressOf(
   cut: Cut,
   session: Session,
   released: Position,
-): Pick<PastWatch, "start" | "delivered" | "next"> {
+): Pick<PastWatch, "start" | "delivered" | "lastEvent" | "next"> {
   const { events, notices, past, start, first } = session;
   let delivered = past?.delivered ?? 0;
   for (let at = 0; at < released.events; at++)
     delivered = Math.max(delivered, history.events.revision.get(events[at] as number));
   for (const { record } of notices.slice(0, released.notices))
     if (record.what === "progress") delivered = Math.max(delivered, record.revision);
+  const lastRow = events[released.events - 1];
+  const lastEvent = lastRow === undefined ? past?.lastEvent : history.events.revision.get(lastRow);
   // A watch that started below the floor has not held it, so what it owes is not known.
   const owesFrom = history.isReleased(first - 1) ? 0 : cut.floor + 1;
   return {
     start: released.events > 0 ? start : (past?.start ?? null),
     delivered,
+    ...(lastEvent !== undefined && { lastEvent }),
     next: Math.max(delivered + 1, owesFrom),
   };
 }

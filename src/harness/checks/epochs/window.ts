@@ -4,14 +4,16 @@
  * A response above the horizon is deferred. So is an error that depends on the store's state, until a later request
  * bounds the revisions that it can have seen.
  */
+
 import { packDeliveries } from "../../history/deliveries.ts";
 import { Operations } from "../../history/operations.ts";
 import { type ObjectRecord, recordLists } from "../../history/record-lists.ts";
 import type { RunHistory } from "../../history/run-history.ts";
 import { WatchEvents } from "../../history/watch-events.ts";
 import { CLOCK_RATE_ENTRY } from "../../model/clock.ts";
+import { ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../model/history.ts";
-import { simpleCalls } from "../index/calls.ts";
+import { isSerializable, simpleCalls } from "../index/calls.ts";
 import { type Entry, entriesOf } from "../index/history.ts";
 import type { Continuation } from "../index/past.ts";
 import { stateErrorOf } from "../replay/errors.ts";
@@ -168,7 +170,7 @@ export class Window {
   #mustWait(record: ObjectRecord, entry: Entry | undefined): boolean {
     if (record.type === "watcher") return record.atNs >= this.completeNs;
     if (record.type === "lease" && record.action === "keepalive") return record.endNs >= this.completeNs;
-    if (entry === undefined) return false;
+    if (entry === undefined || isLocalFutureError(record)) return false;
     return lacksRevision(entry) ? record.endNs >= this.#boundedNs : entry.revision > this.horizon;
   }
 
@@ -182,6 +184,12 @@ export function lacksRevision({ record }: Entry): boolean {
   if (record.type === "watcher") return false;
   if (record.outcome.kind === "failed") return stateErrorOf(record.outcome.reason) !== undefined;
   return record.type === "lease" && record.action === "time-to-live";
+}
+
+/** Earlier responses to its client refute this error, and the past may forget those while it waits. */
+function isLocalFutureError(record: ObjectRecord): boolean {
+  if (record.type !== "call" || record.outcome.kind !== "failed") return false;
+  return isSerializable(record.request) && stateErrorOf(record.outcome.reason) === ETCD_MESSAGES.futureRevision;
 }
 
 function modelRecordsOf(segment: RunHistory): ObjectRecord[] {

@@ -1,6 +1,8 @@
 /** Translates the history's compact records into general KV requests, and inspects such requests. */
+
 import type { Call, CallResult, KeyRange, RangeCall, TxnCall, TxnCompare } from "../../model/calls.ts";
 import type { CallRecord, ListRecord, OperationRecord } from "../../model/history.ts";
+import { COMPACT_REV_KEY } from "../../model/store-traits.ts";
 
 /** A range, put or delete. */
 export type SimpleCall = Exclude<Call, TxnCall>;
@@ -103,4 +105,11 @@ function resultOf(key: string, response: Extract<OperationRecord["outcome"], { k
   if (response.kind !== "get") return response;
   const kvs = response.kv === null ? [] : [{ key, ...response.kv }];
   return { kind: "range", revision: response.revision, kvs, count: kvs.length, more: false };
+}
+
+/** Whether an API server lost the compare-and-swap that decides who compacts. */
+export function isLostClaim({ request, outcome }: CallRecord): boolean {
+  if (request.kind !== "txn" || outcome.kind !== "ok" || outcome.response.kind !== "txn") return false;
+  const isClaim = request.compare[0]?.key === COMPACT_REV_KEY && request.failure.length === 0;
+  return isClaim && !outcome.response.succeeded;
 }

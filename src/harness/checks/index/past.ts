@@ -62,6 +62,8 @@ export interface PastWatch {
   readonly start: number | null;
   /** The highest revision of a released event or progress notification, or 0. */
   readonly delivered: number;
+  /** The revision of the last released event. Absent if there is none, and up to 0.5.0. */
+  readonly lastEvent?: number;
   /** The session owes no change below this revision. */
   readonly next: number;
   /** How many of its first notices have been checked, and remain only to tell how it ended. */

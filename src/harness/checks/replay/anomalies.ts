@@ -4,6 +4,7 @@ import { harmRank } from "../../model/harm.ts";
 import type { Finding, FindingKind } from "../../model/verdict.ts";
 import { harmOfAnomaly } from "../../policy/anomaly-classes.ts";
 import { AnomalyCounts, faultsOver, increase, mergeKey } from "../findings.ts";
+import { isLostClaim } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
 import { type Anomaly, type AnomalySource, type Explanation, findingOf } from "./anomaly.ts";
@@ -54,7 +55,8 @@ export class Anomalies {
     return this.#groups.size === 0 || [...this.#groups.values()].some(({ first }) => first.isProven !== false);
   }
 
-  add(anomaly: Anomaly): void {
+  add(found: Anomaly): void {
+    const anomaly = withDeviationOfSource(this.#history, found);
     const { check, rule, key, source, signature, isProven = true, isRightWrite = false } = anomaly;
     const history = this.#history;
     if (history.continuation !== null) this.ofWindow.push(anomaly);
@@ -148,6 +150,12 @@ function explanationOf(anomaly: Anomaly): Explanation {
     ...explanation,
     reason: `no order of the writes of unknown outcome explains it; in the closest, ${explanation.reason}`,
   };
+}
+
+/** `own-compaction` covers a lost claim to compact, whichever rule its response breaks. */
+function withDeviationOfSource(history: IndexedHistory, anomaly: Anomaly): Anomaly {
+  const record = typeof anomaly.source === "number" ? history.entry(anomaly.source)?.record : undefined;
+  return record?.type === "call" && isLostClaim(record) ? { ...anomaly, deviation: "own-compaction" } : anomaly;
 }
 
 function kindOf({ first, explanation }: Explained): Pick<Explanation, "class"> & Pick<Anomaly, "deviation"> {

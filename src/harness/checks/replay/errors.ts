@@ -6,8 +6,10 @@ import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key } from "../model/store.ts";
+import { rowsWhere, sortedBy } from "../rows.ts";
 import type { Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
+import { ClientSessions, initialBound, type LowerBound } from "./monotonic.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
@@ -31,6 +33,7 @@ export function stateErrorOf(reason: string | null): string | undefined {
 export function checkErrors(replay: Replay, compactions: Compactions): void {
   const { history, anomalies } = replay;
   const { operations } = history;
+  const localBounds = boundsOfLocalErrors(history);
   for (let i = 0; i < history.length; i++) {
     const record = history.entry(i)?.record;
     const error = stateErrorOf(failureOf(history, i));
@@ -41,14 +44,31 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
     const isLoss = error === ETCD_MESSAGES.compacted && record?.type !== "compaction";
     if (isLoss) replay.exercise(check, "compacted errors");
     const wrong =
-      error === undefined ? servedCompacted(history, compactions, i) : wrongError(replay, compactions, i, error);
+      error === undefined
+        ? servedCompacted(history, compactions, i)
+        : wrongError(replay, compactions, i, error, localBounds.get(i));
     if (wrong === null && isLoss) noteLoss(replay, check, i);
     if (wrong === null) continue;
     const { isProven = true } = wrong;
     const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
     const isCovered = error === undefined || (!compactions.hasOwn && isCompactable(replay, i, error));
-    anomalies.add({ ...anomaly, deviation: isCovered ? "own-compaction" : undefined, explain: () => wrong });
+    const deviation = wrong.mayBeCached ? "cached-serializable-reads" : isCovered ? "own-compaction" : undefined;
+    anomalies.add({ ...anomaly, deviation, explain: () => wrong });
   }
+}
+
+/** For each serializable read with an error that depends on the state: how far its member may have lagged. */
+function boundsOfLocalErrors(history: IndexedHistory): ReadonlyMap<number, LowerBound> {
+  const reads = rowsWhere(history.length, (i) => {
+    if (stateErrorOf(failureOf(history, i)) === undefined) return false;
+    const { call } = history.call(i);
+    return call !== null && isSerializable(call);
+  });
+  const bounds = new Map<number, LowerBound>();
+  if (reads.length === 0) return bounds;
+  const sessions = new ClientSessions(history);
+  for (const read of sortedBy(reads, (i) => history.startNs(i))) bounds.set(read, sessions.boundOf(read));
+  return bounds;
 }
 
 /** The revision of the least compaction that explains the error "compacted" of request `i`. */
@@ -98,7 +118,11 @@ export function failureOf({ operations, entries }: IndexedHistory, i: number): s
   return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
 }
 
-type Wrong = Explanation & { readonly isProven?: boolean };
+type Wrong = Explanation & {
+  readonly isProven?: boolean;
+  /** Only the rule of monotonic reads refutes the error. */
+  readonly mayBeCached?: boolean;
+};
 
 function servedCompacted(history: IndexedHistory, compactions: Compactions, i: number): Wrong | null {
   const { call, result, record } = history.entry(i) as Entry;
@@ -116,19 +140,28 @@ function servedCompacted(history: IndexedHistory, compactions: Compactions, i: n
   };
 }
 
-/** An error is right if the model gives it at any revision that the store can have had during the request. */
-function wrongError(replay: Replay, compactions: Compactions, i: number, error: string): Wrong | null {
+/**
+ * An error is right if the model gives it at any revision that the store can have had during the request. A
+ * serializable read has a `localBound`, and may have seen any revision from there on.
+ */
+function wrongError(
+  replay: Replay,
+  compactions: Compactions,
+  i: number,
+  error: string,
+  localBound: LowerBound | undefined,
+): Wrong | null {
   const { history, gaps } = replay;
   const { call } = history.call(i);
   const record = history.entry(i)?.record;
   const [startNs, endNs] = [history.startNs(i), history.endNs(i)];
-  const isLocal = call !== null && isSerializable(call);
-  const first = isLocal ? history.recorded.header.initialRevision : gaps.clock.revisionBefore(startNs);
-  const against = error === ETCD_MESSAGES.futureRevision ? gaps.clock.newestBefore(startNs) : -1;
+  const isLocal = localBound !== undefined;
+  const first = isLocal ? localBound.revision : gaps.clock.revisionBefore(startNs);
+  const witness = isLocal ? localBound.against : gaps.clock.newestBefore(startNs);
   const wrong: Explanation = {
     class: error === ETCD_MESSAGES.leaseNotFound ? "premature expiry" : "wrong error",
     reason: REASONS[error] as string,
-    against,
+    against: error === ETCD_MESSAGES.futureRevision ? witness : -1,
   };
   const ifTooEarly = (): Wrong | null => {
     const refutation = error === ETCD_MESSAGES.compacted && !isLocal ? refuteCompactions(replay, compactions, i) : null;
@@ -171,7 +204,9 @@ function wrongError(replay: Replay, compactions: Compactions, i: number, error: 
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
   if ((error === ETCD_MESSAGES.compacted || error === ETCD_MESSAGES.futureRevision) && comparisons(call).length === 0)
-    return failsAt(first) ? ifTooEarly() : wrong;
+    return failsAt(first)
+      ? ifTooEarly()
+      : { ...wrong, mayBeCached: isLocal && failsAt(initialBound(history).revision) };
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   const refutation = refuteError(replay, i, { keys, failsAt, first: Math.max(first, history.floor), limit });
   if (refutation === null) return null;

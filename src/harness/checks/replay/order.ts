@@ -4,8 +4,9 @@ import { declares, traitsOf } from "../../model/store-traits.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSameState } from "../model/difference.ts";
 import { type KeyChange, live } from "../model/store.ts";
-import { rowsWhere, sortedBy } from "../rows.ts";
+import { sortedBy } from "../rows.ts";
 import type { Explanation } from "./anomaly.ts";
+import { ClientSessions, initialBound } from "./monotonic.ts";
 import type { Replay } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
@@ -84,58 +85,19 @@ function missedWrite(history: IndexedHistory, i: number, known: number): KeyChan
   return isAcknowledged && !isSameState(live(change), history.stateRead(i)) ? change : null;
 }
 
-/**
- * A member responds from its applied state, so a serializable read never has a lower revision than an earlier response
- * of that member to the same client, even across reconnects and restarts.
- */
+/** A serializable read is not older than an earlier response of its member to the same client. */
 export function checkMonotonicReads(replay: Replay): void {
   const { history } = replay;
-  const { operations } = history;
-  const { initialRevision } = history.recorded.header;
-  const sessionAt = ({ client, member }: { readonly client: number; readonly member: string }): number =>
-    client * 0x10000 + operations.texts.members.code(member);
-  const released = new Map(history.past?.clients.map((response) => [sessionAt(response), response]));
-  const sessionOf = (i: number): number => {
-    const record = history.entry(i)?.record;
-    if (record?.type !== "call") return operations.client.get(i) * 0x10000 + operations.member.get(i);
-    return sessionAt(record);
-  };
-  const responses = rowsWhere(history.length, (i) =>
-    i < operations.length
-      ? operations.isOk(i)
-      : history.entry(i)?.record.type === "call" && history.outcome(i) === "ok",
-  );
-  const reads = responses.filter((i) => history.claim(i) === "witness");
+  const sessions = new ClientSessions(history);
+  const reads = sessions.responses.filter((i) => history.claim(i) === "witness");
   if (reads.length === 0) return;
-  const byEnd = sortedBy(responses, (i) => history.endNs(i));
-  const newest = new Map<number, number>();
-  const newSessions = new Set(Array.from(reads, sessionOf));
-  for (const read of reads) if (!history.isNew(read)) newSessions.delete(sessionOf(read));
-  for (const [session, { hasReadLocally }] of released) if (hasReadLocally) newSessions.delete(session);
+  const newSessions = new Set(Array.from(reads, (read) => sessions.sessionOf(read)));
+  for (const read of reads) if (!history.isNew(read)) newSessions.delete(sessions.sessionOf(read));
+  for (const [session, { hasReadLocally }] of sessions.released) if (hasReadLocally) newSessions.delete(session);
   replay.exercise("serializable", "sessions", newSessions.size);
-  const mayBeCached = declares(history.recorded.header, "cached-serializable-reads");
-  let next = 0;
   for (const read of sortedBy(reads, (i) => history.startNs(i))) {
-    for (
-      const startNs = history.startNs(read);
-      next < byEnd.length && history.endNs(byEnd[next] as number) < startNs;
-      next++
-    ) {
-      const response = byEnd[next] as number;
-      const known = newest.get(sessionOf(response));
-      if (known === undefined || history.revision(response) > history.revision(known))
-        newest.set(sessionOf(response), response);
-    }
     const revision = history.revision(read);
-    let against = mayBeCached ? undefined : newest.get(sessionOf(read));
-    // In a shared store, a member may lag behind writes from before the run.
-    const oldest = history.isExclusive ? initialRevision : 0;
-    let least = against === undefined ? oldest : history.revision(against);
-    const earlier = mayBeCached ? undefined : released.get(sessionOf(read));
-    if (earlier !== undefined && earlier.endNs < history.startNs(read) && earlier.revision > least) {
-      least = earlier.revision;
-      against = -1;
-    }
+    const { revision: least, against } = sessions.boundOf(read);
     if (revision >= least) continue;
     const reason =
       against === undefined
@@ -148,7 +110,7 @@ export function checkMonotonicReads(replay: Replay): void {
       against,
       context: [missed?.writer ?? -1],
     });
-    const deviation = revision >= oldest ? "cached-serializable-reads" : undefined;
+    const deviation = revision >= initialBound(history).revision ? "cached-serializable-reads" : undefined;
     const anomaly = { check: "serializable", rule: "Monotonic", source: read, revision } as const;
     replay.anomalies.add({ ...anomaly, isHeaderOnly: missed === null, deviation, explain });
   }

@@ -11,6 +11,7 @@ import { deviationOfState, isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
 import { mismatchText, stateText } from "../steps.ts";
 import type { AnomalySource, Explanation } from "./anomaly.ts";
+import { checkCancellation } from "./cancellations.ts";
 import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
 
@@ -153,9 +154,10 @@ class SessionCheck {
     const checked = past?.notices ?? 0;
     this.#isCancelling = notices.slice(0, checked).some(({ record }) => record.what === "cancel-requested");
     let next = 0;
-    for (const { record, eventsBefore } of notices.slice(checked)) {
-      for (; next < eventsBefore; next++) this.#event(events[next] as number);
-      this.#notice(record);
+    for (const notice of notices.slice(checked)) {
+      for (; next < notice.eventsBefore; next++) this.#event(events[next] as number);
+      this.#notice(notice.record);
+      checkCancellation(this.#replay, this.#compactions, this.session, notice);
     }
     for (; next < events.length; next++) this.#event(events[next] as number);
     this.#missed();
@@ -364,22 +366,14 @@ class SessionCheck {
   }
 
   #notice(record: WatcherRecord): void {
-    const { what, revision, atNs, compactRevision } = record;
+    const { what, revision, atNs } = record;
     const { history } = this.#replay;
-    const start = what === "refused" ? revision : this.session.start;
     if (what === "cancel-requested") this.#isCancelling = true;
     if (what === "unexpected")
       this.#add("Reliable", record, revision, {
         class: "malformed watch response",
         reason: "no correct store sends that",
       });
-    if (compactRevision && (compactRevision <= start || !this.#compactions.mayHaveReached(compactRevision, atNs)))
-      this.#add("Resumable", record, revision, {
-        class: "wrong cancellation",
-        reason: "no compaction had removed the watch's revisions",
-      });
-    else if (compactRevision)
-      this.#replay.losses.push({ check: "watch", source: record, revision: compactRevision, atNs });
     if (what !== "progress") return;
     this.#uses.Bookmarkable++;
     // On equal timestamps, the order of a notification and an event is known only if responses are numbered.

@@ -95,6 +95,18 @@ export const COMPACT_ROWS: readonly Row[] = [
       stream.check({ canceled: false, events: [deleteEvent(a.key, revision), putEvent(b)] }, all);
     },
   ),
+  row("compact.watch-synced", "Compact does not cancel a watcher that is up to date", FOR_KUBERNETES, async (t) => {
+    const first = await create(t, "a");
+    const { stream } = await t.given(watch(t, { ...t.all, startRevision: first.modRevision }));
+    let newest = await update(t, first, "2");
+    await t.given(expectEvents(stream, [putEvent(first), putEvent(newest)]));
+    await t.given(t.call(KV.Compact, { revision: newest.modRevision }));
+    // A store may notice the compaction only when it sends the next event.
+    for (const value of ["3", "4"]) {
+      newest = await update(t, newest, value);
+      await expectEvents(stream, [putEvent(newest)]);
+    }
+  }),
   row("compact.invalid", "Compacting a compacted or a future revision is an error", ON_REQUEST, async (t) => {
     const [, , third] = await t.given(compacted(t));
     await t.rejects(KV.Compact, { revision: FAR_FUTURE }, FUTURE_REVISION);

@@ -1,8 +1,10 @@
 /** The rows for Txn: first the shapes that kube-apiserver sends, then the general ones. */
+
 import type { Input } from "../../../client/request.ts";
 import { compare, op } from "../../../client/txn.ts";
 import type { Compare, ResponseOp, TxnRequest } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
+import { COMPACT_REV_KEY } from "../../model/store-traits.ts";
 import { atLeast, type Pattern } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
 import {
@@ -19,12 +21,11 @@ import {
   updateTxn,
 } from "../requests.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
+import { wrongField } from "../symptoms.ts";
 import { etcdError, KEY_NOT_FOUND } from "./errors.ts";
 import { grant } from "./lease.ts";
 
 const OPERATIONS_MAX = 128;
-/** The key through which API servers agree on who compacts. kine recognises the transaction by this name. */
-const COMPACTION_KEY = "compact_rev_key";
 
 const PUT: Pattern<ResponseOp> = { response: { kind: "responsePut", value: {} } };
 
@@ -108,9 +109,9 @@ export const TXN_ROWS: readonly Row[] = [
   row(
     "txn.compaction-key",
     "If version = N then put else range: elects one compactor on compact_rev_key",
-    { ...KUBERNETES, ...CLUSTER_WIDE },
+    { ...KUBERNETES, ...CLUSTER_WIDE, deviation: "own-compaction", symptom: wrongField("succeeded", false) },
     async (t) => {
-      const key = COMPACTION_KEY;
+      const key = COMPACT_REV_KEY;
       const version = (await t.given(t.call(KV.Range, { key }))).kvs[0]?.version ?? 0;
       const txn = {
         compare: [compare(key, { version })],

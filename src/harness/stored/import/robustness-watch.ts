@@ -36,12 +36,14 @@ const watch = z.strictObject({
 export function decodeWatch(json: string, watcher: number): StoreRecord[] {
   const { Request, Responses } = parse(watch, json, "watch");
   const common = { watcher, member: ANY_MEMBER };
+  let needed = Request.Revision;
   const records = Responses.flatMap(
     ({ Events, IsProgressNotify, Revision, Time: atNs, Error: error }, response): StoreRecord[] => {
       const notice = { type: "watcher", ...common, atNs, response, revision: Revision, reason: "" } as const;
       // A report omits the compaction's revision, so this is the lowest that can have cancelled the watch.
       if (isCompacted(error) && Request.Revision > 0)
-        return [{ ...notice, what: "closed", compactRevision: Request.Revision + 1 }];
+        return [{ ...notice, what: "closed", compactRevision: needed + 1 }];
+      for (const delivered of Events) needed = Math.max(needed, delivered.Revision + 1);
       if (IsProgressNotify && Events.length === 0) return [{ ...notice, what: "progress" }];
       const reason = malformation(Events, Revision);
       const events: StoreRecord[] = Events.map(({ Type, Key, Value, Revision: revision, IsCreate, PrevValue }) => ({

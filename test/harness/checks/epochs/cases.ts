@@ -17,6 +17,7 @@ export const TINY_MARGINS: Margins = { lateNs: 0, inFlightNs: 5e6, recentNs: 0, 
 export const GENERATED: Readonly<Record<string, (seed: number) => Case>> = {
   histories: (seed) => smallCase("histories", seed),
   mutations: (seed) => smallCase("mutations", seed),
+  sessions: (seed) => smallCase("sessions", seed),
   calls: callsCase,
   watched: (seed) => simulatedCase(seed, 3),
   unwatched: (seed) => simulatedCase(seed, 0),

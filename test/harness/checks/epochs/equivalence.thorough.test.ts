@@ -15,7 +15,7 @@ const RECORDED: Readonly<Record<string, Pick<Case, "options">>> = JSON.parse(
 );
 /** These take as long as all others together, so only `.ci/nightly` checks them in epochs. */
 const LONG = ["etcd-14685", "etcd-15271", "etcd-20221"];
-const SEEDS = { histories: 20, mutations: 10, calls: 4, watched: 4, unwatched: 6 };
+const SEEDS = { histories: 20, mutations: 10, sessions: 20, calls: 4, watched: 4, unwatched: 6 };
 
 /** A history that passes has each response counted once, too. */
 function assertSame(name: string, compared: Compared): void {
@@ -42,6 +42,11 @@ for (const [family, seeds] of Object.entries(SEEDS))
     ok(all.filter(({ cuts }) => cuts > 0).length > seeds / 4);
     ok(all.some(({ whole, cuts }) => whole === "invalid" && cuts > 0));
   });
+
+test("a false future revision is found although no linearizable request follows it in its epoch", () => {
+  const compared = compare(GENERATED["sessions"]!(105));
+  deepEqual([compared.whole, compared.inEpochs], ["invalid", "invalid"]);
+});
 
 for (const isWatched of [true, false])
   test(`the carry stays flat and the archive unread ${isWatched ? "with" : "without"} a watcher`, () => {

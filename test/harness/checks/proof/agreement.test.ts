@@ -26,3 +26,7 @@ test("a compaction excuses only what it can have removed", () => {
 test("the checks find every change of one field that is a violation, and report no other", () => {
   assertAgreement("mutations", runs(sized({ usual: 400, nightly: 1000 })));
 });
+
+test("the checks accept a cancellation or a lagging member's error exactly if brute force does", () => {
+  assertAgreement("sessions", runs(sized({ usual: 500, nightly: 1500 })));
+});

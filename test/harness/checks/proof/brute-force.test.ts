@@ -2,6 +2,7 @@
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { WATCHER_EVENTS } from "../../../../src/harness/model/history.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { HistoryBuilder, kv, type Where } from "../builder.ts";
 import { isLegal } from "./brute-force.ts";
@@ -60,6 +61,17 @@ slowTest("generated histories are legal, and cover the API", () => {
     wanted.filter((part) => !text.includes(part)),
     [],
   );
+});
+
+slowTest("generated sessions are legal, and have every record of watches and leases", () => {
+  const cases = Array.from({ length: 600 }, (_, seed) => ({ seed, ...FAMILIES.sessions(seed) }));
+  const verdictsOf = (name: string): boolean[] =>
+    [...new Set(cases.filter(({ change }) => change === name).map(({ history }) => isLegal(history)))].sort();
+  deepEqual(verdictsOf(UNCHANGED), [true]);
+  for (const change of ["cancellation", "future revision"]) deepEqual(verdictsOf(change), [false, true], change);
+  const text = JSON.stringify(cases.map(({ history }) => history));
+  for (const part of [...WATCHER_EVENTS, "compactRevision", "grant", "keepalive", "time-to-live", "revoke"])
+    ok(text.includes(`"${part}"`), part);
 });
 
 slowTest("most changes of one field are violations, but not all", () => {

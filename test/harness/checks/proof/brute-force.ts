@@ -20,6 +20,7 @@ import {
   type RequestRecord,
   responseOfOperation,
   type SmallHistory,
+  type WatchRecord,
 } from "./records.ts";
 import {
   compact,
@@ -84,7 +85,7 @@ export function isLegal(history: SmallHistory): boolean {
       return canComplete({ store, earliestNs, path: `${prefix.path} ${i}` }, placed | (1 << i));
     });
   };
-  return isMonotonic(local, history) && canComplete({ store: EMPTY_STORE, earliestNs: [0, 0], path: "" }, 0);
+  return canComplete({ store: EMPTY_STORE, earliestNs: [0, 0], path: "" }, 0);
 }
 
 /** A member applies only committed writes, so what it has shown precedes every request that starts later. */
@@ -149,6 +150,10 @@ function attempt(store: Store, record: RequestRecord): { after: Store; error: st
     case "lease": {
       const { action, lease, outcome } = record;
       if (action === "grant") return { after: grant(store, lease), error: null, isRecorded: true };
+      if (action !== "revoke") {
+        const isFound = outcome.kind === "ok" && outcome.ttlSeconds > 0;
+        return { after: store, error: null, isRecorded: isFound === store.leases.includes(lease) };
+      }
       const after = revoke(store, lease);
       if (typeof after === "string") return failure(after);
       return { after, error: null, isRecorded: outcome.kind === "ok" && outcome.revision === revisionOf(after) };
@@ -194,19 +199,11 @@ function isSamePair(got: RecordedKeyValue, stored: RecordedKeyValue, keysOnly: b
 }
 
 /** A serializable read is not older than any response that the same member has already given to the same client. */
-function isMonotonic(reads: readonly LocalRead[], history: SmallHistory): boolean {
-  const earlier = history.filter((record) => record.type === "operation" || record.type === "call");
-  return reads.every((read) =>
-    earlier.every(
-      ({ client, member, endNs, outcome }) =>
-        client !== read.client ||
-        member !== read.member ||
-        endNs >= read.startNs ||
-        outcome.kind !== "ok" ||
-        read.outcome.kind !== "ok" ||
-        outcome.response.revision <= read.outcome.response.revision,
-    ),
-  );
+function seenBefore(read: LocalRead, history: SmallHistory): number {
+  const earlier = history
+    .filter((record) => record.type === "operation" || record.type === "call")
+    .filter(({ client, member, endNs }) => client === read.client && member === read.member && endNs < read.startNs);
+  return Math.max(0, ...earlier.map(({ outcome }) => (outcome.kind === "ok" ? outcome.response.revision : 0)));
 }
 
 function isVisible(revision: number, atNs: number, { earliestNs }: Prefix): boolean {
@@ -226,9 +223,11 @@ function mayBeCompacted(history: SmallHistory, atNs: number, { store }: Prefix):
 /** A lagging member may be at any visible revision, and may or may not have applied the compactions. */
 function isLocalReadLegal(read: LocalRead, prefix: Prefix, history: SmallHistory): boolean {
   const { revisions } = prefix.store;
+  const seen = seenBefore(read, history);
   return [0, mayBeCompacted(history, read.endNs, prefix)].some((compacted) =>
     revisions.some(
       (_, revision) =>
+        revision >= seen &&
         isVisible(revision, read.endNs, prefix) &&
         apply({ revisions: revisions.slice(0, revision + 1), compacted, leases: [] }, read) !== null,
     ),
@@ -238,15 +237,20 @@ function isLocalReadLegal(read: LocalRead, prefix: Prefix, history: SmallHistory
 /** A watch delivers a prefix of its events, in whole revisions. Progress covers exactly what has been delivered. */
 function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHistory): boolean {
   if (opened.fromNow && !isVisible(opened.revision - 1, opened.atNs, prefix)) return false;
+  const records = recordsAfter(opened, history);
   // etcd registers a watch from now before it reads the revision for the header, so the watch may start earlier.
-  const first = history.find((record) => record.type === "event" && record.watcher === opened.watcher);
+  const first = records.find((record) => record.type === "event");
   const start = opened.fromNow && first?.type === "event" ? Math.min(opened.revision, first.revision) : opened.revision;
   const expected = eventsOf(prefix.store, start, opened.selects);
   let delivered = 0;
   let reached = 0;
   let last: WatchEventRecord | null = null;
-  for (const record of history) {
-    if (isRequest(record) || record.watcher !== opened.watcher || record === opened) continue;
+  for (const record of records) {
+    if (record.type === "watcher" && record.what !== "progress") {
+      const needed = last === null ? start : last.revision + 1;
+      if (!isNoticeLegal(record, needed, mayBeCompacted(history, record.atNs, prefix))) return false;
+      continue;
+    }
     const isOwn = (event: EventContent): boolean =>
       record.type === "event" && isSameEvent(record, event, prefix, history);
     for (let one = expected[delivered]; one && !isOwn(one) && isCompactedAway(one, record.atNs, prefix, history); )
@@ -265,6 +269,23 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
     delivered++;
   }
   return last === null || expected[delivered]?.revision !== last.revision;
+}
+
+/** The watcher's records until it opens its next watch. */
+function recordsAfter(opened: WatcherRecord, history: SmallHistory): readonly WatchRecord[] {
+  const own = history.filter((record) => "watcher" in record).filter(({ watcher }) => watcher === opened.watcher);
+  const later = own.slice(own.indexOf(opened) + 1);
+  const end = later.findIndex((record) => record.type === "watcher" && record.what === "opened");
+  return end < 0 ? later : later.slice(0, end);
+}
+
+/** A watch may end at any time, but as compacted only if the next revision that it would read is gone. */
+function isNoticeLegal(notice: WatcherRecord, needed: number, compacted: number): boolean {
+  const { what, revision, reason, compactRevision } = notice;
+  if (compactRevision === undefined && reason !== ERRORS.compacted) return what !== "unexpected";
+  const next = what === "refused" ? revision : needed;
+  const claimed = compactRevision ?? compacted;
+  return next !== 0 && next < claimed && claimed <= compacted;
 }
 
 /** A compaction to a revision that deletes a key and puts it again keeps only the put. */

@@ -1,10 +1,10 @@
-/** The two families of seeded cases on which the checks are compared with brute force. */
+/** The families of seeded cases on which the checks are compared with brute force. */
 import { Prng } from "../../../../src/base/prng.ts";
-import { type Corrupted, corrupt, mutateField } from "./corrupt.ts";
-import { generate } from "./generate.ts";
+import { type Corrupted, corrupt, corruptSession, mutateField } from "./corrupt.ts";
+import { generate, generateSessions } from "./generate.ts";
 import { isRequest } from "./records.ts";
 
-export const FAMILIES = { histories: randomHistory, mutations: randomMutation } as const;
+export const FAMILIES = { histories: randomHistory, mutations: randomMutation, sessions: randomSessions } as const;
 export type Family = keyof typeof FAMILIES;
 
 /** The `change` of a history as it was generated, which is legal. */
@@ -21,6 +21,14 @@ function randomHistory(seed: number): Corrupted {
     changes.push(corrupted.change);
   }
   return { history, change: changes.join(", ") || UNCHANGED };
+}
+
+/** A history of `generateSessions` with at most one corruption. */
+function randomSessions(seed: number): Corrupted {
+  const prng = new Prng(seed);
+  const history = generateSessions(prng);
+  const change = prng.pick([null, corrupt, corruptSession, corruptSession, corruptSession]);
+  return change?.(prng, history) ?? { history, change: UNCHANGED };
 }
 
 /** A generated history with at least one timeout, in which one field of one response or event is changed. */

@@ -75,7 +75,8 @@ export function recordsOf(history: SmallHistory): RunRecords {
       run: "proof",
       members: ["n1", "n2"],
       initialRevision: 1,
-      watchers: watchers.filter(({ what }) => what === "opened").length,
+      watchers: new Set(watchers.filter(({ what }) => what === "opened").map(({ watcher }) => watcher)).size,
+      implementation: "other",
       watchEventsLost: 0,
     },
     operations: requests

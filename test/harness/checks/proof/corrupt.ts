@@ -1,11 +1,11 @@
 /** Random changes to a small history. A change may leave the history legal; only brute force can tell. */
 import type { Prng } from "../../../../src/base/prng.ts";
 import type { RecordedKeyValue } from "../../../../src/harness/model/calls.ts";
-import type { WatchEventRecord } from "../../../../src/harness/model/history.ts";
+import { CANCELED_PREFIX, type WatchEventRecord } from "../../../../src/harness/model/history.ts";
 import { LOAD_START_NS, NO_LEADER, TICK_NS, TIMEOUT } from "./generate.ts";
 import { chance, KEYS, LEASES } from "./random-calls.ts";
 import { isRequest, type RequestRecord, type SmallHistory, withoutKey } from "./records.ts";
-import { ERRORS } from "./store.ts";
+import { ERRORS, isSerializable } from "./store.ts";
 
 export interface Corrupted {
   readonly history: SmallHistory;
@@ -139,6 +139,33 @@ export function corrupt(prng: Prng, history: SmallHistory): Corrupted {
   return corrupted ?? corruptRequest(prng, history);
 }
 
+/** Lets a member claim a future revision or a compaction, or send a malformed watch response. */
+export function corruptSession(prng: Prng, history: SmallHistory): Corrupted {
+  const reads = history
+    .filter((record) => record.type === "call")
+    .filter((record) => isSerializable(record.request) && stateErrorsOf(record).length > 0);
+  if (reads.length > 0 && chance(prng, 40)) {
+    const read = prng.pick(reads);
+    const refused = { ...read, outcome: { kind: "failed", reason: ERRORS.future } } as const;
+    return { history: history.with(history.indexOf(read), refused), change: "future revision" };
+  }
+  const { watcher, member } = prng.pick(history.filter((record) => record.type === "watcher"));
+  const last = history.filter((record) => "watcher" in record).findLast((record) => record.watcher === watcher)!;
+  const hasEnded = last.type === "watcher" && ["closed", "refused"].includes(last.what);
+  const atNs = last.atNs + (1 + prng.below(8)) * TICK_NS;
+  const notice = { type: "watcher", watcher, member, atNs, revision: prng.below(4), reason: CANCELED_PREFIX } as const;
+  if (chance(prng, 5))
+    return { history: [...history, { ...notice, what: "unexpected" }], change: "malformed response" };
+  const compacted = history.flatMap((record) => (record.type === "compaction" ? record.revision : []));
+  const claim = chance(prng, 80)
+    ? { compactRevision: prng.pick([...compacted, 1 + prng.below(6)]) }
+    : { reason: ERRORS.compacted };
+  return {
+    history: [...history, { ...notice, what: hasEnded ? "refused" : "closed", ...claim }],
+    change: "cancellation",
+  };
+}
+
 function corruptRequest(prng: Prng, history: SmallHistory): Corrupted {
   // Grants stay as they are: without a response, a lease's TTL is unknown and it could expire at any time.
   const request = prng.pick(history.filter(isRequest).filter(({ startNs }) => startNs >= LOAD_START_NS));
@@ -159,7 +186,7 @@ function corruptRequest(prng: Prng, history: SmallHistory): Corrupted {
 
 /** The errors that the request could get in some state. */
 function stateErrorsOf(record: RequestRecord): string[] {
-  if (record.type === "lease") return [ERRORS.noLease];
+  if (record.type === "lease") return record.action === "revoke" ? [ERRORS.noLease] : [];
   if (record.type === "compaction") return [ERRORS.compacted, ERRORS.future];
   const request = JSON.stringify(record.request);
   return [
@@ -178,8 +205,8 @@ function corruptWatch(prng: Prng, history: SmallHistory): Corrupted | null {
   if (next !== undefined && chance(prng, 50)) {
     if (next.response === event.response && chance(prng, 50)) {
       const split = history.map((record, i) =>
-        i > at && !isRequest(record) && record.watcher === event.watcher
-          ? { ...record, response: record.response! + 1 }
+        i > at && !isRequest(record) && record.watcher === event.watcher && record.response !== undefined
+          ? { ...record, response: record.response + 1 }
           : record,
       );
       return { history: split, change: "split response" };

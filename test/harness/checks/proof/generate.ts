@@ -4,8 +4,13 @@
  */
 import type { Prng } from "../../../../src/base/prng.ts";
 import type { Call, CallResult, RecordedKeyValue } from "../../../../src/harness/model/calls.ts";
-import { DEADLINE_REASON, type WatchSelection } from "../../../../src/harness/model/history.ts";
-import { chance, LEASES, RandomCalls } from "./random-calls.ts";
+import {
+  CANCELED_PREFIX,
+  DEADLINE_REASON,
+  type WatcherRecord,
+  type WatchSelection,
+} from "../../../../src/harness/model/history.ts";
+import { chance, KEYS, LEASES, RandomCalls } from "./random-calls.ts";
 import {
   callOfList,
   callOfOperation,
@@ -50,11 +55,20 @@ interface Envelope {
 
 /** A history of `length` requests (default: 2 to 10), besides the lease grants, and up to two watches. */
 export function generate(prng: Prng, length?: number): SmallHistory {
-  return new Generator(prng).run(length);
+  return new Generator(prng, false).run(length);
+}
+
+/**
+ * Also has what depends on a client's earlier records: watches that end and reopen, serializable reads of past
+ * revisions, and renewals. It is separate from `generate`, because tests pin seeds of that.
+ */
+export function generateSessions(prng: Prng): SmallHistory {
+  return new Generator(prng, true).run(6 + prng.below(5));
 }
 
 class Generator {
   readonly #prng: Prng;
+  readonly #hasSessions: boolean;
   readonly #leases: readonly string[];
   readonly #calls: RandomCalls;
   readonly #records: (RequestRecord | WatchRecord)[] = [];
@@ -63,8 +77,9 @@ class Generator {
   readonly #states: Store[];
   readonly #applied: Record<Member, number> = { n1: 0, n2: 0 };
 
-  constructor(prng: Prng) {
+  constructor(prng: Prng, hasSessions: boolean) {
     this.#prng = prng;
+    this.#hasSessions = hasSessions;
     this.#leases = LEASES.slice(0, prng.pick([0, 0, 1, 2]));
     this.#calls = new RandomCalls(prng, this.#leases);
     this.#states = [this.#leases.reduce(grant, EMPTY_STORE)];
@@ -80,7 +95,8 @@ class Generator {
     const timeouts = prng.pick([0, 15, 30, 30, 55]);
     const operationsOnly = chance(prng, 20);
     for (let i = 0; i < requests; i++) this.#schedule(ticks, timeouts, operationsOnly);
-    for (let watcher = prng.pick([0, 0, 1, 1, 2]) - 1; watcher >= 0; watcher--) this.#watch(watcher, ticks);
+    const watchers = prng.pick(this.#hasSessions ? [1, 2] : [0, 0, 1, 1, 2]);
+    for (let watcher = watchers - 1; watcher >= 0; watcher--) this.#watch(watcher, ticks);
     // The fraction of a tick orders simultaneous actions at random.
     const agenda = this.#agenda.map(({ atNs, action }) => ({ order: atNs + prng.float(), action }));
     for (const { action } of agenda.sort((a, b) => a.order - b.order)) action();
@@ -108,13 +124,33 @@ class Generator {
     const action = (): void => {
       const envelope = { client, member, startNs, endNs };
       const roll = operationsOnly ? 0 : prng.below(100);
-      if (roll < 35) this.#operation(envelope, fate);
+      if (this.#hasSessions && chance(prng, 65)) this.#sessionRequest(envelope, fate);
+      else if (roll < 35) this.#operation(envelope, fate);
       else if (roll < 43) this.#list(envelope, fate);
       else if (roll < 50) this.#compaction(envelope, fate);
       else if (roll < 60 && this.#leases.length > 0) this.#revocation(envelope, fate);
       else this.#call(envelope, fate);
     };
     this.#agenda.push({ atNs, action });
+  }
+
+  #sessionRequest(envelope: Envelope, fate: Fate): void {
+    const roll = this.#prng.below(100);
+    const key = this.#prng.pick(KEYS);
+    const revision = this.#calls.revision(this.#store);
+    if (roll < 25) this.#compaction(envelope, fate);
+    else if (roll < 50) this.#call(envelope, fate, { kind: "range", key, revision, serializable: true });
+    else if (roll < 65 && this.#leases.length > 0) this.#leaseQuery(envelope, fate);
+    else this.#call(envelope, fate, { kind: "put", key, value: `s${this.#records.length}` });
+  }
+
+  #leaseQuery({ client: _, ...envelope }: Envelope, fate: Fate): void {
+    const lease = this.#prng.pick(this.#leases);
+    const action = this.#prng.pick(["keepalive", "time-to-live"] as const);
+    const notFound = action === "keepalive" ? 0 : -1;
+    const ttlSeconds = this.#store.leases.includes(lease) ? TTL_SECONDS : notFound;
+    const outcome = this.#settle(this.#store, envelope.member, fate) ?? { kind: "ok", ttlSeconds };
+    this.#records.push({ type: "lease", lease, action, ...envelope, outcome });
   }
 
   /** Lets the member apply some of the states that it lacks, and returns the one that it reaches. */
@@ -158,8 +194,7 @@ class Generator {
     this.#records.push({ type: "list", ...times, request: read, outcome: listOutcome(result.responses[1]!) });
   }
 
-  #call(envelope: Envelope, fate: Fate): void {
-    const request = this.#calls.call(this.#store);
+  #call(envelope: Envelope, fate: Fate, request: Call = this.#calls.call(this.#store)): void {
     const result = this.#execute(request, envelope.member, fate);
     const outcome =
       "reason" in result
@@ -214,7 +249,7 @@ class Generator {
     }
   }
 
-  /** Schedules a watch. Its first turn opens it, and each later one delivers whatever its member has applied. */
+  /** Schedules a watcher. A turn opens its watch, ends it, or delivers whatever its member has applied. */
   #watch(watcher: number, ticks: number): void {
     const prng = this.#prng;
     const member = prng.pick(MEMBERS);
@@ -226,6 +261,8 @@ class Generator {
     };
     let next: number | null = null;
     let response = 0;
+    /** Like etcd's `minRev`, this passes only the revisions of events. */
+    let needed = 0;
     const turn = (atNs: number): void => {
       const store = this.#lagging(member);
       const revision = revisionOf(store);
@@ -234,25 +271,55 @@ class Generator {
       if (next === null) {
         const fromNow = chance(prng, 30);
         next = fromNow ? revision + 1 : Math.max(store.compacted, 1 + prng.below(revision + 2));
+        if (this.#hasSessions && !fromNow && chance(prng, 30)) next = 1 + prng.below(revision);
+        if (next < store.compacted && response > 0 && chance(prng, 70)) {
+          this.#records.push({ ...notice, what: "refused", revision: next, ...compactedAt(store) });
+          next = null;
+          return;
+        }
+        needed = next;
         const start = { revision: next, ...(fromNow ? { fromNow } : {}) };
         this.#records.push({ ...notice, what: "opened", ...start, response: response++, selects });
+        return;
+      }
+      const end = this.#hasSessions ? this.#endOfWatch(store, needed) : [];
+      for (const part of end) this.#records.push({ ...notice, revision: next - 1, ...part });
+      if (end.length > 0) {
+        next = null;
         return;
       }
       const events = eventsOf(store, next, selects);
       for (const [i, { previous, ...event }] of events.entries()) {
         const extra = wantsPrevious ? { previous: event.revision <= store.compacted ? null : previous } : {};
         this.#records.push({ type: "event", ...common, ...event, ...extra, response });
+        needed = event.revision + 1;
         const following = events[i + 1];
         if (following === undefined || (following.revision > event.revision && chance(prng, 60))) response++;
       }
       if (revision >= next && chance(prng, 35))
         this.#records.push({ ...notice, what: "progress", revision, response: response++ });
+      if (this.#hasSessions && chance(prng, 20))
+        this.#records.push({ ...notice, what: "progress-requested", revision });
       next = Math.max(next, revision + 1);
     };
     const times = [chance(prng, 70) ? 0 : this.#ticks(ticks)];
-    for (let turns = 1 + prng.below(5); turns > 0; turns--) times.push(LOAD_START_NS + this.#ticks(ticks + 6));
-    for (const atNs of times) this.#agenda.push({ atNs, action: () => turn(atNs) });
+    for (let turns = (this.#hasSessions ? 4 : 1) + prng.below(5); turns > 0; turns--)
+      times.push(LOAD_START_NS + this.#ticks(ticks + 6));
+    // Only time separates one watch of a watcher from the next.
+    for (const atNs of this.#hasSessions ? new Set(times) : times)
+      this.#agenda.push({ atNs, action: () => turn(atNs) });
   }
+
+  /** The records with which a watch ends now, if it does. */
+  #endOfWatch(store: Store, needed: number): Pick<WatcherRecord, "what" | "compactRevision">[] {
+    if (needed < store.compacted && chance(this.#prng, 70)) return [{ what: "closed", ...compactedAt(store) }];
+    if (!chance(this.#prng, 15)) return [];
+    return chance(this.#prng, 50) ? [{ what: "cancel-requested" }, { what: "closed" }] : [{ what: "closed" }];
+  }
+}
+
+function compactedAt({ compacted }: Store): Pick<WatcherRecord, "reason" | "compactRevision"> {
+  return { reason: CANCELED_PREFIX, compactRevision: compacted };
 }
 
 function listOutcome(expected: Expected) {

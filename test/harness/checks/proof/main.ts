@@ -1,7 +1,8 @@
 /**
- * Compares the checks with brute force on 100,000 random small histories and 20,000 single-field mutations.
+ * Compares the checks with brute force on 100,000 random small histories, 20,000 single-field mutations, and 20,000
+ * histories of sessions.
  *
- *   npm run test:checker [-- --histories N] [-- --mutations N] [-- --seed FIRST] [-- --show 3]
+ *   npm run test:checker [-- --histories N] [-- --mutations N] [-- --sessions N] [-- --seed FIRST] [-- --show 3]
  *
  * Naming one family runs only that family. `--show` is the number of disagreements to print for each. Exits with 1 if
  * there is a disagreement, and with 64 on a bad option.
@@ -9,17 +10,19 @@
 import { parseArgs } from "node:util";
 import { compareCases, explain } from "./compare.ts";
 
-const DEFAULT_CASES = { histories: 100_000, mutations: 20_000 } as const;
+const DEFAULT_CASES = { histories: 100_000, mutations: 20_000, sessions: 20_000 } as const;
 
 function exitWithUsage(message: string): never {
   console.error(message);
   process.exit(64);
 }
 
-function readOptions(): Partial<Record<"histories" | "mutations" | "seed" | "show", number>> {
+function readOptions(): Partial<Record<keyof typeof DEFAULT_CASES | "seed" | "show", number>> {
   const text = { type: "string" } as const;
   try {
-    const { values } = parseArgs({ options: { histories: text, mutations: text, seed: text, show: text } });
+    const { values } = parseArgs({
+      options: { histories: text, mutations: text, sessions: text, seed: text, show: text },
+    });
     const numbers = Object.entries(values).map(([name, value]) =>
       /^[1-9]\d{0,14}$/.test(value) ? [name, Number(value)] : exitWithUsage(`--${name}: expected a positive integer`),
     );
@@ -31,7 +34,7 @@ function readOptions(): Partial<Record<"histories" | "mutations" | "seed" | "sho
 
 const { seed = 1, show = 3, ...named } = readOptions();
 const cases = Object.keys(named).length > 0 ? named : DEFAULT_CASES;
-for (const family of ["histories", "mutations"] as const) {
+for (const family of ["histories", "mutations", "sessions"] as const) {
   const count = cases[family];
   if (count === undefined) continue;
   const startCpu = process.cpuUsage();

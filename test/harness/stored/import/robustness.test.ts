@@ -133,6 +133,20 @@ test("a violation names the key, and each operation's file and line", async () =
   );
 });
 
+test("a watch may be cancelled after its events, if a compaction has passed the next revision", async () => {
+  const event = { Type: "put-operation", Key: "a", Value: { Value: "1" }, Revision: 2, IsCreate: true };
+  const Responses = [
+    { Events: [event], Revision: 2, Time: 1000 },
+    { Error: "etcdserver: mvcc: required revision has been compacted", Time: 1001 },
+  ];
+  const codeAfter = async (revision: number): Promise<number> => {
+    await checkReport([...TWO_PUTS, put("a", "3", 4), compact(revision)]);
+    write("r/client-2/watch.json", JSON.stringify({ Request: { Key: "a", Revision: 1 }, Responses }));
+    return (await check(join(folder, "r"))).exitCode;
+  };
+  assert.deepEqual([await codeAfter(3), await codeAfter(4)], [2, 0]);
+});
+
 test("each watch guarantee accepts etcd's responses and rejects wrong ones", async () => {
   await checkReport([BOTH, put("a", "2", 3)]);
   const event = (Key: string, Value: string, Revision: number, rest = {}) => ({

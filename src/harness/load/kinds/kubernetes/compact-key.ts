@@ -4,11 +4,10 @@ import { TxnRequest } from "../../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../../proto/gen/rpc.ts";
 import type { Recorder } from "../../../history/recorder.ts";
 import type { TxnCall } from "../../../model/calls.ts";
+import { COMPACT_REV_KEY } from "../../../model/store-traits.ts";
 import type { Connection } from "../../link.ts";
 import { outcomeOf, reasonOf } from "../../outcomes.ts";
 
-/** Stores with the profile `kubernetes` accept a comparison of versions only on this key. */
-const KEY = "compact_rev_key";
 const encoder = new TextEncoder();
 
 interface CompactKeyOptions {
@@ -42,7 +41,7 @@ export class CompactKey {
     const client = recorder.firstClientOf(member);
     const startNs = nowNs();
     const record = recorder.reserve(startNs);
-    const [key, value, version] = [encoder.encode(KEY), String(target), this.#version];
+    const [key, value, version] = [encoder.encode(COMPACT_REV_KEY), String(target), this.#version];
     const message = TxnRequest.create({
       compare: [compare(key, { version })],
       success: [op.put({ key, value: encoder.encode(value) })],
@@ -50,8 +49,8 @@ export class CompactKey {
     });
     const request: TxnCall = {
       kind: "txn",
-      compare: [{ key: KEY, target: "version", result: "=", operand: version }],
-      success: [{ kind: "put", key: KEY, value }],
+      compare: [{ key: COMPACT_REV_KEY, target: "version", result: "=", operand: version }],
+      success: [{ kind: "put", key: COMPACT_REV_KEY, value }],
       failure: [],
     };
     return new Promise((resolve) => {
