@@ -8,7 +8,7 @@ import { isInPrivateNetwork } from "../host/private-network.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { isRaftGroup } from "../model/roles.ts";
-import type { BuildName, ServerBuild } from "../targets/target.ts";
+import type { BuildName, MemberFlags, ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
@@ -280,6 +280,8 @@ export interface LaunchedCluster extends Cluster {
   prepareToJoin(member: string, peerUrls: readonly string[]): Promise<void>;
   /** Kills the member if it is running, and starts it on its data. Does not wait until it serves. */
   restart(member: string): Promise<void>;
+  /** @internal Likewise, with further flags that later starts do not get. Absent in a disposable cluster. */
+  restartWith?(member: string, flags: MemberFlags): Promise<void>;
   /** Freezes the member's process. Has no effect on a member that is down. */
   pause(member: string): Promise<void>;
   resume(member: string): Promise<void>;

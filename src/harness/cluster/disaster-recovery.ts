@@ -36,12 +36,7 @@ export class MemberRecovery implements DisasterRecovery {
   async forceNewCluster(name: string): Promise<void> {
     const member = this.#members.find((each) => each.name === name);
     assert(member !== undefined, "the survivor is an initial member", { name });
-    member.forcesNewCluster = true;
-    try {
-      await member.restart();
-    } finally {
-      member.forcesNewCluster = false;
-    }
+    await member.restartWith({ "--force-new-cluster": true });
   }
 
   async #restore(member: Member, bump: number, signal: AbortSignal): Promise<void> {

@@ -8,6 +8,7 @@ import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { hasStatusLeader } from "../model/roles.ts";
+import type { MemberFlags } from "../targets/target.ts";
 import type {
   ClusterBuilds,
   ClusterMember,
@@ -344,6 +345,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const member = this.member(name);
     assert(!member.isSpare || member.joins !== null, "a spare is prepared to join before it is started", { name });
     await member.restart();
+  }
+
+  async restartWith(member: string, flags: MemberFlags): Promise<void> {
+    await this.member(member).restartWith(flags);
   }
 
   async pause(member: string): Promise<void> {

@@ -8,7 +8,7 @@ import { type HttpResponse, MemberHttp } from "../host/member-http.ts";
 import { clientSchemeOf } from "../model/security.ts";
 import { formatFlags } from "../targets/command-line.ts";
 import type { FoundRole } from "../targets/file/programs.ts";
-import type { Program } from "../targets/target.ts";
+import type { MemberFlags, Program } from "../targets/target.ts";
 import type { SpareMember } from "./cluster.ts";
 import { type Host, type RestoreJob, type Slot, throwIfExited } from "./host.ts";
 import { type ClusterOptions, clientTlsOf } from "./options.ts";
@@ -30,8 +30,7 @@ export class Member implements RoleMember, SpareMember {
   upgradedRole: FoundRole | undefined;
   keyFolder = "";
   joins: readonly string[] | null = null;
-  /** While true, a start makes the member a cluster of its own. */
-  forcesNewCluster = false;
+  #flagsOfThisStart: MemberFlags = {};
   readonly #host: Host;
   readonly #slot: Slot;
 
@@ -71,10 +70,7 @@ export class Member implements RoleMember, SpareMember {
   }
 
   get extraFlags(): readonly string[] {
-    return formatFlags(this.server, {
-      ...this.options.flags,
-      ...(this.forcesNewCluster && { "--force-new-cluster": true }),
-    });
+    return formatFlags(this.server, { ...this.options.flags, ...this.#flagsOfThisStart });
   }
 
   /** Call once, during the launch. Rejects with `LaunchError`, or with the reason of the launch's signal. */
@@ -106,6 +102,16 @@ export class Member implements RoleMember, SpareMember {
       await this.supervisor.start();
     };
     await (this.#slot.holdData?.(restart) ?? restart());
+  }
+
+  /** Like `restart`, with further flags that later starts do not get. */
+  async restartWith(flags: MemberFlags): Promise<void> {
+    this.#flagsOfThisStart = flags;
+    try {
+      await this.restart();
+    } finally {
+      this.#flagsOfThisStart = {};
+    }
   }
 
   run(command: Command, signal: AbortSignal, isLogged: boolean, logFile?: string): Promise<ProcessExit> {

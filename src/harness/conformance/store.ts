@@ -54,7 +54,7 @@ interface StoreOptions {
   readonly timeoutMs: number;
 }
 
-export function channelTo(endpoint: string, tls: TlsOptions): Channel {
+export function channelTo(endpoint: string, tls: TlsOptions): GrpcChannel {
   const { address, secure } = parseEndpoint(endpoint);
   return new GrpcChannel({
     network: secure ? tlsStreams(tls) : nodeStreams,

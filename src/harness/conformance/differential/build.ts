@@ -103,7 +103,8 @@ async function playOn(cluster: LaunchedCluster, { steps }: Scenario, options: Pl
   });
   const signal = AbortSignal.any([options.signal, exited.signal]);
   const player = new Player(cluster, options.spareUrls, options.timeoutMs, signal);
-  const { state, metrics } = player;
+  const { state } = player;
+  const metrics = player.metrics.seen;
   const entries: Transcript["entries"][number][] = [];
   const deadlineMs = performance.now() + PLAY_TIMEOUT_MS;
   const lastStop = steps.findLastIndex(({ kind }) => kind === "stop");

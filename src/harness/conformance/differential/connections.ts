@@ -3,31 +3,31 @@ import { Agent } from "node:http";
 import type { Method } from "../../../base/codec.ts";
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Input } from "../../../client/request.ts";
+import type { GrpcChannel } from "../../../grpc/channel.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { Auth, KV } from "../../../proto/gen/rpc.ts";
 import type { Cluster, ClusterMember } from "../../cluster/cluster.ts";
 import { httpsAgentOf } from "../../host/member-http.ts";
-import { type Channel, channelTo, requestOf } from "../store.ts";
+import { channelTo, requestOf } from "../store.ts";
 import { type HttpResult, sendHttp } from "./http.ts";
 import { type Reply, replyOf } from "./reply.ts";
 import { type AnyMethod, type CallStep, type HttpStep, PASSWORD, type Route } from "./step.ts";
 import { OpenCall, readStream } from "./streams.ts";
 
 const VERBATIM = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
+const REFUSED_AS_UNAVAILABLE = /unhealthy cluster|not supported for learner/;
 
 /** Whether the error leaves open what the store did. */
 export function isIndefinite({ code, message }: GrpcError): boolean {
   const codes: readonly number[] = [StatusCode.CANCELLED, StatusCode.DEADLINE_EXCEEDED, StatusCode.UNAVAILABLE];
-  return (
-    (codes.includes(code) && !message.includes("unhealthy cluster")) || /deadline exceeded|timed out/.test(message)
-  );
+  return (codes.includes(code) && !REFUSED_AS_UNAVAILABLE.test(message)) || /deadline exceeded|timed out/.test(message);
 }
 
 export class Connections {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
   readonly #agent: Agent;
-  readonly #channels = new Map<number, Channel>();
+  readonly #channels = new Map<number, GrpcChannel>();
   readonly #tokens = new Map<string | undefined, string>();
 
   constructor(cluster: Cluster, timeoutMs: number) {
@@ -98,7 +98,7 @@ export class Connections {
     return (this.#cluster.members[via] as ClusterMember).directClientEndpoint;
   }
 
-  #channel({ via = 0 }: Route): Channel {
+  #channel({ via = 0 }: Route): GrpcChannel {
     return getOrAdd(this.#channels, via, () => channelTo(this.#endpoint(via), this.#cluster.tls ?? {}));
   }
 }

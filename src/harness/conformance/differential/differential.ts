@@ -7,7 +7,7 @@ import type { Json } from "../result.ts";
 import type { Build } from "./build.ts";
 import { type Change, ruleOf, type Tolerance } from "./compare.ts";
 import { toleranceBetween } from "./go-releases.ts";
-import { isNewOrLostMetric, type LostMetric, lostMetrics } from "./metrics.ts";
+import { isToleratedMetric, type LostMetric, lostMetrics } from "./metrics.ts";
 import { scenariosFor } from "./scenarios/catalogue.ts";
 import { DifferenceSearch, type Finding, type ScenarioResult } from "./search.ts";
 import { SHRINK_PASSES } from "./shrink.ts";
@@ -61,7 +61,7 @@ interface DifferentialOptions {
 }
 
 /** A scenario mostly waits: for one response, a sync or a start. */
-const LANES = 3;
+const LANES = 4;
 const SEARCH_TIMEOUT_MS = 8 * 60_000;
 const SHRINK_MS = 60_000;
 const SHOWN_STEPS_MAX = 20;
@@ -78,7 +78,7 @@ export async function testDifferential(
   const { seed, only, shrinkMs = isSameStore ? SHRINK_MS : 0 } = options;
   const known = toleranceBetween([previous.goEtcdVersion, actual.goEtcdVersion]);
   const ignores: Tolerance["ignores"] = (step, change) =>
-    [known.ignores, isNewOrLostMetric, options.ignores].some((applies) => applies?.(step, change));
+    [known.ignores, isToleratedMetric, options.ignores].some((applies) => applies?.(step, change));
   const isStopped = (): boolean => interruption.signal.aborted || performance.now() - startedMs > SEARCH_TIMEOUT_MS;
   const search = new DifferenceSearch(previous, actual, { ...known, ignores }, isStopped);
   const { offered, unoffered } = scenariosFor([previous, actual], seed, only);

@@ -17,7 +17,7 @@ export interface HttpResult {
 /** Rejects with `NoResponse`. */
 export async function sendHttp(origin: string, step: HttpStep, agent: Agent, timeoutMs: number): Promise<HttpResult> {
   const request = origin.startsWith("https:") ? requestHttps : requestHttp;
-  const { verb: method, path, headers = {}, body } = step;
+  const { verb: method, path, headers = {}, body, lines } = step;
   try {
     const incoming = await new Promise<IncomingMessage>((resolve, reject) => {
       const signal = AbortSignal.timeout(timeoutMs);
@@ -27,6 +27,7 @@ export async function sendHttp(origin: string, step: HttpStep, agent: Agent, tim
     for await (const part of incoming.setEncoding("utf8")) {
       text += part;
       if (text.length > BODY_MAX_BYTES) throw new Error(`the response exceeds ${BODY_MAX_BYTES >> 20} MiB`);
+      if (lines !== undefined && text.split("\n").length > lines) break;
     }
     const compared = Object.entries(incoming.headers).filter(([name]) => COMPARED_HEADERS.test(name));
     return { status: incoming.statusCode ?? 0, headers: Object.fromEntries(compared) as Reply, text };
@@ -35,8 +36,9 @@ export async function sendHttp(origin: string, step: HttpStep, agent: Agent, tim
   }
 }
 
-export function httpReply({ path }: HttpStep, { status, headers, text }: HttpResult): Reply {
-  const body = bodyOf(path, text);
+export function httpReply({ path, lines }: HttpStep, { status, headers, text }: HttpResult): Reply {
+  const body =
+    lines === undefined ? bodyOf(path, text) : { lines: text.split("\n", lines).map((line) => bodyOf(path, line)) };
   return status >= 400 ? { error: { status, headers, ...body } } : { status, headers, ...body };
 }
 
@@ -47,8 +49,16 @@ function bodyOf(path: string, text: string): Reply {
   try {
     const json = JSON.parse(text, path.startsWith("/v2/") ? reviver : undefined) as Json;
     if (!isObject(json)) return { body: json };
+    if (path === "/debug/vars") return raftStatusOf(json);
     return /^\/v2\/stats\/(self|leader)/.test(path) ? { fields: Object.keys(json).sort() } : json;
   } catch {
     return { body: text.split("\n").sort() };
   }
+}
+
+/** The other variables describe the process and its runtime. */
+function raftStatusOf({ "raft.status": status }: Reply): Reply {
+  if (!isObject(status)) return {};
+  const { id = null, lead = null, raftState = null } = status;
+  return { id, lead, raftState };
 }

@@ -3,7 +3,7 @@ import { GrpcError } from "../../../grpc/status.ts";
 import { Cluster, Maintenance } from "../../../proto/gen/rpc.ts";
 import type { Connections } from "./connections.ts";
 import { isObject, type Reply } from "./reply.ts";
-import { ADDED_MEMBER, type CallStep, EARLIER_VERSION, isCallOf, SPARE_URLS } from "./step.ts";
+import { ADDED_MEMBER, type CallStep, EARLIER_VERSION, isCallOf, peerUrlPlaceholder, SPARE_URLS } from "./step.ts";
 
 export class Identities {
   readonly names: Map<string, string> = new Map();
@@ -28,7 +28,8 @@ export class Identities {
       this.#values.set(EARLIER_VERSION, `3.${Number(status.version.split(".")[1]) - 1}`);
       const list = await connections.ask(Cluster.MemberList, {}, { via });
       for (const { name, peerUrls, clientUrls } of list instanceof GrpcError ? [] : list.members) {
-        for (const url of peerUrls) this.names.set(url, `(the peer URL of ${name})`);
+        for (const url of peerUrls) this.names.set(url, peerUrlPlaceholder(name));
+        this.#values.set(peerUrlPlaceholder(name), peerUrls[0]);
         for (const url of clientUrls) this.names.set(url, `(the client URL of ${name})`);
       }
     }

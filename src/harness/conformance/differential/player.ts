@@ -1,37 +1,45 @@
 /** Plays steps on one cluster, one at a time, and waits wherever the next reply would otherwise depend on timing. */
+import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "../../../base/assert.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { gatewayPathOf } from "../../../proto/gateway-paths.ts";
 import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
-import { Election, KV, Lease, Lock, Maintenance, Watch } from "../../../proto/gen/rpc.ts";
+import { Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../proto/gen/rpc.ts";
 import { toJson } from "../../../proto/json.ts";
 import type { MessageCodec } from "../../../proto/wire.ts";
-import type { LaunchedCluster } from "../../cluster/cluster.ts";
+import type { ClusterMember, LaunchedCluster } from "../../cluster/cluster.ts";
+import { readLogEnd } from "../../host/managed-process.ts";
 import { Connections, isIndefinite } from "./connections.ts";
 import { httpReply } from "./http.ts";
 import { Identities } from "./identities.ts";
-import { readMetrics } from "./metrics.ts";
+import { logReply } from "./log.ts";
+import { MetricReadings } from "./metrics.ts";
 import { NoResponse, normalized, type Reply, replyOf } from "./reply.ts";
 import { StoreState, startRevisions } from "./state.ts";
 import {
   type AnyMethod,
   type CallStep,
+  type Flags,
   type HttpStep,
   isCallOf,
   type OpenStep,
   type Route,
   requestsTo,
   resolve,
+  type StartStep,
   type Step,
 } from "./step.ts";
 import { type OpenCall, poll, readWatch } from "./streams.ts";
 
 /** How long members may take to start, a lease to expire, and an automatic compaction to run. */
 const SETTLE_TIMEOUT_MS = 20_000;
+/** How long a member may take to release what a cancelled call has held. */
+const RELEASE_TIMEOUT_MS = 2000;
 const STALE_TOKEN = /invalid auth token|auth store is old/;
 
 export class Player {
   readonly state: StoreState = new StoreState();
-  readonly metrics: Map<string, boolean> = new Map();
+  readonly metrics: MetricReadings = new MetricReadings();
   readonly #cluster: LaunchedCluster;
   readonly #connections: Connections;
   readonly #identities: Identities;
@@ -74,13 +82,16 @@ export class Player {
 
   async #dispatch(step: Step): Promise<Reply | null> {
     if (step.kind === "stop") return await this.#stop(step);
-    if (step.kind === "start") return await this.#start();
+    if (step.kind === "start") return await this.#start(step);
+    if (step.kind === "try-flags") return await this.#tryFlags(step.flags);
+    if (step.kind === "wait") return await delay(step.ms, {}, { signal: this.#signal }).catch(() => null);
+    if (step.kind === "log") return logReply(readLogEnd(this.#cluster.logFile(this.#firstMember.name)));
     if (step.kind === "close") return await this.#finish(step.method);
     const { via = 0 } = step;
     if (via >= this.#cluster.members.length || this.#down.has(via)) return null;
     await this.#connections.logIn(step);
-    // After a linearizable read, this member has applied what the last one acknowledged. The leader serves leases.
-    if (via !== this.#lastVia) await this.#read(step);
+    if (via !== this.#lastVia) await this.#catchUp(step);
+    // The leader serves leases.
     if (via !== 0 && isCallOf(step, Lease.LeaseTimeToLive, Lease.LeaseKeepAlive)) await this.#read({});
     this.#lastVia = via;
     if (step.kind === "http") return await this.#http(step);
@@ -110,9 +121,14 @@ export class Player {
   }
 
   async #http(step: HttpStep): Promise<Reply> {
-    const result = await this.#connections.http(step);
+    let result = await this.#connections.http(step);
     if (step.path !== "/metrics" || result.status !== 200) return httpReply(step, result);
-    return readMetrics(result.text, this.metrics, this.#hasRestarted);
+    await poll(async () => {
+      if (this.metrics.leaked(result.text).length === 0) return true;
+      result = await this.#connections.http(step);
+      return false;
+    }, RELEASE_TIMEOUT_MS);
+    return this.metrics.read(result.text, this.#hasRestarted);
   }
 
   /** Opens a call, and waits until the server has registered it. */
@@ -123,6 +139,7 @@ export class Player {
     if (isCallOf(step, Watch.Watch)) await awaitWatchers(step, call as OpenCall<WatchResponse>);
     else if (step.method.responseStream) await call.untilQuiet(() => call.responses.length > 0);
     else await call.until(() => this.#isQueued(step));
+    if (step.isPaused) call.stream.pause();
     return {};
   }
 
@@ -131,6 +148,7 @@ export class Player {
     if (open === undefined) return null;
     this.#open = this.#open.filter((other) => other !== open);
     const { step, call } = open;
+    if (step.isPaused) call.stream.resume();
     await this.#read(step);
     const isEager = this.#cluster.builds.initial.knownIssues.includes("progress-overtakes-events");
     const isAhead = startRevisions(step, this.state).some((start) => start > this.state.newest);
@@ -164,27 +182,73 @@ export class Player {
     return {};
   }
 
-  async #start(): Promise<Reply> {
+  async #start({ member, flags, joins }: StartStep): Promise<Reply> {
     for (const [via, { name }] of this.#cluster.members.entries()) {
-      if (!this.#down.delete(via)) continue;
-      this.#hasRestarted = true;
-      await this.#cluster.restart(name);
+      if ((member ?? via) !== via || !this.#down.delete(via)) continue;
+      if (joins) await this.#cluster.prepareToJoin(name, await this.#peerUrls());
+      await this.#restart(name, flags);
     }
     await this.#awaitService();
     await this.#electFirstMember();
     return {};
   }
 
+  async #tryFlags(flags: Flags): Promise<Reply | null> {
+    if (!this.#down.has(0)) return null;
+    const { name } = this.#firstMember;
+    const hasExited = (): boolean => this.#firstMember.pid === null;
+    this.#cluster.allowCrash(name, true);
+    await this.#restart(name, flags);
+    if (!(await this.#settle(async () => hasExited() || (await this.#serves(0)))))
+      throw new NoResponse(`${name} neither exits nor serves reads`);
+    const refused = hasExited();
+    await this.#cluster.kill(name);
+    this.#cluster.allowCrash(name, false);
+    return { refused };
+  }
+
+  get #firstMember(): ClusterMember {
+    return this.#cluster.members[0] as ClusterMember;
+  }
+
+  async #restart(name: string, flags: Flags = {}): Promise<void> {
+    assert(this.#cluster.restartWith !== undefined, "faultline has launched the cluster");
+    this.#hasRestarted = true;
+    const withDashes = Object.entries(flags).map(([flag, value]) => [`--${flag}`, value]);
+    await this.#cluster.restartWith(name, Object.fromEntries(withDashes));
+  }
+
+  async #peerUrls(): Promise<readonly string[]> {
+    const list = await this.#connections.ask(Cluster.MemberList, {}, {});
+    if (list instanceof GrpcError) throw new NoResponse(list.message);
+    return list.members.flatMap(({ peerUrls }) => peerUrls);
+  }
+
   async #awaitService(): Promise<void> {
     for (const [via, { name }] of this.#cluster.members.entries()) {
-      const serves = async (): Promise<boolean> => {
-        // A channel that has failed to connect backs off.
-        this.close();
-        const response = await this.#read({ via });
-        return !(response instanceof GrpcError && isIndefinite(response));
-      };
-      if (!(await this.#settle(serves))) throw new NoResponse(`${name} serves no reads`);
+      if (this.#down.has(via)) continue;
+      if (!(await this.#settle(() => this.#serves(via)))) throw new NoResponse(`${name} serves no reads`);
     }
+  }
+
+  async #serves(via: number): Promise<boolean> {
+    // A channel that has failed to connect backs off.
+    this.close();
+    const response = await this.#read({ via });
+    return !(response instanceof GrpcError && isIndefinite(response));
+  }
+
+  /** Waits until a member has applied what the last one acknowledged. */
+  async #catchUp(route: Route): Promise<void> {
+    const response = await this.#read(route);
+    if (!(response instanceof GrpcError && response.message.includes("learner"))) return;
+    // A learner refuses linearizable reads.
+    await this.#settle(async () => {
+      const leader = await this.#connections.ask(Maintenance.Status, {}, {});
+      const own = await this.#connections.ask(Maintenance.Status, {}, route);
+      if (leader instanceof GrpcError || own instanceof GrpcError) return true;
+      return own.raftAppliedIndex >= leader.raftAppliedIndex;
+    });
   }
 
   /** Makes the same member the leader in every launch, if the store lets its leadership be moved. */

@@ -3,6 +3,7 @@ import { clip, formatCount, plural } from "../../model/format.ts";
 import type { Fact, ResultSection, TextBlock } from "../../report/document/result.ts";
 import type { BuildDifference, DifferentialResult } from "./differential.ts";
 import { differentialText, stepLines } from "./evidence.ts";
+import { withFlagsText } from "./step.ts";
 
 const CELL_MAX_CHARACTERS = 40;
 /** The terminal shows the requests of further or longer differences only with `--verbose`. */
@@ -54,14 +55,13 @@ export function differentialSections(result: DifferentialResult, target: string)
 
 function reproduction(difference: BuildDifference): readonly TextBlock[] {
   const {
-    scenario: { members, flags = {} },
+    scenario: { members, flags },
     previous,
     actual,
   } = difference;
   const size = members === undefined ? "" : ` of ${plural(members, "member")}`;
-  const settings = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   return [
-    { text: `On a new cluster${size}${settings.length === 0 ? "" : `, with ${settings.join(" ")}`}:`, style: "soft" },
+    { text: `On a new cluster${size}${withFlagsText(flags)}:`, style: "soft" },
     { text: stepLines(difference).join("\n"), style: "code" },
     {
       facts: [

@@ -39,6 +39,8 @@ export interface OpenStep extends Route {
   readonly kind: "open";
   readonly method: AnyMethod;
   readonly requests: readonly unknown[];
+  /** Reads nothing more once the server has registered it, until it is closed. */
+  readonly isPaused?: true;
 }
 
 export interface HttpStep extends Route {
@@ -47,25 +49,45 @@ export interface HttpStep extends Route {
   readonly path: string;
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
+  /** For a response that does not end: reads this many lines, and drops the connection. */
+  readonly lines?: number;
+}
+
+/** etcd's flags, without their dashes. */
+export type Flags = Readonly<Record<string, string | number | boolean>>;
+
+/** Starts one stopped member, or by default all, and waits until the running ones serve. */
+export interface StartStep {
+  readonly kind: "start";
+  readonly member?: number;
+  /** Later starts do not get these. */
+  readonly flags?: Flags;
+  /** Discards the member's data first, so it must have been removed and added again. */
+  readonly joins?: true;
 }
 
 export type Step =
   | CallStep
   | OpenStep
   | HttpStep
+  | StartStep
   /** Ends the oldest open call of this method. Its reply is all that the call has received. */
   | { readonly kind: "close"; readonly method: AnyMethod }
   /** Stops one member, or by default all. */
   | { readonly kind: "stop"; readonly signal: "SIGTERM" | "SIGKILL"; readonly member?: number }
-  /** Starts the stopped members, and waits until all serve. */
-  | { readonly kind: "start" };
+  /** Finds out whether the stopped first member refuses to start with these flags. It is stopped again if not. */
+  | { readonly kind: "try-flags"; readonly flags: Flags }
+  /** Lets a period pass whose end no request can observe without changing the state. */
+  | { readonly kind: "wait"; readonly ms: number }
+  /** Reads the first member's log. */
+  | { readonly kind: "log" };
 
 /** Steps, and the new cluster that they start on. */
 export interface Scenario {
   readonly name: string;
   /** Default: the target's. */
   readonly members?: number;
-  readonly flags?: Readonly<Record<string, string | number | boolean>>;
+  readonly flags?: Flags;
   readonly steps: readonly Step[];
 }
 
@@ -76,6 +98,11 @@ export const ADDED_MEMBER = 9n;
 export const SPARE_URLS: readonly [string, string, string] = ["(spare URL 1)", "(spare URL 2)", "(spare URL 3)"];
 /** A placeholder for the minor version before the build's own. */
 export const EARLIER_VERSION = "(the minor version before)";
+
+/** A placeholder for the peer URL of a launched member. */
+export function peerUrlPlaceholder(member: string): string {
+  return `(the peer URL of ${member})`;
+}
 
 const STEP_MAX_CHARACTERS = 2000;
 const BYTES_SHOWN = 40;
@@ -95,19 +122,26 @@ export function whileOpen<Request>(
   method: Method<Request, unknown>,
   inputs: readonly NoInfer<Input<Request>>[],
   during: readonly Step[],
-  route: Route = {},
+  options: Omit<OpenStep, "kind" | "method" | "requests"> = {},
 ): readonly Step[] {
   const requests = inputs.map((input) => requestOf(method, input));
   const erased = method as AnyMethod;
-  return [{ kind: "open", method: erased, requests, ...route }, ...during, { kind: "close", method: erased }];
+  return [{ kind: "open", method: erased, requests, ...options }, ...during, { kind: "close", method: erased }];
 }
 
 export function get(path: string): HttpStep {
   return { kind: "http", verb: "GET", path };
 }
 
-export function restart(signal: "SIGTERM" | "SIGKILL"): readonly Step[] {
-  return [{ kind: "stop", signal }, { kind: "start" }];
+export function post(path: string, body: string): HttpStep {
+  return { kind: "http", verb: "POST", path, body };
+}
+
+export function restart(signal: "SIGTERM" | "SIGKILL", flags?: Flags): readonly Step[] {
+  return [
+    { kind: "stop", signal },
+    { kind: "start", ...(flags && { flags }) },
+  ];
 }
 
 export function isCallOf(step: Step, ...methods: readonly { readonly path: string }[]): boolean {
@@ -124,7 +158,7 @@ export function requestsTo<Request>(method: Method<Request, unknown>, step: Step
 /** Whether later replies do not depend on the step. */
 export function isRead(step: Step): boolean {
   if (step.kind === "http") return ["GET", "HEAD", "OPTIONS"].includes(step.verb);
-  if (!("method" in step)) return false;
+  if (!("method" in step)) return step.kind === "log";
   const name = methodName(step.method);
   if (step.kind !== "call") return step.method.responseStream;
   return READS.test(name) && name !== "KV.DeleteRange" && step.untilGone !== true;
@@ -133,6 +167,7 @@ export function isRead(step: Step): boolean {
 /** The name by which differences are grouped and accepted: "KV.Range", "gateway KV.Range" or "GET /health". */
 export function callName(step: Step): string {
   if (step.kind === "http") return `${step.verb} ${step.path.replace(/\?.*|(?<=^\/v2\/(keys|members))\/.*/, "")}`;
+  if (step.kind === "try-flags") return `start${withFlagsText(step.flags)}`;
   if (!("method" in step)) return step.kind;
   return `${step.kind === "call" && step.isGateway ? "gateway " : ""}${methodName(step.method)}`;
 }
@@ -187,12 +222,24 @@ function varint(value: bigint): readonly number[] {
 
 /** Formats a step as one line, without the fields that have their default value. */
 export function formatStep(step: Step): string {
-  if (step.kind === "start") return "start the members that are down";
+  if (step.kind === "start") {
+    const members = step.member === undefined ? "the members that are down" : `n${step.member + 1}`;
+    return `start ${members}${step.joins ? " without data" : ""}${withFlagsText(step.flags)}`;
+  }
+  if (step.kind === "try-flags") return `try to start n1${withFlagsText(step.flags)}`;
+  if (step.kind === "wait") return `wait ${step.ms} ms`;
+  if (step.kind === "log") return "read the log of n1";
   if (step.kind === "stop")
     return `${step.signal} to ${step.member === undefined ? "all members" : `n${step.member + 1}`}`;
   if (step.kind === "close") return `read and close ${callName(step)}`;
   const route = [step.user && `as ${step.user}`, step.via && `via n${step.via + 1}`];
   return [...partsOf(step), ...route].filter(Boolean).join(" ");
+}
+
+/** " with --name=value", or nothing if there are no flags. */
+export function withFlagsText(flags: Flags = {}): string {
+  const written = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+  return written.length === 0 ? "" : ` with ${written.join(" ")}`;
 }
 
 function partsOf(step: CallStep | OpenStep | HttpStep): readonly (string | undefined)[] {
@@ -201,7 +248,7 @@ function partsOf(step: CallStep | OpenStep | HttpStep): readonly (string | undef
   const requests = step.kind === "open" ? step.requests : [step.request];
   const texts = requests.map((request) => JSON.stringify(replyOf(step.method.request, request), shownValue));
   const text = clip(texts.join(" "), STEP_MAX_CHARACTERS);
-  if (step.kind === "open") return ["open", callName(step), text];
+  if (step.kind === "open") return ["open", callName(step), text, step.isPaused && "and stop reading"];
   const extra = step.extra && `+ 0x${Buffer.from(step.extra).toString("hex")}`;
   return [callName(step), text, extra, step.isUndone && "and revoke it", step.untilGone && "until it finds no key"];
 }

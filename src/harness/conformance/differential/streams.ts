@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { getOrAdd } from "../../../base/get-or-add.ts";
+import type { GrpcChannel } from "../../../grpc/channel.ts";
 import type { ClientStream } from "../../../grpc/connection.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import {
@@ -12,7 +13,7 @@ import {
 } from "../../../proto/gen/etcdserverpb.ts";
 import { KV, Maintenance, Watch } from "../../../proto/gen/rpc.ts";
 import type { Json } from "../result.ts";
-import { type Channel, requestOf } from "../store.ts";
+import { requestOf } from "../store.ts";
 import { NoResponse, type Reply, replyOf } from "./reply.ts";
 import type { AnyMethod } from "./step.ts";
 
@@ -24,7 +25,7 @@ const SILENCES_MAX = 5;
 const SHA256_BYTES = 32;
 
 interface CallContext {
-  readonly channel: Channel;
+  readonly channel: GrpcChannel;
   readonly metadata: ReadonlyMap<string, string>;
   readonly timeoutMs: number;
   /** Makes a round trip to the same member, so that silence is not measured while that member has no CPU. */
@@ -34,7 +35,7 @@ interface CallContext {
 /** A call and what it has received so far. Closing the channel ends it. */
 export class OpenCall<Response = unknown> {
   readonly method: AnyMethod;
-  readonly stream: Pick<ClientStream<unknown>, "send" | "end" | "cancel">;
+  readonly stream: ClientStream<unknown>;
   readonly responses: Response[] = [];
   hasEnded = false;
   error: GrpcError | null = null;

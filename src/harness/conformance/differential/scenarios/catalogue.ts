@@ -20,12 +20,17 @@ import {
   TXN_MAX_OPERATIONS,
   timerSteps,
 } from "./operations.ts";
+import { outageSteps } from "./outage.ts";
+import { flagSteps, QUICK_ELECTIONS, TUNING_FLAGS, tuningSteps } from "./settings.ts";
+import { streamSteps } from "./streams.ts";
 
 type Offer = Pick<Build, "isEtcd" | "goEtcdVersion" | "capabilities" | "traits">;
 
 interface Kind extends Omit<Scenario, "steps"> {
   readonly steps: (prng: Prng) => readonly Step[];
   readonly isOfferedBy: (build: Offer) => boolean;
+  /** It is played before the others, so that the lanes end together. */
+  readonly isLong?: true;
 }
 
 const hasApi = (build: Offer): boolean => offers(build, ["etcd-api"]);
@@ -33,7 +38,7 @@ const isEtcd = (build: Offer): boolean => build.isEtcd;
 const isEtcdSince36 = (build: Offer): boolean => build.isEtcd && !/^3\.[45]\./.test(build.goEtcdVersion ?? "");
 const hasV2 = (build: Offer): boolean => build.isEtcd && /^3\.[45]\.|^$/.test(build.goEtcdVersion ?? "");
 
-/** The longest come first, so that the lanes end together. */
+/** Add new ones at the end, because the position decides which requests a seed draws. */
 const KINDS: readonly Kind[] = [
   {
     name: "cluster",
@@ -72,6 +77,10 @@ const KINDS: readonly Kind[] = [
     flags: { "watch-progress-notify-interval": "200ms", "log-level": "debug" },
   },
   { name: "kubernetes", steps: kubernetesSteps, isOfferedBy: () => true },
+  { name: "outage", steps: outageSteps, isOfferedBy: isEtcd, isLong: true, members: 3 },
+  { name: "streams", steps: streamSteps, isOfferedBy: isEtcd, isLong: true },
+  { name: "flags", steps: flagSteps, isOfferedBy: isEtcd, isLong: true, flags: { "snapshot-count": 5 } },
+  { name: "tuning", steps: tuningSteps, isOfferedBy: isEtcdSince36, flags: TUNING_FLAGS },
 ];
 
 /** The calls that are not sent if a target lacks the row. Any other request is dropped if it is unimplemented. */
@@ -108,8 +117,9 @@ export function scenariosFor(
   for (const kind of KINDS) {
     const prng = seeds.fork();
     if (only?.includes(kind.name) === false) continue;
-    if (builds.every(kind.isOfferedBy)) offered.push(fitted(kind, prng, builds));
-    else unoffered.push(kind.name);
+    if (!builds.every(kind.isOfferedBy)) unoffered.push(kind.name);
+    else if (kind.isLong) offered.unshift(fitted(kind, prng, builds));
+    else offered.push(fitted(kind, prng, builds));
   }
   return { offered, unoffered };
 }
@@ -123,8 +133,7 @@ function fitted({ name, steps: draw, members = 1, flags }: Kind, prng: Prng, bui
   const keepsFewEntries = members > 1 && builds.every(({ capabilities }) => capabilities.includes("catch-up-entries"));
   const common = {
     "bcrypt-cost": 4,
-    // A single member cannot lose an election on a busy host, and starts sooner with a short timeout.
-    ...(members === 1 && { "heartbeat-interval": 10, "election-timeout": 100 }),
+    ...(members === 1 && QUICK_ELECTIONS),
     ...(keepsFewEntries && { "snapshot-catchup-entries": 20 }),
   };
   return { name, members, flags: { ...common, ...flags }, steps: [...steps, get("/metrics")] };

@@ -1,7 +1,7 @@
 /** The scenarios for HTTP: the probes, the JSON gateway and the v2 API. */
 import type { Prng } from "../../../../base/prng.ts";
 import { Health, Maintenance } from "../../../../proto/gen/rpc.ts";
-import { call, get, type HttpStep, isCallOf, restart, type Step } from "../step.ts";
+import { call, get, isCallOf, post, restart, type Step } from "../step.ts";
 import { ENABLE_AUTH, userCalls } from "./auth.ts";
 import { LIST_STATE, randomSteps } from "./keys.ts";
 
@@ -37,7 +37,6 @@ export function gatewaySteps(prng: Prng): readonly Step[] {
       if (step.kind !== "call" || step.method.responseStream || isCallOf(step, Maintenance.Hash)) return [];
       return step.extra === undefined && !step.isUndone ? { ...step, isGateway: true as const } : [];
     });
-  const post = (path: string, body: string): HttpStep => ({ kind: "http", verb: "POST", path, body });
   const verbs = ["/version", "/health", "/readyz", "/v3/kv/range"].flatMap((path) =>
     ["GET", "PUT", "OPTIONS"].flatMap((verb) =>
       [ALLOWED_ORIGIN, "http://other.example"].map(
@@ -119,8 +118,17 @@ export function v2Steps(prng: Prng): readonly Step[] {
       (path): Step => ({ kind: "http", verb, path: `/v2/${path}` }),
     ),
   );
+  const streamed = { ...get("/v2/keys/?wait=true&recursive=true&stream=true&waitIndex=10"), lines: 1 };
+  const expiry: readonly Step[] = [
+    { kind: "http", verb: "PUT", path: "/v2/keys/brief?dir=true&ttl=2" },
+    get("/v2/keys/brief/below?wait=true"),
+  ];
+  const invalidMembers = ["{", "{}", '{"peerURLs":[]}', '{"peerURLs":["no URL"]}'].map((body) => ({
+    ...post("/v2/members", body),
+    headers: { "content-type": "application/json" },
+  }));
   return [
-    [some(500), waits, others.map((path) => get(`/v2/${path}`)), refused, list],
-    [restart("SIGKILL"), list, some(150), restart("SIGTERM"), list, some(50)],
+    [some(500), waits, streamed, invalidMembers, others.map((path) => get(`/v2/${path}`)), refused, list],
+    [restart("SIGKILL", { "snapshot-count": 40 }), list, some(150), restart("SIGTERM"), list, some(50), expiry, list],
   ].flat(2);
 }

@@ -9,10 +9,10 @@ import {
   type WatchCreateRequest,
 } from "../../../../proto/gen/etcdserverpb.ts";
 import { Cluster, KV, Lease, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
-import { type CallStep, call, get, near, restart, type Step, whileOpen } from "../step.ts";
+import { type CallStep, call, get, near, type OpenStep, restart, type Step, whileOpen } from "../step.ts";
 import { LEASES, RandomRequests } from "./requests.ts";
 
-const ALL_KEYS = { key: "\0", rangeEnd: "\0" };
+export const ALL_KEYS: { readonly key: string; readonly rangeEnd: string } = { key: "\0", rangeEnd: "\0" };
 const MANY_KEYS = 9000;
 const PUTS_PER_TXN = 125;
 
@@ -50,9 +50,13 @@ export function keySteps(prng: Prng): readonly Step[] {
   ].flat(2);
 }
 
-export function watching(creates: readonly Input<WatchCreateRequest>[], during: readonly Step[]): readonly Step[] {
+export function watching(
+  creates: readonly Input<WatchCreateRequest>[],
+  during: readonly Step[],
+  options: Pick<OpenStep, "isPaused"> = {},
+): readonly Step[] {
   const requests = creates.map((value) => ({ requestUnion: { kind: "createRequest", value } as const }));
-  return whileOpen(Watch.Watch, requests, during);
+  return whileOpen(Watch.Watch, requests, during, options);
 }
 
 export function putAll(puts: readonly Input<PutRequest>[]): CallStep {

@@ -1,0 +1,48 @@
+/** Two builds would also agree on a scenario that misses its situation, so these tests look at etcd-ts's replies. */
+import { equal, match } from "node:assert/strict";
+import { after, test } from "node:test";
+import { withSeriesContext } from "../../../../src/commands/shared/series-context.ts";
+import { buildOf } from "../../../../src/harness/conformance/differential/build.ts";
+import { scenariosFor } from "../../../../src/harness/conformance/differential/scenarios/catalogue.ts";
+import { formatStep } from "../../../../src/harness/conformance/differential/step.ts";
+import { clusterPlanText } from "../../../../src/harness/run/managed-cluster.ts";
+import { loadPlanText } from "../../../../src/harness/run/plan-file.ts";
+import { Workspace } from "../../../support/faultline.ts";
+import { nightlyTest } from "../../../support/nightly.ts";
+
+const place = new Workspace();
+after(() => place.remove());
+
+/** Plays the scenario to its end, and returns one line for each step and its reply. */
+function played(name: string): Promise<string> {
+  return withSeriesContext("stopping", async (context) => {
+    const loaded = await loadPlanText(clusterPlanText({ target: "ts" }), "differential", ".", { trust: true });
+    const build = await buildOf({ name: "ts", ...loaded }, { reportsDir: place.reports, timeoutMs: 20_000 }, context);
+    const [scenario] = scenariosFor([build], 1, [name]).offered;
+    const { entries, ending } = await build.play(scenario, () => false);
+    equal(ending, undefined);
+    return scenario.steps.map((step, at) => `${formatStep(step)}: ${JSON.stringify(entries[at]?.reply)}`).join("\n");
+  });
+}
+
+test("invalid flags are refused, and the flags of one start take effect and end with it", async () => {
+  const lines = await played("flags");
+  match(lines, /--election-timeout=49: \{"refused":true\}/);
+  match(lines, /other\.example.*"status":421/);
+  match(lines, /--quota-backend-bytes=1: .*\nKV\.Put .*space exceeded/);
+  match(lines, /GET \/metrics: \{"values"/);
+});
+
+nightlyTest("an outage has a refused removal, a running learner, and a member without a leader", async () => {
+  const lines = await played("outage");
+  match(lines, /MemberRemove \{"ID":"2"\}: .*unhealthy cluster/);
+  match(lines, /KV\.Put .* via n3: .*not supported for learner/);
+  match(lines, /MemberPromote .*"members"/);
+  match(lines, /GET \/health: .*RAFT NO LEADER/);
+});
+
+nightlyTest("a watcher that has stopped reading gets its last event, and abandoned streams leave nothing", async () => {
+  const lines = await played("streams");
+  match(lines, /KV\.DeleteRange .*\nread and close Watch\.Watch: .*"DELETE"/);
+  match(lines, /"leaked":\{\}\}$/);
+});
