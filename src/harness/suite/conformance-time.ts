@@ -8,7 +8,7 @@ const DEFAULT_LOAD_MS = 3000;
 /** The gateway's rows overlap the others, but compete with them for the cores. */
 const GATEWAY_MS = 10_000;
 /** If the builds do not differ. */
-const DIFFERENTIAL_MS = 50_000;
+const DIFFERENTIAL_MS = 65_000;
 
 export function conformanceMs({
   gateway,

@@ -70,8 +70,29 @@ export function authSteps(prng: Prng): readonly Step[] {
     [some(), restart("SIGTERM"), LIST_USERS, userCalls(prng, 50)],
     [some(), restart("SIGKILL"), LIST_USERS, userCalls(prng, 50)],
     [disable, userCalls(prng, 30), some(), get("/health"), get("/readyz")],
-    [disable, restart("SIGTERM"), LIST_USERS, ENABLE_AUTH, UNUSUAL, withoutRoot, LIST_USERS],
+    [disable, restart("SIGTERM"), LIST_USERS, ENABLE_AUTH, UNUSUAL, withoutRoot, LIST_USERS, manyPermissions(prng)],
   ].flat(2);
+}
+
+/** Servers keep a user's ranges in a tree, which a handful of them does not rebalance. These overlap, and leave gaps. */
+function manyPermissions(prng: Prng): readonly Step[] {
+  const name = "many";
+  const rangeFrom = (start: number) => ({ key: `p${100 + start}`, rangeEnd: `p${101 + start + prng.below(8)}` });
+  const grants = Array.from({ length: 40 }, (_, i) => {
+    const perm = { permType: prng.pick([0, 1, 2, 2] as const), ...rangeFrom((i * 37) % 100) };
+    return call(Auth.RoleGrantPermission, { name, perm }, AS_ROOT);
+  });
+  const attempts = Array.from({ length: 100 }, (_, start) => {
+    const range = rangeFrom(start);
+    return { ...prng.pick([call(KV.Range, range), call(KV.DeleteRange, range)]), user: name };
+  });
+  return [
+    call(Auth.RoleAdd, { name }, AS_ROOT),
+    call(Auth.UserAdd, { name, password: PASSWORD }, AS_ROOT),
+    call(Auth.UserGrantRole, { user: name, role: name }, AS_ROOT),
+    ...grants,
+    ...attempts,
+  ];
 }
 
 export function userCalls(prng: Prng, count: number): readonly Step[] {

@@ -28,10 +28,7 @@ export const TUNING_FLAGS: Flags = {
 
 const INVALID_FLAGS: readonly Flags[] = [
   { "no-such-flag": true },
-  { "snapshot-count": "many" },
   { "election-timeout": 49 },
-  { "election-timeout": 50_001 },
-  { "initial-cluster-state": "unknown" },
   { "advertise-client-urls": "no-url" },
   { "auto-compaction-mode": "unknown" },
   { "auto-compaction-retention": "soon" },

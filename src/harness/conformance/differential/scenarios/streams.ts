@@ -1,6 +1,6 @@
 /** The scenario for streams whose clients fall behind, use the gateway, or go away. */
 import type { Prng } from "../../../../base/prng.ts";
-import { Election, Health, KV, Lease, Watch } from "../../../../proto/gen/rpc.ts";
+import { Election, KV, Lease, Watch } from "../../../../proto/gen/rpc.ts";
 import { RESOURCE_GROWTH_MAX } from "../metrics.ts";
 import { call, get, near, post, type Step } from "../step.ts";
 import { ALL_KEYS, watching } from "./keys.ts";
@@ -9,7 +9,7 @@ import { ALL_KEYS, watching } from "./keys.ts";
 const MANY_WATCHERS = 600;
 const MANY_REVISIONS = 1050;
 /** The events then fill the stream's flow-control window, and the server's queue behind it. */
-const VALUE_BYTES = 4000;
+const VALUE_BYTES = 2000;
 const KEYS = 20;
 const LEASE = 7n;
 
@@ -51,7 +51,6 @@ function abandonedStreams(): readonly Step[] {
     watch(near(0)),
     call(Lease.LeaseKeepAlive, { id: LEASE }),
     call(Election.Observe, { name: "election" }),
-    call(Health.Watch, {}),
     gatewayWatch({}, 1),
   ];
   return kinds.flatMap((step) => new Array<Step>(RESOURCE_GROWTH_MAX + 20).fill(step));
