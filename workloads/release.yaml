@@ -105,7 +105,7 @@ compare:
 # The soak and the hunt fit even if the comparison takes all of its time, and a difference from the last release has to
 # be measured again. They are optional for a smaller --budget.
 hunts:
-  - { budget: 3m, optional: true }
+  - { budget: 165s, optional: true }
 # Shares the rest of the budget with `bugs`: about 12 minutes, and what the comparison does not need.
 search:
   - { plan: faults, name: faults again }

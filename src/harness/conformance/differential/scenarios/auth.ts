@@ -74,7 +74,7 @@ export function authSteps(prng: Prng): readonly Step[] {
   ].flat(2);
 }
 
-/** Servers keep a user's ranges in a tree, which a handful of them does not rebalance. These overlap, and leave gaps. */
+/** Servers keep a user's ranges in a tree, which a handful of them does not rebalance. */
 function manyPermissions(prng: Prng): readonly Step[] {
   const name = "many";
   const rangeFrom = (start: number) => ({ key: `p${100 + start}`, rangeEnd: `p${101 + start + prng.below(8)}` });

@@ -1,4 +1,4 @@
-/** The scenario for a cluster in trouble: it replaces a member through a learner, and then loses its quorum for good. */
+/** The scenario in which a cluster replaces a lost member through a learner, and then loses its quorum for good. */
 import type { Prng } from "../../../../base/prng.ts";
 import { Auth, Cluster, Health, KV, Maintenance, Watch } from "../../../../proto/gen/rpc.ts";
 import { ADDED_MEMBER, call, get, peerUrlPlaceholder, post, SPARE_URLS, type StartStep, type Step } from "../step.ts";
