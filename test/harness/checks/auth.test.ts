@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { AUTH } from "../../../src/harness/checks/auth.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import type { RunHistory } from "../../../src/harness/history/run-history.ts";
+import { mayFollowAuthorization, sharedError } from "../../../src/harness/load/kinds/api/permissions/send.ts";
 import { PERMISSIONS_ENTRY } from "../../../src/harness/model/permissions.ts";
 import type { CheckResult } from "../../../src/harness/model/verdict.ts";
 import { HistoryBuilder } from "./builder.ts";
@@ -98,4 +99,22 @@ test("root's unrecognized error is a doubt only for a forbidden caller, and a ca
   assert.equal(await verdictFor("member-remove", "restricted", ["member.list"]), "unknown");
   assert.equal(await verdictFor("lease-grant", "restricted"), "valid");
   assert.equal(await verdictFor("lease-grant", "anonymous"), "unknown");
+});
+
+test("an unsupported argument is compared with root's error, unlike an unsupported call", () => {
+  for (const [kind, message] of [
+    ["member-add", "learners are not supported"],
+    ["downgrade", "unsupported target version"],
+    ["lease-grant", "unsupported TTL"],
+  ] as const) {
+    assert.equal(mayFollowAuthorization(kind, `invalid argument: ${message}`), true, kind);
+    assert.equal(mayFollowAuthorization(kind, `unimplemented: ${message}`), false, kind);
+    assert.equal(mayFollowAuthorization(kind, "unknown: this call is not supported"), false, kind);
+  }
+});
+
+test("long errors are the same even if their numbers differ in length", () => {
+  const error = (request: number): string => `not found: request ${request}: ${"no such member; ".repeat(20)}`;
+  assert.notEqual(sharedError(error(9), error(10)), null);
+  assert.equal(sharedError(error(9), "permission denied: request 10"), null);
 });

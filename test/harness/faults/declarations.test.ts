@@ -30,6 +30,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/targets/file/schema.ts": "describes those commands",
   "src/harness/faults/kinds/nemesis.ts": "has an example of its weights",
   "src/harness/stored/import/robustness-operation.ts": "lists the requests of an imported history",
+  "src/harness/load/kinds/api/permissions/prober.ts": "sends the request move-leader, which is no fault",
   "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
 };
 

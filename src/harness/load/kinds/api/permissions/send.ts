@@ -50,8 +50,14 @@ const ERRORS_OF_EXECUTION: { readonly [Kind in SentKind]?: readonly ErrorClass[]
 
 /** The errors with which a member turns every caller away, whatever the request names. */
 const ERRORS_OF_ADMISSION: readonly ErrorClass[] = ["unimplemented", "not-leader", "no-space", "corrupt"];
+/** The arguments that make a request harmless, and that a store may call unsupported although it has the call. */
+const UNUSUAL_ARGUMENTS: { readonly [Kind in SentKind]?: RegExp } = {
+  "lease-grant": /\bttl/i,
+  "member-add": /learner/i,
+  downgrade: /version|\b1\.0\b/i,
+};
 /** Such as the ID of a request or a time, which differ between two occurrences of one error. */
-const NUMBERS = /[\da-f-]*\d[\da-f-]*/gi;
+const NUMBERS = /[\da-f-]{0,40}\d[\da-f-]*/gi;
 const ERROR_MAX_CHARACTERS = 200;
 
 /** Resolves with "ok" if the store let the request through, even if it then failed. */
@@ -78,13 +84,14 @@ export function mayFollowAuthorization(kind: SentKind, reason: string): boolean 
   if (HARMFUL_KINDS.includes(kind) || kind.startsWith("login")) return false;
   const error = classifyError(reason);
   if (isLeaseKind(kind) && error === "lease-not-found") return false;
-  return !ERRORS_OF_ADMISSION.includes(error) && !UNSUPPORTED_TEXT.test(reason);
+  if (ERRORS_OF_ADMISSION.includes(error)) return false;
+  return !UNSUPPORTED_TEXT.test(reason) || UNUSUAL_ARGUMENTS[kind]?.test(reason) === true;
 }
 
 /** The start of `reason` if `other` is the same error, and otherwise null. */
 export function sharedError(reason: string, other: string): string | null {
   const startOf = (text: string): string => text.replaceAll(/\s+/g, " ").slice(0, ERROR_MAX_CHARACTERS);
-  const patternOf = (text: string): string => startOf(text).replaceAll(NUMBERS, "N");
+  const patternOf = (text: string): string => startOf(text.replaceAll(NUMBERS, "N"));
   return patternOf(reason) === patternOf(other) ? startOf(reason) : null;
 }
 
