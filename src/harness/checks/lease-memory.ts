@@ -18,6 +18,8 @@ interface Remembered {
   readonly records: readonly LeaseRecord[];
   readonly reported: readonly (readonly [lease: string, facts: readonly string[]])[];
   readonly hasForgotten: boolean;
+  /** Absent in the epochs of earlier releases. */
+  readonly notExercised?: readonly string[];
 }
 
 const NOTHING: Remembered = {
@@ -25,11 +27,15 @@ const NOTHING: Remembered = {
   records: [],
   reported: [],
   hasForgotten: false,
+  // The keepalive that a pass needs exercises the other rules.
+  notExercised: ["Revocation"],
 };
 
 export class LeaseMemory {
   /** The totals of the run, to which the caller adds. */
   readonly counts: Counts;
+  /** The rules that the run has not exercised, from which the caller deletes. */
+  readonly notExercised: Set<string>;
   /** The remembered records, and then the segment's. */
   readonly records: readonly LeaseRecord[];
   readonly #epoch: Epoch;
@@ -38,8 +44,9 @@ export class LeaseMemory {
   readonly #hasForgotten: boolean;
 
   constructor(epoch: Epoch, segment: readonly LeaseRecord[]) {
-    const { counts, records, reported, hasForgotten } = (epoch.carried ?? NOTHING) as Remembered;
+    const { counts, records, reported, hasForgotten, notExercised } = (epoch.carried ?? NOTHING) as Remembered;
     this.counts = { ...counts };
+    this.notExercised = new Set(notExercised);
     this.records = [...records, ...segment];
     this.#epoch = epoch;
     this.#reported = new Map(reported.map(([lease, facts]) => [lease, new Set(facts)]));
@@ -85,6 +92,7 @@ export class LeaseMemory {
       records,
       reported: [...this.#reported].filter(([lease]) => leases.has(lease)).map(([lease, facts]) => [lease, [...facts]]),
       hasForgotten: this.#hasForgotten || ended.length > ENDED_MAX,
+      notExercised: [...this.notExercised],
     } satisfies Remembered);
   }
 }

@@ -110,6 +110,7 @@ export function checkLease(
     const hasExpired = gone !== undefined && !mayBeRevoked(lifetime.records, gone);
     if (hasExpired && !memory.mayHaveForgotten(gone.lease) && memory.isNew(lifetime, "expiry", gone.endNs))
       counts.expired++;
+    if (gone !== undefined && isQueriedAfter(lifetime, gone, epoch)) memory.notExercised.delete("Revocation");
     for (const finding of violationsOf(lifetime, context, excused)) {
       if (!memory.isNew(lifetime, `${finding.class}`, provenNs(finding))) continue;
       counts[finding.class === PREMATURE_EXPIRY ? "early" : "others"]++;
@@ -129,7 +130,19 @@ export function checkLease(
     `${others === 0 ? "" : `; ${plural(others, "other violation")}`}` +
     `${forgotten === undefined ? "" : `; lease ${forgotten.lease} was alive, but too old to be checked`}.`;
   const otherwise = forgotten !== undefined ? "history-released" : granted < planned ? "missing-data" : "valid";
-  return { ...findings.result(LEASE, keepalives, otherwise, summary), ...tolerated.field() };
+  return {
+    ...findings.result(LEASE, keepalives, otherwise, summary),
+    ...tolerated.field(),
+    ...(memory.notExercised.size > 0 && { notExercised: [...memory.notExercised] }),
+  };
+}
+
+/** Whether a settled response after the lease's end could have shown it alive. */
+function isQueriedAfter({ records, restartNs }: Lifetime, gone: LeaseRecord, { settledNs }: Epoch): boolean {
+  return records.some(
+    ({ action, outcome, startNs, endNs }) =>
+      action !== "revoke" && outcome.kind === "ok" && startNs > gone.endNs && endNs < Math.min(restartNs, settledNs),
+  );
 }
 
 /** Of the settled records of one lifetime, those that a rule may compare a later response with. */

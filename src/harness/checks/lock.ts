@@ -18,12 +18,15 @@ import { MemberClocks } from "./member-clocks.ts";
 import { anomaly, provenNs } from "./record-finding.ts";
 import { Tolerated } from "./tolerated.ts";
 
+const RULES = ["FirstWaiter", "MutualExclusion", "Release", "Proclaimed", "Succession"] as const;
+type Rule = (typeof RULES)[number];
+
 export const LOCK: CheckKind = {
   name: "lock",
   label: "Locks",
   description:
     "Locks and elections go to the first waiter, never have two holders with live leases, and end with their release. Only a leader's values are proclaimed and observed, in order.",
-  rules: ["FirstWaiter", "MutualExclusion", "Release", "Proclaimed", "Succession"],
+  rules: RULES,
   whenEmpty: "No granted lock's wait queue could be read",
   whyNotApplicable: (plan) =>
     lacksWorkload(plan, "locks") && lacksWorkload(plan, "campaigns") && "requires the locks or the campaigns workload",
@@ -52,6 +55,8 @@ interface LockState {
   readonly counts: Readonly<Record<"lock" | "campaign" | "line" | "anomalies", number>>;
   /** For each queue, the highest create revision of a leader whose records were released. */
   readonly released: readonly (readonly [name: string, revision: number])[];
+  /** Absent in the epochs of earlier releases. */
+  readonly notExercised?: readonly Rule[];
 }
 
 const NO_LOCKS: LockState = {
@@ -59,6 +64,7 @@ const NO_LOCKS: LockState = {
   renewals: [],
   counts: { lock: 0, campaign: 0, line: 0, anomalies: 0 },
   released: [],
+  notExercised: RULES,
 };
 
 /** The requests of one lease, which makes one attempt to take a lock or to lead. */
@@ -94,6 +100,7 @@ export function checkLocks(
   const isDue = (finding: Finding): boolean => settlesIn(epoch, provenNs(finding));
   const all = [...earlier.records, ...records];
   const needed = new Set<LockRecord>();
+  let { notExercised = [] } = earlier;
   for (const queue of groupBy(all, ({ name }) => name).values()) {
     const attempts = attemptsOf(queue, aliveNs, isTruncated);
     for (const rule of [firstWaiter, oneHolder, holderStatus, proclaimedValues, succession])
@@ -103,6 +110,8 @@ export function checkLocks(
       else findings.addFinding(finding);
     }
     for (const record of neededLater(attempts, queue, epoch.settledNs)) needed.add(record);
+    const settled = queue.filter(({ endNs }) => endNs < epoch.settledNs);
+    notExercised = notExercised.filter((rule) => !isExercised(rule, attempts, settled));
   }
   const done = (action: keyof LockState["counts"]): number =>
     earlier.counts[action] + records.filter((record) => record.action === action && isOk(record)).length;
@@ -125,6 +134,7 @@ export function checkLocks(
     renewals: lastingRenewals(renewals, kept, clocks, epoch),
     counts,
     released: [...released],
+    notExercised,
   } satisfies LockState);
   const summary = summaryOf(
     counts,
@@ -133,7 +143,41 @@ export function checkLocks(
   return {
     ...findings.result(LOCK, counts.line, isTooOld ? "history-released" : "valid", summary),
     ...tolerated.field(),
+    ...(notExercised.length > 0 && { notExercised }),
   };
+}
+
+/** Whether the records of one queue include a response that could have broken the rule. */
+function isExercised(rule: Rule, attempts: Attempts, queue: readonly LockRecord[]): boolean {
+  const served = queue.filter(isOk);
+  const has = (wanted: LockRecord["action"]): boolean => served.some(({ action }) => action === wanted);
+  const heads = served.filter((record) => headOf(record) !== undefined);
+  switch (rule) {
+    case "FirstWaiter":
+      return has("line");
+    case "MutualExclusion":
+      return has("proclaim") || isContended(attempts, queue);
+    case "Release": {
+      const release = served.find(({ action }) => action === "unlock" || action === "resign");
+      const reads = served.filter(({ action }) => action === "leader" || action === "observe");
+      return release !== undefined && reads.some(({ startNs }) => startNs > release.endNs);
+    }
+    case "Proclaimed":
+      return has("campaign") && heads.length > 0;
+    case "Succession":
+      return has("proclaim") || heads.length > (has("campaign") ? 0 : 1);
+  }
+}
+
+/** Whether a Lock or Campaign request was in flight while another attempt certainly held. */
+function isContended(attempts: Attempts, queue: readonly LockRecord[]): boolean {
+  let heldUntilNs = 0;
+  for (const acquire of queue.filter(isAcquire).sort((a, b) => a.endNs - b.endNs)) {
+    if (acquire.outcome.kind !== "failed" && acquire.startNs < heldUntilNs) return true;
+    const { untilNs } = attempts.get(acquire.lease) as Attempt;
+    if (isOk(acquire) && untilNs > acquire.endNs) heldUntilNs = untilNs;
+  }
+  return false;
 }
 
 function summaryOf({ lock, campaign, anomalies }: LockState["counts"], otherwise: string): string {

@@ -116,6 +116,39 @@ function lockRecord(action: LockRecord["action"], lease: string, second: number,
   };
 }
 
+test("lease: Revocation is exercised only by a response after the lease's end", () => {
+  const revoked = [
+    leaseRecord("grant", 0, 1, 200),
+    leaseRecord("keepalive", 2, 3, 200),
+    leaseRecord("revoke", 4, 5, 0),
+  ];
+  const idle = (...later: LeaseRecord[]) => agreed(leaseRun([...revoked, ...later]), resultOf).notExercised;
+  deepEqual(idle(), ["Revocation"]);
+  deepEqual(idle(leaseRecord("keepalive", 150, 151, "unknown")), ["Revocation"]);
+  equal(idle(leaseRecord("time-to-live", 150, 151, -1)), undefined);
+});
+
+test("lock: the result lists the rules that no epoch has exercised", () => {
+  const leases = [leaseRecord("grant", 0, 0, 300, "a"), leaseRecord("grant", 0, 0, 300, "b")];
+  const idle = (...locks: LockRecord[]) =>
+    agreed({ seconds: 400, leases, locks, options: { checks: ["lock"] } }, resultOf).notExercised?.join();
+  const line = lockRecord("line", "a", 2, { line: ["a"] });
+  const first = [lockRecord("lock", "a", 1), line, lockRecord("unlock", "a", 3)];
+  const second = lockRecord("lock", "b", 4);
+  const lateRead = lockRecord("leader", "a", 200);
+  equal(idle(...first, second), "MutualExclusion,Release,Proclaimed,Succession");
+  equal(idle(...first, { ...second, startNs: 2 * S }, lateRead), "Proclaimed,Succession");
+  const election = [
+    { ...lockRecord("campaign", "a", 1), value: "v" },
+    { ...lockRecord("proclaim", "a", 1.5, { revision: 8 }), value: "w" },
+    line,
+    lockRecord("leader", "a", 3, { leader: { lease: "a", value: "w", createRevision: 7, modRevision: 8 } }),
+    lockRecord("resign", "a", 4),
+  ];
+  equal(idle(...election), "Release");
+  equal(idle(...election, lateRead), undefined);
+});
+
 test("lock: a second holder is found once, epochs after the first one's grant", () => {
   const leases = [leaseRecord("grant", 0, 0, 300, "a"), leaseRecord("grant", 0, 0, 300, "b")];
   const locks = [lockRecord("lock", "a", 1), lockRecord("line", "a", 2, { line: ["a"] }), lockRecord("lock", "b", 200)];
