@@ -217,3 +217,14 @@ test("with unrecorded compactions, a compacted error is not a violation", () => 
     checkOne("lists", { ...builder, lists }, { hasUnrecordedCompactions }).verdict;
   assert.deepEqual([verdict(false), verdict(true)], ["invalid", "valid"]);
 });
+
+test("an error about a revision must also be true if the store adds to its words", () => {
+  const scenario = replay([1, 2, 3].map((key) => ({ key, deletion: false })));
+  const served = list(AFTER, {}, resultOf(scenario.states[4] as Kv[], 4));
+  const verdictAt = (revision: number, error: string): string => {
+    const refused = list(AFTER, { revision }, { kind: "failed", reason: `${error} (revision ${revision})` });
+    return verdictOf(scenario, [served, refused], [compaction(100, 3, { kind: "ok" })]).verdict;
+  };
+  assert.deepEqual([verdictAt(2, COMPACTED), verdictAt(3, COMPACTED)], ["valid", "invalid"]);
+  assert.deepEqual([verdictAt(5, FUTURE), verdictAt(4, FUTURE)], ["valid", "invalid"]);
+});

@@ -1,6 +1,6 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
 
-import { ETCD_MESSAGES } from "../../model/etcd-errors.ts";
+import { classifyError, ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
 import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
@@ -25,9 +25,14 @@ const ERRORS = Object.keys(REASONS);
 /** A failed request that overlaps more revisions than this is not compared with each of them. */
 const WINDOW_MAX = 1000;
 
-/** etcd's message in the reason for a failure, if that error depends on the store's state. */
+/** etcd's message for the reason of a failure, if that error depends on the store's state. */
 export function stateErrorOf(reason: string | null): string | undefined {
-  return reason === null ? undefined : ERRORS.find((text) => reason.endsWith(text));
+  if (reason === null) return undefined;
+  // Liveness expects these two by their class, so a store that rewords them could otherwise refuse any past revision.
+  const errorClass = classifyError(reason);
+  if (errorClass === "compacted") return ETCD_MESSAGES.compacted;
+  if (errorClass === "future-revision") return ETCD_MESSAGES.futureRevision;
+  return ERRORS.find((text) => reason.endsWith(text));
 }
 
 export function checkErrors(replay: Replay, compactions: Compactions): void {
