@@ -76,3 +76,8 @@ export type RecipeEntry =
   | RegistrationEntry
   | RemovalEntry
   | FinalEntry;
+
+/** Whether the client with this index knows all members. The others know one each. */
+export function canFailOver(client: number): boolean {
+  return client % 2 === 0;
+}

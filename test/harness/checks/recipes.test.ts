@@ -72,11 +72,13 @@ test("a correct history passes, and is inconclusive without any one recipe or th
   assert.equal(checkRecipes([]).verdict, "unknown");
 });
 
-test("a member that may stay down excuses the final read of some clients, but not of all", () => {
+test("a client that cannot fail over may miss its final read, and is then named", () => {
   const { final: first, otherFinal: _other, ...load } = CORRECT;
-  const events = [{ atNs: 1, kind: "member-refused", member: "n1" }];
-  assert.equal(checkRecipes([...Object.values(load), first], undefined, events).verdict, "valid");
-  assert.match(checkRecipes(Object.values(load), undefined, events).summary, /: no final read completed/);
+  const { verdict, unchecked } = checkRecipes([...Object.values(load), first]);
+  assert.equal(verdict, "valid");
+  assert.deepEqual(unchecked, ["The final views of client 1, which did not reach the store in time."]);
+  assert.equal(checkRecipes(Object.values(CORRECT)).unchecked, undefined);
+  assert.match(checkRecipes(Object.values(load)).summary, /: no final read completed/);
 });
 
 const ANOMALIES: readonly (readonly [rule: string, anomaly: string, text: RegExp, changes: typeof CORRECT])[] = [

@@ -1,9 +1,9 @@
 /** Checks what the client library has told the applications of the workload `recipes`. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import type { RunEvent } from "../../model/events.ts";
 import { plural } from "../../model/format.ts";
 import type { CustomRecord } from "../../model/history.ts";
+import { canFailOver } from "../../model/recipes.ts";
 import type { CheckResult } from "../../model/verdict.ts";
 import { lacksWorkload } from "../../plan/checks.ts";
 import { Findings } from "../findings.ts";
@@ -21,7 +21,7 @@ export const RECIPES: CheckKind = {
   whenEmpty: "No recipe completed",
   rules: ["MutualExclusion", "Fencing", "Transactions", "Views", "Cleanup"],
   whyNotApplicable: (plan) => lacksWorkload(plan, "recipes"),
-  check: (run) => checkRecipes(run.custom ?? [], new MemberClocks(run), run.events),
+  check: (run) => checkRecipes(run.custom ?? [], new MemberClocks(run)),
 };
 
 const RULES = [
@@ -35,11 +35,7 @@ const RULES = [
 ];
 
 /** Reports the earliest anomaly of each class. Without one, it is inconclusive unless every recipe has completed. */
-export function checkRecipes(
-  records: readonly CustomRecord[],
-  clocks: MemberClocks = new MemberClocks(),
-  events: readonly RunEvent[] = [],
-): CheckResult {
+export function checkRecipes(records: readonly CustomRecord[], clocks: MemberClocks = new MemberClocks()): CheckResult {
   const entries = entriesOf(records);
   const all = RULES.flatMap((rule) => [...rule(entries, clocks)]).sort((a, b) => (a.atNs ?? 0) - (b.atNs ?? 0));
   const findings = new Findings();
@@ -56,9 +52,10 @@ export function checkRecipes(
   };
   const missing = Object.entries({ ...done, "final read": final.length }).flatMap(([what, n]) => (n === 0 ? what : []));
   const unsettled = unsettledClients(entries);
-  // Every second client knows only one member, which a fault may have permitted to stay down.
-  if (unsettled.length > 0 && !events.some(({ kind }) => kind === "member-refused"))
-    missing.push(`final read of client ${unsettled.join(", ")}`);
+  // A single member may rightly stay down, or take longer to recover than its client waits. Liveness decides that.
+  const stuck = unsettled.filter(canFailOver);
+  if (stuck.length > 0) missing.push(`final read of client ${stuck.join(", ")}`);
+  const unchecked = [`The final views of client ${unsettled.join(", ")}, which did not reach the store in time.`];
   const refused = entries["fenced-write"].filter(({ replaced }) => replaced === null).length;
   const counts = Object.entries(done).map(([what, n]) => plural(n, what));
   const hardships = [
@@ -73,7 +70,11 @@ export function checkRecipes(
   const summary = `${counts.join(", ")} (${hardships.join(", ")}): ${result}.`;
   const checked = hold.length + registration.length + commits;
   const verdict = missing.length === 0 ? "valid" : "missing-data";
-  return { ...findings.result(RECIPES, checked, verdict, summary), findingsTotal: all.length };
+  return {
+    ...findings.result(RECIPES, checked, verdict, summary),
+    findingsTotal: all.length,
+    ...(unsettled.length > 0 && { unchecked }),
+  };
 }
 
 /** The clients whose views were never compared with the store. Any final entry has a counter for each client. */

@@ -15,7 +15,7 @@ import { LogicalCluster } from "../../../client/logical-cluster.ts";
  * Runs two clients, of which the second knows only one follower, and freezes that when the client has just been
  * elected. With `revokes`, the store then ends the client's lease early, as in etcd issue 15247.
  */
-async function run(revokes: boolean): Promise<CheckResult> {
+async function run(revokes: boolean, heals = true): Promise<CheckResult> {
   const cluster = await LogicalCluster.start();
   const records: CustomRecord[] = [];
   const nowNs = (): number => cluster.clock.nowMs * 1e6;
@@ -49,7 +49,7 @@ async function run(revokes: boolean): Promise<CheckResult> {
   const lease = elected.find(({ value }) => value === "client 1")?.lease ?? 0n;
   if (revokes) await cluster.run(etcd.client.lease.revoke(lease));
   await cluster.advance(4500);
-  cluster.heal();
+  if (heals) cluster.heal();
   await cluster.advance(2000);
   ended.abort();
   await cluster.run(Promise.resolve(running).then(() => workload.finish?.()));
@@ -69,4 +69,10 @@ test("the check finds two holders when the store ends a lease early", async () =
   const { rules, findings } = await run(true);
   assert.ok(findings.some((each) => each.class === "two holders"));
   assert.ok(!rules?.includes("Fencing"), "fencing holds even then");
+});
+
+test("a member that is still away when its client gives up leaves only that client's views unchecked", async () => {
+  const { verdict, summary, unchecked } = await run(false, false);
+  assert.equal(verdict, "valid", summary);
+  assert.match(String(unchecked), /client 1,/);
 });

@@ -11,7 +11,7 @@ import type { Service } from "../../../../client/app/services.ts";
 import type { Session } from "../../../../client/app/session.ts";
 import { LeaseLost } from "../../../../client/lease-keeper.ts";
 import { GrpcError } from "../../../../grpc/status.ts";
-import { RECIPES_ENTRY, type RecipeEntry } from "../../../model/recipes.ts";
+import { canFailOver, RECIPES_ENTRY, type RecipeEntry } from "../../../model/recipes.ts";
 import { accountedBy } from "../../account/channel.ts";
 import type { LoadMember, WorkloadContext } from "../../kind.ts";
 import { Pauses } from "../../pause.ts";
@@ -77,7 +77,7 @@ export class RecipeClient {
     this.#context = context;
     this.#prng = context.prng.fork();
     // A client that cannot fail over loses its session in a fault, while the others take over its locks.
-    const known = index % 2 === 0 ? members : [members[(index >> 1) % members.length] as LoadMember];
+    const known = canFailOver(index) ? members : [members[(index >> 1) % members.length] as LoadMember];
     const endpoints = known.map(urlOf);
     const prng = this.#prng.fork();
     this.#etcd = new Etcd({
