@@ -58,7 +58,10 @@ export class WatchStream {
   readonly #options: WatchStreamOptions;
   readonly #stream: ClientStream<WatchRequest>;
   readonly #startNs: number;
-  /** The watches that were requested but not yet confirmed. A member confirms them in order. */
+  /**
+   * The watches that are not yet confirmed. As in etcd's Go client, only the first has been sent: a confirmation does
+   * not name its request, and grpc-proxy may confirm several out of order.
+   */
   readonly #pending: WatchSpec[] = [];
   readonly #watches = new Map<bigint, ConfirmedWatch>();
   #requested = 0;
@@ -107,11 +110,9 @@ export class WatchStream {
   }
 
   create(spec: WatchSpec): void {
-    const { kinds, prevKv, startRevision } = spec;
     this.#requested++;
     this.#pending.push(spec);
-    const value = WatchCreateRequest.create({ ...bytesOfRange(spec), filters: FILTERS[kinds], prevKv, startRevision });
-    this.#stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
+    if (this.#pending.length === 1) this.#sendFirstPending();
   }
 
   /** Cancels the open watch at `index`, modulo their number. Returns false if none is open. */
@@ -155,6 +156,14 @@ export class WatchStream {
     return [...this.#watches.values()].filter(({ isCancelling, isClosed }) => !isCancelling && !isClosed);
   }
 
+  #sendFirstPending(): void {
+    const [spec] = this.#pending;
+    if (spec === undefined) return;
+    const { kinds, prevKv, startRevision } = spec;
+    const value = WatchCreateRequest.create({ ...bytesOfRange(spec), filters: FILTERS[kinds], prevKv, startRevision });
+    this.#stream.send(WatchRequest.create({ requestUnion: { kind: "createRequest", value } }));
+  }
+
   #cancel(watch: ConfirmedWatch): void {
     watch.isCancelling = true;
     const value = { watchId: watch.watchId };
@@ -167,6 +176,7 @@ export class WatchStream {
     const [atNs, revision, place] = [nowNs(), header?.revision ?? 0, { response: this.#responses++ }];
     if (header !== null) recorder.identity(member, header, this.#startNs, atNs);
     const spec = created ? this.#pending.shift() : undefined;
+    if (created) this.#sendFirstPending();
     if (spec !== undefined && canceled) {
       this.#refused(spec, response, atNs);
       return;

@@ -110,6 +110,19 @@ test("an unassigned or reused watch id is unexpected", () => {
   ]);
 });
 
+test("a watch is requested only when the one before it has been confirmed or refused", () => {
+  const { stream, respond, sent } = twoWatches();
+  for (const key of ["b", "c", "d"]) stream.create({ ...SPEC, key });
+  assert.equal(sent.length, 3);
+  respond({ watchId: 0n, events });
+  assert.equal(sent.length, 3);
+  respond({ watchId: 2n, created: true });
+  assert.equal(sent.length, 4);
+  respond({ watchId: -1n, created: true, canceled: true });
+  respond({ watchId: 3n, created: true });
+  assert.deepEqual(sent, Array(5).fill("createRequest"));
+});
+
 test("a refused watch is recorded with the member's reason", () => {
   const { stream, respond, later } = twoWatches();
   stream.create(SPEC);
