@@ -162,9 +162,10 @@ function successorsOf(role: Promised, before: readonly Promised[], after: readon
 function lostRecoveryTime(old: Target, changed: Target): readonly Concession[] {
   const recoveryMsOf = (target: Target): number => RECOVERY_ELECTIONS * effectiveSettings({ target }).electionTimeoutMs;
   const isStated = [old, changed].some((target) => isFileTarget(target) && target.availability !== undefined);
-  // The checks also wait longer, for example for the members to converge.
-  const mayHide = ({ kind }: Failure): boolean => kind !== "crash";
-  return isStated && recoveryMsOf(changed) > recoveryMsOf(old)
-    ? [{ text: `recovery time of ${recoveryMsOf(old) / 1000} s`, mayHide }]
+  // The checks also wait longer, for example for the members to converge. A longer election timeout alone may be the
+  // very fix for a violation, so it counts only for an outage.
+  const mayHide = ({ kind }: Failure): boolean => (isStated ? kind !== "crash" : kind === "liveness");
+  return recoveryMsOf(changed) > recoveryMsOf(old)
+    ? [{ text: `recovery time of ${recoveryMsOf(old) / 1000} s`, mayHide, isImplied: !isStated }]
     : [];
 }

@@ -191,6 +191,13 @@ test("a concession hides only the failures that it can excuse or avoid", () => {
   deepEqual(hidden("", "lacks: [lock]"), Object.keys(failures));
 });
 
+test("a longer election timeout may hide an outage, even if no file states a promise", () => {
+  const [old, changed] = [targetOf(""), targetOf("", RAFT.replace("2000", "5000"))];
+  deepEqual(concessionsOf(old, changed, { kind: "liveness", cause: "unavailable" }), ["recovery time of 20 s"]);
+  deepEqual(concessionsOf(old, changed, { kind: "violation", check: "lease" }), []);
+  deepEqual(concessionsOf(old, changed), []);
+});
+
 test("a helper role keeps its promise under a new name, and loses it only with the role", () => {
   const renamed = (target: FileTarget): FileTarget => ({
     ...target,
