@@ -329,8 +329,11 @@ async function whyNotDelayed(
   await pollUntil(hasResult, { clock: nodeClock, intervalMs: LINK_POLL_MS, timeoutMs, signal: ended });
   if (ended.aborted) return doubt;
   const found = await readLinkDelay(toxics, toxiproxy);
-  // Without a measurement, the toxics count only for members that are up and known to dial through the proxies.
-  const usesLinks = cluster.builds.initial.role === undefined && Object.values(trips).some((ns) => ns !== null);
+  // Without a measurement, the toxics count only between members that are up and known to dial through the proxies.
+  // The probe of a client's link crosses that link itself, so no store can make its response early.
+  const isBetweenMembers = latency.between !== "clients" && !isAppCluster(cluster);
+  const hasResponse = Object.values(trips).some((ns) => ns !== null);
+  const usesLinks = isBetweenMembers && hasResponse && cluster.builds.initial.role === undefined;
   if (found !== "delayed" && !(found === "unmeasured" && usesLinks)) return doubt;
   log(`${name}: the links are delayed, but ${doubt}`);
   return null;
