@@ -8,6 +8,8 @@ import { type PlanText, readPlanText } from "./text.ts";
 type Path = readonly PropertyKey[];
 
 const SETTINGS_MAX = 100;
+/** As the last step of a path, it stands for a new item at the end of a list. */
+const APPEND = "+";
 /** A key starts with a letter or a digit, which also rules out `__proto__`. */
 const SETTING = /^([^\s._=][^.=]*(?:\.[^._=][^.=]*)*)=(.*)$/s;
 
@@ -65,6 +67,10 @@ export function applySettings(
       const list: unknown = wantsList ? [node ?? []].flat() : node;
       if (Array.isArray(list)) {
         const names = (path.join() === "faults" ? faultNames(value) : null) ?? list.map(nameOf);
+        if (steps.join(".") === APPEND && !names.includes(APPEND)) {
+          path.push(list.length);
+          return [...list, written.value];
+        }
         const [index, rest] = findItem(names, steps) ?? refuse(noSuchItem(path.join("."), steps[0] as string, names));
         path.push(index);
         const item = edit(list[index], itemsOf(at), rest);

@@ -9,10 +9,10 @@ import { LEASES } from "../load/kinds/leases/kind.ts";
 import { EXIT } from "../model/exit.ts";
 import type { PlanChange } from "../model/fit.ts";
 import type { Evidence } from "../model/outcome.ts";
-import { isExternal, isFileTarget, type Plan, type PlannedFault, RECOVERY_ELECTIONS } from "../model/plan.ts";
+import { isExternal, isFileTarget, type Plan, type PlannedFault, RECOVERY_ELECTIONS, roleOf } from "../model/plan.ts";
 import { effectiveSettings } from "../plan/effective-settings.ts";
 import { parsePlan } from "../plan/plan.ts";
-import { isSet } from "../plan/settings.ts";
+import { isSet, settingTexts } from "../plan/settings.ts";
 import { shippedFile } from "../plan/shipped.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import { BUILT_IN } from "../registry.ts";
@@ -22,6 +22,7 @@ import type { Attempt } from "./attempt.ts";
 import type { FailoverDemand, SuitePlan, TargetFit } from "./suite.ts";
 
 type Entry = Pick<SuitePlan, "part" | "argument" | "scale" | "set">;
+export type Adjustment = Pick<TargetFit, "settings" | "changes">;
 
 /** A run with any other evidence has a better explanation of its own, such as a crash or a stall of the host. */
 const COMPLETE_RUN: readonly Evidence["kind"][] = ["violation", "threshold", "known", "warning", "pass"];
@@ -41,17 +42,12 @@ export function failoverDemandOf(plan: Plan): FailoverDemand | undefined {
 
 /**
  * Lengthens each fault, the quiet end and the leases' TTL as far as `recoveryMs` exceeds the time that the plan was
- * written for. `plan` has the entry's settings and is fitted. Null if it is long enough, or the entry sets its timing.
+ * written for. `plan` has the entry's settings and is fitted. Null if it is long enough.
  */
-export function stretchTo(
-  recoveryMs: number,
-  plan: Plan,
-  entry: Entry,
-): Pick<TargetFit, "settings" | "changes"> | null {
-  const shipped = parsePlan(readFileSync(failoverFile(), "utf8"), failoverFile(), () => 0, BUILT_IN);
+export function stretchTo(recoveryMs: number, plan: Plan, entry: Entry): Adjustment | null {
   // A TTL has whole seconds.
-  const extraMs = Math.ceil((recoveryMs - recoveryMsOf(shipped)) / 1000) * 1000;
-  if (extraMs <= 0 || entry.scale.duration !== undefined || !hasTimingOf(shipped, plan)) return null;
+  const extraMs = Math.ceil((recoveryMs - recoveryMsOf(shippedPlan())) / 1000) * 1000;
+  if (extraMs <= 0) return null;
 
   // The plan limits the median latency under a fault, so a recovery that is in time must take less than half of it.
   const faultExtraMs = 2 * extraMs;
@@ -79,6 +75,27 @@ export function stretchTo(
   return { settings, changes };
 }
 
+/**
+ * Appends a kill, and another quiet end, if no fault hits a role that may lose a process. The plan's faults hit the
+ * serving role's leader wherever there is one, but the promise may be about the role behind it.
+ */
+export function promisedKill(plan: Plan): Adjustment | null {
+  const { faults, phases, target } = plan;
+  const roles = redundantRoles(plan);
+  const [[role], [phase], last] = [roles, phases, faults.at(-1)];
+  if (phase === undefined || last === undefined) return null;
+  if (roles.length === 0 || faults.some((fault) => roles.includes(fault.role))) return null;
+
+  const member = roleOf(target, role)?.hasLeader === true ? "leader" : "n1";
+  const timing = { phase: phase.name, at: seconds(phase.durationMs), duration: seconds(last.durationMs) };
+  const kill = { name: "promised-loss", kill: { member }, ...(role !== undefined && { role }), ...timing };
+  const phaseMs = phase.durationMs + (phase.durationMs - last.atMs);
+  return {
+    settings: settingTexts({ "faults.+": kill, [`phases.${phase.name}.duration`]: seconds(phaseMs) }),
+    changes: [lengthened("the load's", phase.durationMs, phaseMs, " to kill a process that the store may lose")],
+  };
+}
+
 /** Foresees from the entry's plan that its run on a target will check no failover. */
 export function failoverWarnings({ failoverDemands = {}, plan }: SuitePlan): readonly string[] {
   return Object.entries(failoverDemands)
@@ -104,13 +121,19 @@ export function withFailoverRequired(attempt: Attempt, { recoveryMs, acceptsFloo
   return { ...rest, evidence, exitCode: EXIT.inconclusive, headline: summary };
 }
 
-/** A fault may have been left out, or moved to another member. */
-function hasTimingOf(shipped: Plan, plan: Plan): boolean {
+/** Whether the entry leaves the timing to the suite. A fault may have been left out, or moved to another member. */
+export function hasShippedTiming(plan: Plan, entry: Entry): boolean {
+  if (entry.scale.duration !== undefined) return false;
+  const shipped = shippedPlan();
   const scheduleOf = ({ atMs, durationMs, everyMs, after, until }: PlannedFault): string =>
     JSON.stringify([atMs, durationMs, everyMs, after, until]);
   const lengthsOf = ({ phases }: Plan): string => phases.map(({ durationMs }) => durationMs).join();
   const schedules = shipped.faults.map(scheduleOf);
   return lengthsOf(plan) === lengthsOf(shipped) && plan.faults.every((fault) => schedules.includes(scheduleOf(fault)));
+}
+
+function shippedPlan(): Plan {
+  return parsePlan(readFileSync(failoverFile(), "utf8"), failoverFile(), () => 0, BUILT_IN);
 }
 
 function failoverFile(): string {

@@ -31,7 +31,14 @@ import {
   readThresholdFile,
 } from "../run/plan-file.ts";
 import { withBudget } from "./budget.ts";
-import { failoverDemandOf, runsShippedFailover, stretchTo } from "./failover.ts";
+import {
+  type Adjustment,
+  failoverDemandOf,
+  hasShippedTiming,
+  promisedKill,
+  runsShippedFailover,
+  stretchTo,
+} from "./failover.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
 import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
 import { withFittedEntries } from "./fitted-entries.ts";
@@ -164,25 +171,44 @@ interface PlanOnTarget {
   readonly fit: TargetFit;
 }
 
-/** Fits the plan to the target. The shipped `failover` is then stretched for the slowest build that shares it. */
+/** Fits the plan to the target, and the shipped `failover` also to its promise. */
 async function loadEntry(target: string, request: PlanRequest, options: LoadSuiteOptions): Promise<PlanOnTarget> {
   const { written, fit } = await loadWithAcceptedSettings(target, request, options);
   if (fit.whyUnfit !== null || !runsShippedFailover(request)) return { written, fit };
-  const set = [...request.set.filter((text) => !fit.dropped?.includes(text)), ...fit.settings];
-  const loadWith = (side: string, more: readonly string[]): Promise<LoadedPlan> =>
-    load(side, { ...request, set: [...set, ...more] }, options, () => null);
+  const adjusted = hasShippedTiming(fit.plan, request) ? await fitFailover(fit, target, request, options) : fit;
+  return { written, fit: { ...adjusted, failoverDemand: failoverDemandOf(fit.plan) } };
+}
 
-  const failoverDemand = failoverDemandOf(fit.plan);
-  let recoveryMs = failoverDemand?.recoveryMs ?? 0;
-  for (const side of sidesOf(target, request, options).filter((name) => name !== target)) {
-    const other = await orRefusal(loadWith(side, []));
-    if (!(other instanceof Error)) recoveryMs = Math.max(recoveryMs, failoverDemandOf(other.plan)?.recoveryMs ?? 0);
-  }
-  const stretch = stretchTo(recoveryMs, fit.plan, request);
-  if (stretch === null) return { written, fit: { ...fit, failoverDemand } };
-  const { plan } = await loadWith(target, stretch.settings);
-  const settings = [...fit.settings, ...stretch.settings];
-  return { written, fit: { ...fit, plan, settings, changes: [...fit.changes, ...stretch.changes], failoverDemand } };
+/** The builds of an entry get the same plan: it is stretched for the slowest, and all must accept a new fault. */
+async function fitFailover(
+  fit: TargetFit,
+  target: string,
+  request: PlanRequest,
+  options: LoadSuiteOptions,
+): Promise<TargetFit> {
+  const sides = sidesOf(target, request, options);
+  const own = request.set.filter((text) => !fit.dropped?.includes(text));
+  const loadWith = (side: string, settings: readonly string[]): Promise<LoadedPlan> =>
+    load(side, { ...request, set: [...own, ...settings] }, options, () => null);
+  const onSides = async (settings: readonly string[]): Promise<readonly LoadedPlan[]> => {
+    const all = await Promise.all(sides.map((side) => orRefusal(loadWith(side, settings))));
+    return all.flatMap((loaded) => (loaded instanceof Error ? [] : [loaded]));
+  };
+  const adjust = async (before: TargetFit, by: Adjustment): Promise<TargetFit> => {
+    const settings = [...before.settings, ...by.settings];
+    const { plan } = await loadWith(target, settings);
+    return { ...before, plan, settings, changes: [...before.changes, ...by.changes] };
+  };
+
+  const recoveryTimes = (await onSides(fit.settings)).map(({ plan }) => failoverDemandOf(plan)?.recoveryMs ?? 0);
+  const stretch = stretchTo(Math.max(0, ...recoveryTimes), fit.plan, request);
+  const stretched = stretch === null ? fit : await adjust(fit, stretch);
+
+  const [kill] = (await onSides(stretched.settings)).flatMap(({ plan }) => promisedKill(plan) ?? []);
+  if (kill === undefined) return stretched;
+  const withKill = await onSides([...stretched.settings, ...kill.settings]);
+  const accepting = withKill.filter((loaded) => whyImpossible(loaded) === null);
+  return accepting.length === sides.length ? await adjust(stretched, kill) : stretched;
 }
 
 /** Like `loadOn`, but first applies `fitSettings`. */

@@ -21,10 +21,10 @@ import { type Wording, worded } from "../model/wording.ts";
 import { evaluateSeries } from "../policy/series.ts";
 import { waive } from "../policy/waivers.ts";
 
-/** A suite run before it has an outcome. */
 /** The subject of the warnings about what a target promises less than the previous build. */
 export const CONCESSION_SUBJECT = "promise";
 
+/** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
 export type DecidedSuiteRun = SuiteRun & { readonly outcome: Outcome };
 

@@ -17,9 +17,9 @@ import { slowTest } from "../../support/effort.ts";
 const FOLDER = mkdtempSync(join(tmpdir(), "faultline-failover-"));
 after(() => rmSync(FOLDER, { recursive: true }));
 
-function storeOf(name: string, availability: object): string {
+function storeOf(name: string, availability: object, earlierRoles: readonly object[] = []): string {
   const file = join(FOLDER, `${name}.yaml`);
-  const roles = [{ name: "server", ready: "leader", command: ["s", "{client}", "{peer}", "{peers}"] }];
+  const roles = [...earlierRoles, { name: "server", ready: "leader", command: ["s", "{client}", "{peer}", "{peers}"] }];
   writeFileSync(file, JSON.stringify({ name, availability, roles }));
   return file;
 }
@@ -61,6 +61,17 @@ slowTest("other stores and a user's own plan run as they are written", async () 
   const fragile = storeOf("fragile", { mayLose: { server: 0 }, recoveryTime: "30s" });
   for (const entry of [await entryOf("ts"), await entryOf(fragile), await entryOf(SLOW, { plan })])
     deepEqual([timingOf(entry), entry.failoverDemands], [AS_SHIPPED, undefined]);
+});
+
+slowTest("a kill is added if only the role behind the leader may lose a process", async () => {
+  const backend = { name: "backend", count: 2, ready: "tcp", command: ["b", "{client}"] };
+  const layered = (recoveryTime: string) => storeOf("layered", { mayLose: { backend: 1 }, recoveryTime }, [backend]);
+  const entry = await entryOf(layered("10s"));
+  equal(timingOf(entry), "6+25 39+25 91+25 of 143, TTL 30");
+  equal(entry.plan.faults[2].role, "backend");
+  equal(timingOf(await entryOf(layered("30s"))), "6+65 79+65 191+65 of 303, TTL 70");
+  equal(timingOf(await entryOf(layered("10s"), { duration: "91s" })), AS_SHIPPED);
+  equal(timingOf(await entryOf(layered("10s"), { comparePrevious: true }, { against: "ts" })), AS_SHIPPED);
 });
 
 slowTest("an entry's own settings stay", async () => {
