@@ -63,6 +63,17 @@ test("a watch from now cannot be refused as compacted", () => {
   equal(ended(watched(), 5, { what: "refused", revision: 0, compactRevision: 5 }), "invalid");
 });
 
+test("a watch from now needs the revision of its confirmation, until it has an event", () => {
+  const confirmedAt = (revision: number, atMs: number): HistoryBuilder => {
+    const history = written().opened(0, revision + 1, atMs, ONLY_A);
+    history.watchers[0] = { ...history.watchers[0]!, fromNow: true };
+    return history;
+  };
+  deepEqual([cancelled(confirmedAt(4, 11), 4), cancelled(confirmedAt(4, 11), 5)], ["invalid", "valid"]);
+  equal(cancelled(confirmedAt(3, 4).event(0, "a", "2", 3, 2, 5), 4), "invalid");
+  equal(cancelled(written().opened(0, 5, 11, ONLY_A), 5), "invalid");
+});
+
 test("etcd's message claims a compaction as a compact revision does, except for a negative start", () => {
   for (const reason of [`canceled: ${ETCD_MESSAGES.compacted}`, `out of range: ${ETCD_MESSAGES.compacted}`]) {
     deepEqual([ended(watched(), 4, { reason }), ended(watched(), 5, { reason })], ["invalid", "valid"]);

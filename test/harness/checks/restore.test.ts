@@ -5,7 +5,8 @@ import { runChecks } from "../../../src/harness/checks/run-checks.ts";
 import { MetadataLedger } from "../../../src/harness/cluster/metadata/ledger.ts";
 import { effectiveBump } from "../../../src/harness/faults/members/restored-state.ts";
 import { readCustomData } from "../../../src/harness/history/restore-entries.ts";
-import type { LeaseRecord, ObservedKeyValue } from "../../../src/harness/model/history.ts";
+import { ETCD_MESSAGES } from "../../../src/harness/model/etcd-errors.ts";
+import type { CallRecord, LeaseRecord, ObservedKeyValue } from "../../../src/harness/model/history.ts";
 import {
   RESTORE_ENTRY,
   RESTORED_PAGE_ENTRY,
@@ -49,7 +50,7 @@ function failures(
   changes: Partial<Restore> = {},
   history?: HistoryBuilder,
   exclusive = true,
-  leases: readonly LeaseRecord[] = [],
+  requests: readonly (LeaseRecord | CallRecord)[] = [],
 ): string[] {
   const restore = { ...RESTORE, ...changes };
   const { operations, watchEvents, watchers } = history ?? lostCluster().put("z", "9", restore.revision + 1, AFTER);
@@ -69,9 +70,14 @@ function failures(
     watchEventsLost: 0,
     exclusive,
   } as const;
+  const leases = requests.filter((record) => record.type === "lease");
+  const calls = requests.filter((record) => record.type === "call");
+  const names = ["linearizable", "restore"];
+  if (watchers.length > 0) names.push("watch");
+  if (calls.length > 0) names.push("serializable");
   const { checks } = runChecks(
-    { header, operations, watchEvents, watchers, leases, events: [], custom },
-    { checks: ["linearizable", "restore"], windows: [], interruptedBy: null, nowMs: () => 0 },
+    { header, operations, watchEvents, watchers, leases, calls, events: [], custom },
+    { checks: names, windows: [], interruptedBy: null, nowMs: () => 0 },
   );
   return checks
     .filter(({ verdict }) => verdict !== "valid")
@@ -226,6 +232,36 @@ test("after the restore, no discarded write may return and no restored key may v
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("a", kv("3", 4, 2, 2), 4, AFTER)), ["linearizable"]);
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("c", kv("4", 4), 4, AFTER)), ["linearizable"]);
   assert.deepEqual(failures(AT_3, {}, lostCluster().get("b", null, 3, AFTER)), ["linearizable"]);
+});
+
+test("a watch that was up to date in the lost cluster may be cancelled for a bump, unless it starts there", () => {
+  const resumedAt = (start: number): string[] => {
+    const history = lostCluster().opened(0, 4, 0).event(0, "a", "3", 4, 2, 5).opened(0, start, 250);
+    history.watchers.push({ ...history.watchers[1]!, what: "closed", atNs: 260e6, compactRevision: BUMPED.revision });
+    history.opened(0, 1004, 270).put("z", "9", 1004, AFTER).event(0, "z", "9", 1004, 1, 302);
+    return failures(AT_3, BUMPED, history);
+  };
+  assert.deepEqual(resumedAt(5), []);
+  assert.deepEqual(resumedAt(BUMPED.revision), ["watch Resumable"]);
+});
+
+test("a revision that only the lost cluster has shown to a client is a future one", () => {
+  const refused = (revision: number): string[] => {
+    const history = lostCluster().get("a", kv("1", 2), 3, AFTER);
+    const { client, member } = history.operations[2]!;
+    const read = (atNs: number, wanted: number, outcome: CallRecord["outcome"]): CallRecord => {
+      const request = { kind: "range", key: "none", revision: wanted, serializable: true } as const;
+      return { type: "call", client, member, request, startNs: atNs, endNs: atNs + 1e6, outcome };
+    };
+    const empty = { kind: "range", kvs: [], count: 0, more: false } as const;
+    return failures(AT_3, {}, history, true, [
+      read(50e6, 4, { kind: "ok", response: { ...empty, revision: 4 } }),
+      read(250e6, revision, { kind: "failed", reason: `out of range: ${ETCD_MESSAGES.futureRevision}` }),
+      read(260e6, 3, { kind: "ok", response: { ...empty, revision: 3 } }),
+    ]);
+  };
+  assert.deepEqual(refused(4), []);
+  assert.deepEqual(refused(3), ["serializable"]);
 });
 
 test("a violation before the restore stays one, and is not charged to the restore", () => {

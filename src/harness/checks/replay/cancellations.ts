@@ -74,6 +74,9 @@ function needOf(history: IndexedHistory, session: Session, { record, eventsBefor
   const { opened, start, events, past } = session;
   const row = events[eventsBefore - 1];
   const delivered = row === undefined ? past?.lastEvent : history.events.revision.get(row);
+  // etcd registers a watch from now before it reads the revision for the confirmation, so a write in between leaves
+  // `minRev` at that revision. Allowing more would excuse a store that cancels such watches for earlier compactions.
+  if (delivered === undefined && opened?.fromNow) return { revision: start - 1 };
   if (delivered === undefined || delivered < start) return { revision: start };
   const reason = `it had received revision ${delivered}, and no later one was compacted`;
   const against = row === undefined ? (opened ?? -1) : history.eventIndex(row);

@@ -241,13 +241,14 @@ function isWatchLegal(opened: WatcherRecord, prefix: Prefix, history: SmallHisto
   // etcd registers a watch from now before it reads the revision for the header, so the watch may start earlier.
   const first = records.find((record) => record.type === "event");
   const start = opened.fromNow && first?.type === "event" ? Math.min(opened.revision, first.revision) : opened.revision;
+  const neededAtFirst = opened.fromNow ? start - 1 : start;
   const expected = eventsOf(prefix.store, start, opened.selects);
   let delivered = 0;
   let reached = 0;
   let last: WatchEventRecord | null = null;
   for (const record of records) {
     if (record.type === "watcher" && record.what !== "progress") {
-      const needed = last === null ? start : last.revision + 1;
+      const needed = last === null ? neededAtFirst : last.revision + 1;
       if (!isNoticeLegal(record, needed, mayBeCompacted(history, record.atNs, prefix))) return false;
       continue;
     }
