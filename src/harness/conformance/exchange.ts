@@ -5,8 +5,8 @@ import { isUnimplemented } from "../cluster/unimplemented.ts";
 import { MalformedResponse } from "../load/gateway-response.ts";
 import { clip } from "../model/format.ts";
 import { firstDifference, viewOf } from "./pattern.ts";
-import { type Difference, type Exchange, type Json, RowEnded } from "./result.ts";
-import type { ServedRequests } from "./served.ts";
+import { formOf } from "./request-form.ts";
+import { type Difference, type Exchange, type Json, Refused, RowEnded } from "./result.ts";
 
 const ERROR_MAX_CHARACTERS = 300;
 
@@ -73,7 +73,6 @@ export function exchangeOf<Request, Response>(
 export function endingOf<Request, Response>(
   expectation: Expectation<Request, Response>,
   actual: Response | GrpcError,
-  served?: ServedRequests,
 ): RowEnded | null {
   const { method, request, expected } = expectation;
   const name = methodName(method);
@@ -96,9 +95,8 @@ export function endingOf<Request, Response>(
   if (!expectsError && REVISION_TEXT.test(actual.message)) return end("wrong", text);
   if (isUnimplemented(actual)) return end("unsupported", text);
   if (expectsError) return insteadOf(expected, "other-error", text);
-  // An unsupported row is suggested for `lacks`, which takes its call and the checks of it out of every plan.
-  const hasCall = STATE_CODES.includes(actual.code) || served?.hasLike(method, request) === true;
-  return hasCall ? end("wrong", text, { method: name, kind: "odd-error" }) : end("unsupported", text);
+  if (STATE_CODES.includes(actual.code)) return end("wrong", text, { method: name, kind: "odd-error" });
+  return new Refused(`${name}: ${text}`, exchangeOf(expectation, actual), formOf(method, request));
 }
 
 export function errorText({ code, message }: EtcdError | GrpcError): string {

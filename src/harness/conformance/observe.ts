@@ -4,6 +4,7 @@ import type { BenchTarget } from "../bench/target.ts";
 import { BUILT_IN } from "../registry.ts";
 import { type ClusterSetup, type Observations, observeRows, runOnCluster } from "./clusters.ts";
 import { isGatewayRow, whyRefusedByGateway } from "./gateway.ts";
+import { withOddErrors } from "./odd-errors.ts";
 import type { Row } from "./row.ts";
 import { runSecuredRows, whyInapplicable } from "./secured.ts";
 import { type Subject, withSubject } from "./subject.ts";
@@ -56,7 +57,8 @@ export async function observeTarget(
       return { subject, begun: await runOnCluster(main, subject, { ...setup, logsFolderOf: logsFolder }) };
     });
     const ofMain = await observeRows(main, setup, begun);
-    return { subject, observations: new Map([...ofMain, ...(await (rest ?? observeRest(subject)))]) };
+    const ofRest = await (rest ?? observeRest(subject));
+    return { subject, observations: withOddErrors(new Map([...ofMain, ...ofRest])) };
   } finally {
     await restEnded;
   }

@@ -41,7 +41,8 @@ export function exemptNewlyApplicable(
 ): readonly RowResult[] {
   return rows.map((row) => {
     const isNew = inapplicable.some(({ id }) => id === row.id);
-    const isExcusable = row.status === "unsupported" || (isGatewayRow(row) && needsPreviousBuild(row));
+    const isRefused = row.status === "unsupported" || hasOddError(row);
+    const isExcusable = isRefused || (isGatewayRow(row) && needsPreviousBuild(row));
     if (!isNew || !isExcusable || row.exemption !== undefined) return row;
     return { ...row, exemption: { kind: "previous-build", text: `not applicable to ${name}` } };
   });
@@ -53,6 +54,7 @@ function isNoWorse(now: RowResult, before: RowResult): boolean {
   // What was harmless to Kubernetes excuses nothing that harms it.
   if (before.unread) return now.unread === true;
   if (hasOtherError(before)) return hasOtherError(now);
+  if (hasOddError(before)) return hasOddError(now);
   // A call that has begun to work, but for one error, is no worse than a missing one.
   if (before.status === "unsupported" && hasOddError(now)) return true;
   return !isHarmful(now) && now.status === before.status && now.cause === before.cause;

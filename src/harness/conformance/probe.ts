@@ -8,8 +8,8 @@ import type { ClusterKeys } from "../cluster/keys.ts";
 import { classifyError } from "../model/etcd-errors.ts";
 import { type EtcdError, type Expectation, endingOf, exchangeOf } from "./exchange.ts";
 import type { Pattern } from "./pattern.ts";
-import { type Exchange, RowEnded, SetupFailed } from "./result.ts";
-import { ServedRequests } from "./served.ts";
+import { formOf } from "./request-form.ts";
+import { type Exchange, type RequestForm, RowEnded, SetupFailed } from "./result.ts";
 import { requestOf, type SendOptions, type Store } from "./store.ts";
 import { readPartOf } from "./unread.ts";
 
@@ -56,7 +56,6 @@ export class Probe {
   /** The prefix of this row's keys, and the range that holds them all. */
   readonly prefix: string;
   readonly all: { readonly key: string; readonly rangeEnd: string };
-  readonly served: ServedRequests = new ServedRequests();
   /** What to say about the row if it is supported. */
   detail = "";
   #unread: RowEnded | null = null;
@@ -64,6 +63,8 @@ export class Probe {
   readonly #deferred: (() => unknown)[] = [];
   /** Rendered on demand, because a row under load makes thousands. */
   readonly #exchanges: (() => Exchange)[] = [];
+  /** Each form once. The code of a row sends only a few. */
+  readonly #served = new Map<string, RequestForm>();
 
   constructor(context: ProbeContext, id: string) {
     this.context = context;
@@ -90,6 +91,11 @@ export class Probe {
   /** The last exchanges that went as expected. */
   get exchanges(): readonly Exchange[] {
     return this.#exchanges.map((render) => render());
+  }
+
+  /** The forms of the requests that got a response, right or wrong. */
+  get served(): readonly RequestForm[] {
+    return [...this.#served.values()];
   }
 
   /** The first difference in something that kube-apiserver does not read. */
@@ -147,8 +153,11 @@ export class Probe {
     actual: NoInfer<Response> | GrpcError,
   ): void {
     const expectation: Expectation<Request, Response> = { method, request: requestOf(method, input), expected };
-    if (!(actual instanceof GrpcError)) this.served.add(method, expectation.request);
-    const ending = endingOf(expectation, actual, this.served);
+    if (!(actual instanceof GrpcError)) {
+      const form = formOf(method, expectation.request);
+      this.#served.set(form.join(), form);
+    }
+    const ending = endingOf(expectation, actual);
     if (ending === null) {
       this.record(() => exchangeOf(expectation, actual));
       return;

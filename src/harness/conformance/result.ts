@@ -41,6 +41,9 @@ export type Difference = Pick<Exchange, "method"> &
     | { readonly kind: "exit"; readonly reason: string }
   );
 
+/** The path of a request's method, and the options that it sets. */
+export type RequestForm = readonly string[];
+
 export interface Crash {
   readonly member: string;
   /** The crash signature, or else the exit code or signal. */
@@ -57,6 +60,8 @@ export interface RowObservation {
   readonly difference?: Difference;
   /** Present if the row was not tested because its last exchange, which only prepared it, ended like this. */
   readonly setup?: Pick<RowObservation, "status" | "difference">;
+  /** What the store served during the row, and its `Refused` request. Only present until `withOddErrors` has run. */
+  readonly forms?: { readonly served: readonly RequestForm[]; readonly refused?: RequestForm };
   /** The process that exited during the row, if that is a row for certificates or tokens. */
   readonly exited?: string;
   /** The crashes during any try of the row. Absent if there were none. */
@@ -90,6 +95,16 @@ export class RowEnded extends Error {
     this.cause = isTested ? undefined : how;
     this.exchange = exchange;
     this.difference = difference;
+  }
+}
+
+/** Ends a row as unsupported, with an error that does not say whether the store lacks the call. */
+export class Refused extends RowEnded {
+  readonly form: RequestForm;
+
+  constructor(detail: string, exchange: Exchange, form: RequestForm) {
+    super("unsupported", detail, exchange);
+    this.form = form;
   }
 }
 

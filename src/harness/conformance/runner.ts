@@ -4,7 +4,7 @@ import { GrpcError } from "../../grpc/status.ts";
 import { KV, Lease } from "../../proto/gen/rpc.ts";
 import { Probe, type ProbeContext } from "./probe.ts";
 import { deleteTxn } from "./requests.ts";
-import { type NotTestedCause, RowEnded, type RowObservation, SetupFailed } from "./result.ts";
+import { type NotTestedCause, Refused, RowEnded, type RowObservation, SetupFailed } from "./result.ts";
 import type { Row } from "./row.ts";
 import type { Store } from "./store.ts";
 
@@ -42,15 +42,18 @@ export function notTested(cause: NotTestedCause, detail: string): RowObservation
 async function observe(row: Row, context: ProbeContext): Promise<RowObservation> {
   const [probe, startMs] = [new Probe(context, row.id), performance.now()];
   const durationMs = (): number => Math.round(performance.now() - startMs);
-  const endedBy = ({ status, cause, message: detail, exchange, difference }: RowEnded): RowObservation => {
+  const endedBy = (ending: RowEnded): RowObservation => {
+    const { status, cause, message: detail, exchange, difference } = ending;
+    const forms = { served: probe.served, ...(ending instanceof Refused && { refused: ending.form }) };
     const exchanges = [...probe.exchanges, ...(exchange === null ? [] : [exchange])];
     const facts = { ...(cause && { cause }), ...(difference && { difference }) };
-    return { status, ...facts, detail, exchanges, durationMs: durationMs() };
+    return { status, ...facts, forms, detail, exchanges, durationMs: durationMs() };
   };
   try {
     await row.run(probe);
     if (probe.unread !== null) return { ...endedBy(probe.unread), unread: true };
-    return { status: "supported", detail: probe.detail, exchanges: probe.exchanges, durationMs: durationMs() };
+    const { served, detail, exchanges } = probe;
+    return { status: "supported", forms: { served }, detail, exchanges, durationMs: durationMs() };
   } catch (error) {
     if (!(error instanceof RowEnded)) throw error;
     // An unread difference has decided the row for etcd, but not for Kubernetes.

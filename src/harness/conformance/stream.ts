@@ -139,7 +139,6 @@ export class Stream<Request, Response> {
   }
 
   #failure(error: GrpcError): RowEnded {
-    const expectation = { method: this.#method, request: this.#request, expected: null };
-    return endingOf(expectation, error, this.#probe.served) as RowEnded;
+    return endingOf({ method: this.#method, request: this.#request, expected: null }, error) as RowEnded;
   }
 }

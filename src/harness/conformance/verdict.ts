@@ -255,7 +255,7 @@ export function failuresOfSetup(
 function endingKey({ status, difference, exchanges }: Pick<RowResult, "status" | "difference" | "exchanges">): string {
   const last = exchanges.at(-1);
   const field = difference !== undefined && "path" in difference ? difference.path.replace(/\[\d+\]/g, "") : undefined;
-  // Whether an error is odd depends on what else its row has sent.
+  // The error that is odd in its own row counts as a refusal in the setup of another.
   return JSON.stringify([
     difference?.kind === "odd-error" ? "unsupported" : status,
     last?.method,

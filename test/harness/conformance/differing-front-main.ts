@@ -56,7 +56,10 @@ for (const method of [KV.Put, KV.DeleteRange, KV.Compact, Lease.LeaseRevoke, Mai
   grpc.unary(method, (request) => send(method, request));
 grpc.unary(KV.Range, async (request) => {
   if (has("no-sorting") && request.sortTarget > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "bad option");
-  return await send(KV.Range, request);
+  const response = await send(KV.Range, request);
+  if (has("odd-errors") && Buffer.from(request.key).includes("range.missing") && response.count === 0)
+    throw new GrpcError(StatusCode.UNKNOWN, "no such key");
+  return response;
 });
 grpc.unary(KV.Txn, async (request) => {
   const response = await send(KV.Txn, request);

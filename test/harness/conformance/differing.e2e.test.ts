@@ -102,12 +102,13 @@ nightlyTest("a suite leads with its most harmful entry, not with its first", asy
 
 test("conformance suggests revision-gaps for lease grants, and lacks only for what is refused", async () => {
   const target = storeWith(["lease-revisions", "odd-errors", "no-sorting"]);
-  const rows = "range.sort-target,key.consecutive-revisions,lease.time-to-live,lease.keep-alive";
+  const rows =
+    "range.missing,range.sort-target,key.consecutive-revisions,lease.attach,lease.time-to-live,lease.keep-alive";
   const [result] = (JSON.parse((await conformance(target, rows, "--json")).stdout) as ConformanceResult).targets;
   deepEqual(result.observed, { lacks: ["range.sort-target"], deviations: ["revision-gaps"] });
   deepEqual(
     result.rows.map(({ difference }) => difference?.kind),
-    [undefined, "value", "odd-error", "odd-error"],
+    ["odd-error", undefined, "value", undefined, "odd-error", "odd-error"],
   );
 });
 
