@@ -22,7 +22,7 @@ import type { OperationLog } from "../history/recorder.ts";
 import { DEFAULT_PER_RANGE } from "../model/data-set.ts";
 import type { Condition, ObservedKeyValue } from "../model/history.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
-import type { Profile } from "../model/store-traits.ts";
+import type { Deviation, Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
 import type { Connection } from "./link.ts";
 import { Ranges } from "./ranges.ts";
@@ -56,6 +56,7 @@ interface KvOptions {
   readonly perRange?: number | undefined;
   /** Default: etcd. */
   readonly profile?: Profile | undefined;
+  readonly deviations?: readonly Deviation[] | undefined;
   /** Chooses the revisions that `look-back` operations read. */
   readonly prng: Prng;
   /**
@@ -122,7 +123,7 @@ export class KvWorkload {
     this.#values = values;
     this.#recorder = recorder;
     this.#prng = prng;
-    this.#unexpected = new UnexpectedFields(keys, options.profile);
+    this.#unexpected = new UnexpectedFields(keys, options.profile, options.deviations);
     this.#prefixEnd = new TextDecoder().decode(keys.rangeEnd());
     this.#ranges = new Ranges(keys, values, perRange, tables.subarray(2 * keys.count));
     this.#seenRevisions = tables.subarray(0, keys.count);

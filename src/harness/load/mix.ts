@@ -9,7 +9,7 @@ import type { StreamNetwork } from "../../env/streams.ts";
 import type { Account } from "../history/account.ts";
 import type { OperationLog } from "../history/recorder.ts";
 import { isIdle, type Phase, type Plan } from "../model/plan.ts";
-import type { Profile } from "../model/store-traits.ts";
+import type { Deviation, Profile } from "../model/store-traits.ts";
 import { Calls, IN_FLIGHT_MAX, NO_LANE } from "./calls.ts";
 import { type Cancellations, Canceller } from "./cancel/canceller.ts";
 import { clientPicker, type LoadClient } from "./clients.ts";
@@ -39,6 +39,7 @@ export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
   readonly deadlineMs: number;
   readonly cancellations?: Cancellations | undefined;
   readonly profile?: Profile | undefined;
+  readonly deviations?: readonly Deviation[] | undefined;
   /** The number of keys that the mix uses: all but those that workloads reserve. */
   readonly ordinaryKeys: number;
   readonly clients: readonly MixClient[];

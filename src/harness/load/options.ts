@@ -22,6 +22,8 @@ export interface LoadOptions extends LimitOptions {
   readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
   /** The API that the store offers. The plan must fit it. Default: etcd. */
   readonly profile?: Profile;
+  /** Where the store differs from etcd by design. Default: nowhere. */
+  readonly deviations?: StoreTraits["deviations"];
   /** The requests that the store refuses. The plan must not need them. Default: none. */
   readonly lacks?: StoreTraits["lacks"];
   /** The kinds of workload that the plan may name. */

@@ -50,7 +50,7 @@ export class Senders {
   #hasLargeValues = false;
 
   constructor(options: LoadOptions) {
-    const { members, spares = [], plan, prng, logins, profile } = options;
+    const { members, spares = [], plan, prng, logins, profile, deviations } = options;
     const { deadlineMs, watchersPerMember, workers = 1 } = plan.clients;
     const isSecure = members.some(({ scheme }) => scheme === "https");
     assert(workers === 1 || !isSecure || options.tls !== undefined, "workers get the settings for TLS");
@@ -88,6 +88,7 @@ export class Senders {
         clients,
         phaseSeeds,
         profile,
+        deviations,
       },
       workload: this.workload,
       recorder: this.recorder,
@@ -112,9 +113,9 @@ export class Senders {
   }
 
   newWorkload(values: Values, recorder: Recorder): KvWorkload {
-    const { plan, profile } = this.options;
+    const { plan, profile, deviations } = this.options;
     const prng = this.otherPrng.fork();
-    return new KvWorkload(this.keys, values, recorder, { perRange: plan.keys.perRange, profile, prng });
+    return new KvWorkload(this.keys, values, recorder, { perRange: plan.keys.perRange, profile, deviations, prng });
   }
 
   /** The time since the run began. */

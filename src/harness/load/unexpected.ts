@@ -15,7 +15,7 @@ import type {
 } from "../../proto/gen/etcdserverpb.ts";
 import { EventType, type KeyValue } from "../../proto/gen/mvccpb.ts";
 import type { UnexpectedField } from "../model/history.ts";
-import type { Profile } from "../model/store-traits.ts";
+import type { Deviation, Profile } from "../model/store-traits.ts";
 import type { Keys } from "./keys.ts";
 
 type ResultKind = NonNullable<ResponseOp["response"]>["kind"];
@@ -36,9 +36,11 @@ const decoder = new TextDecoder();
 export class UnexpectedFields {
   readonly #keys: Keys;
   readonly #isKubernetes: boolean;
+  readonly #allowsLaterReads: boolean;
   #fields: UnexpectedField[] | null = null;
 
-  constructor(keys: Keys, profile?: Profile) {
+  constructor(keys: Keys, profile?: Profile, deviations: readonly Deviation[] = []) {
+    this.#allowsLaterReads = deviations.includes("later-txn-headers");
     this.#isKubernetes = profile === "kubernetes";
     this.#keys = keys;
   }
@@ -103,6 +105,8 @@ export class UnexpectedFields {
   #innerHeader(header: ResponseHeader | null, revision: number, isRead = false): void {
     if (header?.revision === revision) return;
     const isLaterRead = isRead && header !== null && header.revision > revision;
+    // Such a store may send one in every transaction, which would fill the history.
+    if (isLaterRead && this.#allowsLaterReads) return;
     this.#add("responses.header.revision", header?.revision ?? "none", revision, isLaterRead);
   }
 

@@ -10,6 +10,7 @@ import { watchAnomaly } from "../../../src/harness/load/unexpected.ts";
 import { Values } from "../../../src/harness/load/values.ts";
 import type { OperationRecord } from "../../../src/harness/model/history.ts";
 import { OPERATION_CLASSES, type OperationClass } from "../../../src/harness/model/operations.ts";
+import type { Deviation } from "../../../src/harness/model/store-traits.ts";
 import {
   DeleteRangeResponse,
   PutResponse,
@@ -43,10 +44,10 @@ function txn(succeeded: boolean, ...results: (RangeResponse | PutResponse | Dele
 }
 
 /** Sends an operation of this class on key 3, and returns the recorder after `response`. */
-function recorded(name: OperationClass, response: KvResponse, lease = 0n): Recorder {
+function recorded(name: OperationClass, response: KvResponse, lease = 0n, deviations: Deviation[] = []): Recorder {
   const names = { members: ["n1"], clients: [0], watchers: [], phases: ["p"], keyText: (i: number) => keys.text(i) };
   const recorder = new Recorder(names);
-  const workload = new KvWorkload(keys, values, recorder, { prng: new Prng(1), perRange: 7 });
+  const workload = new KvWorkload(keys, values, recorder, { prng: new Prng(1), perRange: 7, deviations });
   const kind = OPERATION_CLASSES.indexOf(name);
   const id = recorder.begin(0, 0, kind, 3, 1, 1);
   workload.lease = lease;
@@ -100,6 +101,16 @@ test("each wrong field is recorded with what was expected", () => {
     ["rewrite", txn(true, deletion({ deleted: 0 }), put()), "responses.header.revision: 12, not 11"],
   ];
   for (const [name, response, expected] of wrong) assert.equal(unexpected(name, response), expected);
+});
+
+test("a declared later header takes no room in the history, unlike an earlier one or that of a write", () => {
+  const later = { ...header, revision: 13 };
+  const fields = (response: TxnResponse, deviations: Deviation[] = ["later-txn-headers"]): number =>
+    recorded("look-back", response, 0n, deviations).operations.details(0)?.unexpected?.length ?? 0;
+  assert.equal(fields(txn(true, put(), range([], { header: later }))), 0);
+  assert.equal(fields(txn(true, put(), range([], { header: later })), []), 1);
+  assert.equal(fields(txn(true, put(), range([], { header: before }))), 1);
+  assert.equal(fields(txn(true, put({ header: later }), range([]))), 1);
 });
 
 test("leases, a range's bounds and the responder are recorded", () => {

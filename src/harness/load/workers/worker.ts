@@ -34,6 +34,7 @@ const logins = setup.users.map((user) => new Login(user));
 const workload = new KvWorkload(new Keys(plan.keys), values, recorder, {
   perRange: plan.keys.perRange,
   profile: plan.profile,
+  deviations: plan.deviations,
   prng: new Prng(setup.seed),
   keyStates: setup.keyStates,
   onChange: (key, revision, isDeletion) => recorder.change(key, revision, isDeletion),
