@@ -3,13 +3,14 @@
  * dependencies that a member is started with, so none of this code is in the production server.
  */
 import { type LogIndex, NO_MEMBER } from "../base/ids.ts";
+import { withMethods } from "../base/with-methods.ts";
 import { unsyncedDisk } from "../env/unsynced-disk.ts";
 import { CORRECT_BACKEND } from "../etcd/backend/mutation-points.ts";
 import { CORRECT_MEMBER } from "../etcd/member/mutation-points.ts";
 import type { MemberOptions } from "../etcd/member/options.ts";
 import { type MemberStorage, storageWith } from "../etcd/member/storage.ts";
 import { CORRECT_RAFT, type RaftMutationPoints } from "../etcd/raft/mutation-points.ts";
-import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import {
   acceptsAnyPassword,
   appliesDenied,
@@ -87,21 +88,21 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "read-locally",
     description: "serves linearizable reads from local state, without ReadIndex",
-    requests: (requests) => withRange(requests, (request) => requests.range({ ...request, serializable: true })),
+    requests: (requests) =>
+      withMethods(requests, {
+        range: (request, ...rest) => requests.range({ ...request, serializable: true }, ...rest),
+      }),
   },
   {
     name: "stale-cache",
     description: "serves serializable reads from a stale response cache",
-    requests: (requests) =>
-      withRange(
-        requests,
-        fromCache((request) => requests.range(request)),
-      ),
+    requests: (requests) => withMethods(requests, { range: fromCache(requests.range.bind(requests)) }),
   },
   {
     name: "newest-page",
     description: "ignores the requested revision and reads the latest",
-    requests: (requests) => withRange(requests, (request) => requests.range({ ...request, revision: 0 })),
+    requests: (requests) =>
+      withMethods(requests, { range: (request, ...rest) => requests.range({ ...request, revision: 0 }, ...rest) }),
   },
   raftMutant("vote-twice", "votes for several candidates in one term", { mayVote: () => true }),
   raftMutant("ignore-log", "votes for candidates whose log is not up to date", { logUpToDate: () => true }),
@@ -189,19 +190,12 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "watch-cancelled",
     description: "cancels the watchers that started below a compaction, even if they are up to date",
-    requests: (requests, member) => ({
-      ...withRange(requests, requests.range.bind(requests)),
-      compact: cancelsOnCompaction(requests, member),
-    }),
+    requests: (requests, member) => withMethods(requests, { compact: cancelsOnCompaction(requests, member) }),
   },
   {
     name: "future-revision",
     description: 'rejects serializable reads of past revisions as "future revision"',
-    requests: (requests) =>
-      withRange(
-        requests,
-        withoutLocalHistory((request) => requests.range(request)),
-      ),
+    requests: (requests) => withMethods(requests, { range: withoutLocalHistory(requests.range.bind(requests)) }),
   },
   {
     name: "defragment-brittle",
@@ -254,14 +248,4 @@ function delayOneWal(options: MemberOptions): MemberOptions {
   return withStorage(options, {
     append: (batch, done) => storage.append(batch, (error) => void clock.after(LATE_MS, () => done(error))),
   });
-}
-
-function withRange(requests: ClientRequests, range: ClientRequests["range"]): ClientRequests {
-  return {
-    range,
-    put: (request) => requests.put(request),
-    deleteRange: (request) => requests.deleteRange(request),
-    txn: (request) => requests.txn(request),
-    compact: (request) => requests.compact(request),
-  };
 }

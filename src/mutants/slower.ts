@@ -25,18 +25,18 @@ export function slower(cpuMicros: () => number): MutationHooks {
     burned += used - now;
   };
   const burning =
-    <Request, Response>(serve: (request: Request) => Response) =>
-    (request: Request): Response => {
+    <Args extends unknown[], Response>(serve: (...args: Args) => Response) =>
+    (...args: Args): Response => {
       burn();
-      return serve(request);
+      return serve(...args);
     };
   return {
     requests: (requests): ClientRequests => ({
-      range: burning((request) => requests.range(request)),
-      put: burning((request) => requests.put(request)),
-      deleteRange: burning((request) => requests.deleteRange(request)),
-      txn: burning((request) => requests.txn(request)),
-      compact: burning((request) => requests.compact(request)),
+      range: burning(requests.range.bind(requests)),
+      put: burning(requests.put.bind(requests)),
+      deleteRange: burning(requests.deleteRange.bind(requests)),
+      txn: burning(requests.txn.bind(requests)),
+      compact: burning(requests.compact.bind(requests)),
     }),
   };
 }

@@ -20,7 +20,7 @@ function conformance(place: Workspace, target: string, row: string) {
 }
 
 test("a store that cancels its up-to-date watchers at each compaction fails a run", async (t) => {
-  const place = workspace(t, { compactions: { every: "300ms" } });
+  const place = workspace(t, { compactions: { every: "300ms" }, clients: { deadline: "30s", users: 1 } });
   const { code, stdout, stderr } = await place.run("--target", "mutant:watch-cancelled").ended;
   equal(code, 2, stdout + stderr);
   match(stdout, /Resumable: wrong cancellation/);
