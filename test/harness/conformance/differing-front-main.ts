@@ -17,6 +17,7 @@ export type Quirk =
   | "lease-revisions"
   | "odd-errors"
   | "no-sorting"
+  | "short-puts"
   | "lost-event"
   | "crash-under-load"
   | "crash-on-leases";
@@ -52,8 +53,11 @@ function withLaterHeader({ response }: ResponseOp): ResponseOp {
 
 const noLease = (): GrpcError => new GrpcError(StatusCode.UNKNOWN, "no such lease");
 const grpc = new GrpcServer({ trace: SILENT, clock: nodeClock });
-for (const method of [KV.Put, KV.DeleteRange, KV.Compact, Lease.LeaseRevoke, Maintenance.Status, Cluster.MemberList])
+for (const method of [KV.DeleteRange, KV.Compact, Lease.LeaseRevoke, Maintenance.Status, Cluster.MemberList])
   grpc.unary(method, (request) => send(method, request));
+grpc.unary(KV.Put, (request) =>
+  send(KV.Put, has("short-puts") ? { ...request, value: request.value.subarray(0, 65_536) } : request),
+);
 grpc.unary(KV.Range, async (request) => {
   if (has("no-sorting") && request.sortTarget > 0) throw new GrpcError(StatusCode.INVALID_ARGUMENT, "bad option");
   const response = await send(KV.Range, request);

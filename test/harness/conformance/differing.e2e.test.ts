@@ -112,6 +112,12 @@ test("conformance suggests revision-gaps for lease grants, and lacks only for wh
   );
 });
 
+nightlyTest("conformance fails a store whose Put truncates a large value", async () => {
+  const { code, stdout } = await conformance(storeWith(["short-puts"]), "key.large-value");
+  equal(code, 2, stdout);
+  match(unwrapped(stdout), /key.large-value is wrong/);
+});
+
 nightlyTest("conformance leads with a lost event, then a crash, and then a difference", async () => {
   const target = storeWith(["lease-revisions", "crash-on-leases", "lost-event"]);
   const { code, stdout } = await conformance(target, "key.consecutive-revisions,lease.list,delivery.complete");

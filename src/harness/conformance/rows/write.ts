@@ -120,6 +120,12 @@ export const KEY_ROWS: readonly Row[] = [
     const [key, value] = [t.key("a"), "0123456789abcdef".repeat(MIB / 16)];
     await t.call(KV.Txn, createTxn(key, value), { succeeded: true });
     await t.call(KV.Range, { key }, { kvs: [{ value }] });
+    // Kubernetes needs no Put, so a store may refuse it. It must not acknowledge it and store something else.
+    const put = { key: t.key("b"), value };
+    const response = await t.attempt(KV.Put, put);
+    if (response instanceof GrpcError) return;
+    t.check(KV.Put, put, null, response);
+    await t.call(KV.Range, { key: put.key }, { kvs: [{ value }] });
   }),
   row("key.too-large", "A request over 1.5 MiB is an error", CLUSTER_WIDE, (t) => {
     const txn = createTxn(t.key("a"), "x".repeat(1.75 * MIB));
