@@ -85,6 +85,7 @@ export class Player {
     if (step.kind === "start") return await this.#start(step);
     if (step.kind === "try-flags") return await this.#tryFlags(step.flags);
     if (step.kind === "wait") return await delay(step.ms, {}, { signal: this.#signal }).catch(() => null);
+    if (step.kind === "step-down") return await this.#awaitStepDown();
     if (step.kind === "log") return logReply(readLogEnd(this.#cluster.logFile(this.#firstMember.name)));
     if (step.kind === "close") return await this.#finish(step.method);
     const { via = 0 } = step;
@@ -205,6 +206,17 @@ export class Player {
     await this.#cluster.kill(name);
     this.#cluster.allowCrash(name, false);
     return { refused };
+  }
+
+  async #awaitStepDown(): Promise<Reply | null> {
+    if (this.#down.has(0) || 2 * this.#down.size < this.#cluster.members.length) return null;
+    const hasNoLeader = async (): Promise<boolean> => {
+      const status = await this.#connections.ask(Maintenance.Status, {}, {});
+      return !(status instanceof GrpcError) && status.leader === 0n;
+    };
+    if (!(await this.#settle(hasNoLeader)))
+      throw new NoResponse(`${this.#firstMember.name} does not report the loss of its leader`);
+    return {};
   }
 
   get #firstMember(): ClusterMember {

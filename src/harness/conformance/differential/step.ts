@@ -79,6 +79,8 @@ export type Step =
   | { readonly kind: "try-flags"; readonly flags: Flags }
   /** Lets a period pass whose end no request can observe without changing the state. */
   | { readonly kind: "wait"; readonly ms: number }
+  /** Waits until the first member has no leader, if a majority is down. */
+  | { readonly kind: "step-down" }
   /** Reads the first member's log. */
   | { readonly kind: "log" };
 
@@ -228,6 +230,7 @@ export function formatStep(step: Step): string {
   }
   if (step.kind === "try-flags") return `try to start n1${withFlagsText(step.flags)}`;
   if (step.kind === "wait") return `wait ${step.ms} ms`;
+  if (step.kind === "step-down") return "wait until n1 has no leader";
   if (step.kind === "log") return "read the log of n1";
   if (step.kind === "stop")
     return `${step.signal} to ${step.member === undefined ? "all members" : `n${step.member + 1}`}`;

@@ -2,7 +2,12 @@
 import { deepEqual, notDeepEqual } from "node:assert/strict";
 import { test } from "node:test";
 import { compare, type Transcript } from "../../../../src/harness/conformance/differential/compare.ts";
-import { logReply, PRIVATE_PASSWORD, PRIVATE_VALUE } from "../../../../src/harness/conformance/differential/log.ts";
+import {
+  isFixedDisclosure,
+  logReply,
+  PRIVATE_PASSWORD,
+  PRIVATE_VALUE,
+} from "../../../../src/harness/conformance/differential/log.ts";
 import { isToleratedMetric, MetricReadings } from "../../../../src/harness/conformance/differential/metrics.ts";
 import { get } from "../../../../src/harness/conformance/differential/step.ts";
 
@@ -37,4 +42,17 @@ test("a log differs if it reveals a password or a value, or writes times differe
   deepEqual(logged("ready"), logged("serving", "2025-11-12T13:14:15.1Z"));
   for (const other of [logged(PRIVATE_PASSWORD), logged(btoa(PRIVATE_VALUE)), logged("ready", 1704164645.678)])
     notDeepEqual(other, logged("ready"));
+});
+
+test("a build may stop logging values, but not start logging passwords", () => {
+  const logged = (log: string): Transcript => ({
+    entries: [{ reply: logReply(log), revision: 1 }],
+    metrics: new Map(),
+  });
+  const [previous, actual] = [logged(PRIVATE_VALUE), logged(PRIVATE_PASSWORD)];
+  const { changes } = compare([{ kind: "log" }], previous, actual, { ignores: isFixedDisclosure });
+  deepEqual(
+    changes.map(({ field }) => field),
+    ["hasPassword"],
+  );
 });

@@ -25,7 +25,13 @@ function played(name: string): Promise<string> {
   });
 }
 
-test("invalid flags are refused, and the flags of one start take effect and end with it", async () => {
+test("a tuned member takes a second learner, and its log is read after requests with passwords", async () => {
+  const lines = await played("tuning");
+  match(lines, /MemberAdd .*"members".*\nCluster\.MemberAdd .*"members".*\nCluster\.MemberAdd .*too many learner/);
+  match(lines, /read the log of n1: \{"hasPassword":false,"hasValue":false,"timeFormats":\["/);
+});
+
+nightlyTest("invalid flags are refused, and the flags of one start take effect and end with it", async () => {
   const lines = await played("flags");
   match(lines, /--election-timeout=49: \{"refused":true\}/);
   match(lines, /other\.example.*"status":421/);
@@ -38,6 +44,7 @@ nightlyTest("an outage has a refused removal, a running learner, and a member wi
   match(lines, /MemberRemove \{"ID":"2"\}: .*unhealthy cluster/);
   match(lines, /KV\.Put .* via n3: .*not supported for learner/);
   match(lines, /MemberPromote .*"members"/);
+  match(lines, /wait until n1 has no leader: \{\}/);
   match(lines, /GET \/health: .*RAFT NO LEADER/);
 });
 

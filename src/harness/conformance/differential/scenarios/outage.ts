@@ -8,9 +8,9 @@ import { QUICK_ELECTIONS } from "./settings.ts";
 
 /** The strict reconfiguration check counts only the members that have been connected for five seconds. */
 const UNTIL_CONNECTED: Step = { kind: "wait", ms: 5500 };
+/** The leader notices that its connections to a killed member have closed. */
 const UNTIL_MISSED: Step = { kind: "wait", ms: 1000 };
-/** A leader without a quorum steps down within two election timeouts. */
-const UNTIL_LEADERLESS: Step = { kind: "wait", ms: 3000 };
+const UNTIL_LEADERLESS: Step = { kind: "step-down" };
 
 /** What a member answers without asking a leader. */
 const LOCAL_READS: readonly Step[] = [
