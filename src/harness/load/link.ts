@@ -8,6 +8,7 @@ import type { Accountant } from "./account/accountant.ts";
 import { AccountedChannel } from "./account/channel.ts";
 import type { Canceller } from "./cancel/canceller.ts";
 import { cancelling } from "./cancel/channel.ts";
+import { recognizingMissingLeases } from "./missing-leases.ts";
 
 const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
@@ -90,7 +91,7 @@ export class Link {
   #wrap(connection: Calls): Connection {
     const { login, clock, accountant, canceller, address } = this.#options;
     const loggedIn = login === undefined ? connection : new LoggedInChannel(connection, login, clock);
-    const channel = cancelling(loggedIn, canceller);
+    const channel = cancelling(recognizingMissingLeases(loggedIn), canceller);
     return accountant === undefined ? channel : new AccountedChannel(channel, accountant, address);
   }
 

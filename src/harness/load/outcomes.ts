@@ -16,6 +16,16 @@ export class CancelledInFlight extends GrpcError {
   }
 }
 
+/** An error in a store's own words, under the message of the etcd error that it stands for. */
+export class RewordedError extends GrpcError {
+  readonly ownMessage: string;
+
+  constructor({ code, message }: GrpcError, etcdMessage: string) {
+    super(code, etcdMessage);
+    this.ownMessage = message;
+  }
+}
+
 /** Whether the error is "database space exceeded". Such a write may still have taken effect: see `NoSpaceTracker`. */
 export function lacksSpace({ code, message }: GrpcError): boolean {
   return code === StatusCode.RESOURCE_EXHAUSTED && message === ETCD_MESSAGES.noSpace;
@@ -46,7 +56,9 @@ export function isUnimplementedCall(error: unknown): boolean {
 /** Formats an error for the history: the status code's name, then the message. */
 export function reasonOf(error: GrpcError): string {
   if (error instanceof CancelledInFlight) return CANCELLED_REASON;
-  return `${CODE_NAMES.get(error.code) ?? `code ${error.code}`}: ${error.message}`;
+  // The checks look for etcd's message at the end.
+  const message = error instanceof RewordedError ? `${error.ownMessage}, taken for ${error.message}` : error.message;
+  return `${CODE_NAMES.get(error.code) ?? `code ${error.code}`}: ${message}`;
 }
 
 const CODE_NAMES: ReadonlyMap<number, string> = new Map(

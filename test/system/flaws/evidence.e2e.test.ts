@@ -51,3 +51,12 @@ nightlyTest("a store without the calls has not refused their invalid requests", 
   assert.equal(code, 3, stdout + stderr);
   assert.match(resultOf(workspace, "admin"), /^unknown: .* nothing to check/);
 });
+
+nightlyTest('"lease not found" in other words passes only if it is true', async (t) => {
+  const plan = { members: 1, api: { clients: 3, ratePerSecond: 70 } };
+  const honest = await runOnFlawed(workspaceOf(t, 12, plan), "no-lease-in-other-words");
+  assert.equal(honest.code, 0, honest.stdout + honest.stderr);
+  const lying = await runOnFlawed(workspaceOf(t, 5, plan), "denies-leases-in-other-words");
+  assert.equal(lying.code, 2, lying.stdout + lying.stderr);
+  assert.match(lying.stdout, /premature expiry.*no such thing, taken for/);
+});

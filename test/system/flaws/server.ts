@@ -10,6 +10,7 @@ const BROKEN = new GrpcError(StatusCode.INTERNAL, "broken on purpose");
 const BUSY = new GrpcError(StatusCode.FAILED_PRECONDITION, "busy");
 const NO_SPACE = new GrpcError(StatusCode.RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded");
 const NO_MEMBER = new GrpcError(StatusCode.NOT_FOUND, "no such member");
+const NO_LEASE = new GrpcError(StatusCode.NOT_FOUND, "no such thing");
 const UNSUPPORTED = new GrpcError(StatusCode.UNKNOWN, "this call is not supported");
 const FORBIDDEN = new GrpcError(StatusCode.PERMISSION_DENIED, "forbidden");
 const CRASH_AFTER_MS = 2000;
@@ -59,6 +60,15 @@ const FLAWS = {
       ),
     );
     return { unguardedPaths: [Maintenance.Downgrade.path] };
+  },
+  "no-lease-in-other-words"() {
+    for (const method of [KV.Put, KV.Txn, Lease.LeaseRevoke])
+      intercept(method, (serve) =>
+        serve().catch((error) => Promise.reject(error.code === StatusCode.NOT_FOUND ? NO_LEASE : error)),
+      );
+  },
+  "denies-leases-in-other-words"() {
+    intercept(KV.Put, (serve, { lease }) => (lease === 0n ? serve() : Promise.reject(NO_LEASE)));
   },
   "says-nothing"() {
     intercept(Maintenance.HashKV, async (serve) => ({ ...(await serve()), hash: 0 }));
