@@ -24,21 +24,23 @@ export function recognizingMissingLeases(channel: Calls): Calls {
 export function recognizeMissingLease(path: string, request: unknown, error: GrpcError): GrpcError {
   if (error.code !== StatusCode.NOT_FOUND || error.message.endsWith(ETCD_MESSAGES.leaseNotFound)) return error;
   const namesOtherError = !["other", "lease-not-found"].includes(classifyError(error.message));
-  if (namesOtherError || !namesLease(path, request)) return error;
+  if (namesOtherError || !canMissOnlyLease(path, request)) return error;
   return new RewordedError(error, ETCD_MESSAGES.leaseNotFound);
 }
 
-function namesLease(path: string, request: unknown): boolean {
+function canMissOnlyLease(path: string, request: unknown): boolean {
   // The operation mix encodes its own requests, and provokes no such error.
   if (request instanceof Uint8Array) return false;
-  if (path === KV.Put.path) return (request as PutRequest).lease !== 0n;
-  if (path === KV.Txn.path) return putsWithLease(request as TxnRequest);
-  return path === Lease.LeaseRevoke.path;
+  if (path !== KV.Put.path && path !== KV.Txn.path) return path === Lease.LeaseRevoke.path;
+  const puts = path === KV.Put.path ? [request as PutRequest] : putsOf(request as TxnRequest);
+  // These options need an existing key, and another store may use NOT_FOUND for that too.
+  const needsKey = puts.some(({ ignoreValue, ignoreLease }) => ignoreValue || ignoreLease);
+  return !needsKey && puts.some(({ lease }) => lease !== 0n);
 }
 
-function putsWithLease({ success, failure }: TxnRequest): boolean {
-  return [...success, ...failure].some(({ request }) => {
-    if (request?.kind === "requestTxn") return putsWithLease(request.value);
-    return request?.kind === "requestPut" && request.value.lease !== 0n;
+function putsOf({ success, failure }: TxnRequest): readonly PutRequest[] {
+  return [...success, ...failure].flatMap(({ request }) => {
+    if (request?.kind === "requestTxn") return putsOf(request.value);
+    return request?.kind === "requestPut" ? [request.value] : [];
   });
 }

@@ -30,6 +30,7 @@ test("NOT_FOUND for a request that names a lease is a definite failure, and keep
 
 test("other requests, other codes and etcd's own errors are left alone", () => {
   assert.equal(recognizeMissingLease(KV.Put.path, UNLEASED, GONE), GONE);
+  assert.equal(recognizeMissingLease(KV.Put.path, { ...LEASED, ignoreValue: true }, GONE), GONE);
   assert.equal(recognizeMissingLease(KV.Txn.path, nested(UNLEASED), GONE), GONE);
   assert.equal(recognizeMissingLease(Lease.LeaseGrant.path, { id: 7n }, GONE), GONE);
   for (const error of [
