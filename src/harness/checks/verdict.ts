@@ -241,7 +241,15 @@ function verdictEvidence(result: CheckResult): Evidence {
   if (verdict === "valid") return { ...topic, kind: "pass", ...summaryAfter("") };
   if (verdict === "invalid") {
     const failure = subject === undefined ? "Consistency violation" : "The application failed";
-    return { ...topic, kind: "violation", ...summaryAfter(`${failure} (${check}): `) };
+    const declarable = result.findings.flatMap(({ class: finding = check, deviation }) =>
+      deviation === undefined ? [] : { finding, deviation },
+    );
+    return {
+      ...topic,
+      kind: "violation",
+      ...summaryAfter(`${failure} (${check}): `),
+      ...(declarable.length > 0 && { declarable }),
+    };
   }
   const texts = worded((wording) => ({ summary: doubtPrefix(wording, check) + inWording(result, wording).summary }));
   const doubt = { ...topic, ...texts };

@@ -20,6 +20,7 @@ import { mustKeepPromises, whyPromisesLess } from "../plan/concessions.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../run/series/series.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { withPrerequisites } from "./catalogue.ts";
+import { cutShortWarning } from "./cut-short.ts";
 import { type Declarations, falseLacks, observedDeclarations } from "./declarations.ts";
 import { buildOf } from "./differential/build.ts";
 import { type DifferentialResult, testDifferential } from "./differential/differential.ts";
@@ -211,6 +212,7 @@ export function evidenceOfTarget(result: TargetConformance, isOneOfMany: boolean
   );
   const own = (kind: Evidence["kind"], text: string, facts: Pick<Evidence, "failures"> = {}): readonly Evidence[] => [
     ...ofRows,
+    ...cutShortWarning(ofRows, "unchanged-row"),
     ...falseLacks(subject, result.lacks ?? [], rows),
     { subject, ...classified(kind, "nothing-to-check"), summary: `${subject}: ${text}`, ...facts },
   ];

@@ -29,7 +29,8 @@ export function withOddErrors(observations: ReadonlyMap<Row, RowObservation>): R
     if (refused === undefined || method === undefined) return [row, observation];
     const served = all.flatMap(([other, seen]) => (speaksFor(other, row) ? (seen.forms?.served ?? []) : []));
     const works = served.some((form) => refused.every((option) => form.includes(option)));
-    return [row, works ? { ...observation, status: "wrong", difference: { method, kind: "odd-error" } } : observation];
+    if (!works) return [row, observation];
+    return [row, { ...observation, status: "wrong", difference: { method, kind: "odd-error" }, isCutShort: true }];
   });
   return new Map(decided);
 }

@@ -48,7 +48,7 @@ export interface ProbeContext {
 
 /**
  * One execution of a row. A method that finds a difference rejects with `RowEnded`, unless kube-apiserver does not read
- * what differs. The row then goes on, so that such a difference cannot hide a harmful one.
+ * what differs, or `rejects` gets another error. The row then goes on, so that this cannot hide a harmful difference.
  */
 export class Probe {
   readonly context: ProbeContext;
@@ -59,6 +59,7 @@ export class Probe {
   /** What to say about the row if it is supported. */
   detail = "";
   #unread: RowEnded | null = null;
+  #otherError: RowEnded | null = null;
   readonly #ended = new AbortController();
   readonly #deferred: (() => unknown)[] = [];
   /** Rendered on demand, because a row under load makes thousands. */
@@ -103,6 +104,11 @@ export class Probe {
     return this.#unread;
   }
 
+  /** The first request that was rightly rejected, but with another text or code. */
+  get otherError(): RowEnded | null {
+    return this.#otherError;
+  }
+
   /** Notes a difference that kube-apiserver cannot see. */
   noteUnread(difference: RowEnded): void {
     this.#unread ??= difference;
@@ -127,7 +133,12 @@ export class Probe {
     expected: EtcdError,
     options: SendOptions = {},
   ): Promise<void> {
-    this.check(method, input, expected, await this.attempt(method, input, options));
+    try {
+      this.check(method, input, expected, await this.attempt(method, input, options));
+    } catch (error) {
+      if (!(error instanceof RowEnded) || error.difference?.kind !== "other-error") throw error;
+      this.#otherError ??= error;
+    }
   }
 
   /** Sends a request, and resolves with its response or its error, which the caller must pass to `check`. */
@@ -174,6 +185,7 @@ export class Probe {
   /** Runs a step that only prepares the row. If it fails, the row is not tested: another row covers that step. */
   async given<Result>(step: Promise<Result>): Promise<Result> {
     const unread = this.#unread;
+    const otherError = this.#otherError;
     try {
       return await step;
     } catch (error) {
@@ -181,6 +193,7 @@ export class Probe {
       throw new SetupFailed(error);
     } finally {
       this.#unread = unread;
+      this.#otherError = otherError;
     }
   }
 

@@ -56,6 +56,8 @@ export interface RowObservation {
   readonly cause?: NotTestedCause;
   /** The row is wrong, but only in what kube-apiserver does not read. */
   readonly unread?: true;
+  /** The row is wrong and stopped at a difference, so any later steps did not run. */
+  readonly isCutShort?: true;
   /** Present if the row is wrong because of one response. No bug or deviation excuses a row without it. */
   readonly difference?: Difference;
   /** Present if the row was not tested because its last exchange, which only prepared it, ended like this. */

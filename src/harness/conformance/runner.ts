@@ -51,18 +51,27 @@ async function observe(row: Row, context: ProbeContext): Promise<RowObservation>
   };
   try {
     await row.run(probe);
+    if (probe.otherError !== null) return endedBy(probe.otherError);
     if (probe.unread !== null) return { ...endedBy(probe.unread), unread: true };
     const { served, detail, exchanges } = probe;
     return { status: "supported", forms: { served }, detail, exchanges, durationMs: durationMs() };
   } catch (error) {
     if (!(error instanceof RowEnded)) throw error;
-    // An unread difference has decided the row for etcd, but not for Kubernetes.
-    const isDecided = probe.unread !== null && row.kubernetes === undefined && error.status !== "wrong";
-    if (isDecided) return endedBy(probe.unread);
+    const ending = decisiveEnding(row, probe, error);
+    if (ending.status === "wrong") return { ...endedBy(ending), isCutShort: true };
     return { ...endedBy(error), ...(error instanceof SetupFailed && { setup: error.setup }) };
   } finally {
     await probe.close();
   }
+}
+
+/** What decides a row that `last` has stopped: that, or a difference after which the row went on. */
+function decisiveEnding(row: Row, { otherError, unread }: Probe, last: RowEnded): RowEnded {
+  // An unread difference has decided the row for etcd, but not for Kubernetes.
+  if (last.status !== "wrong") return otherError ?? (row.kubernetes === undefined ? unread : null) ?? last;
+  // The exemption for a known bug or a deviation must not cover an earlier error.
+  const isExcusable = last.difference !== undefined && row.symptom?.(last.difference) === true;
+  return isExcusable ? (otherError ?? last) : last;
 }
 
 /** Deletes the run's keys and revokes its leases. Resolves with the reason if keys remain, and otherwise with null. */

@@ -24,6 +24,10 @@ export function readPartOf<Request, Response>(
         return ofRange(pattern, request as RangeRequest);
       case KV.RangeStream.path:
         return within(pattern, "rangeResponse", (range) => ofRange(range, request as RangeRequest));
+      case KV.Put.path:
+        return within(pattern, "prevKv", ofPair);
+      case KV.DeleteRange.path:
+        return within(without(pattern, "deleted"), "prevKvs", ofPair);
       case KV.Txn.path:
         return ofTxn(pattern, request as TxnRequest);
       case Watch.Watch.path:

@@ -9,7 +9,16 @@ import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
 import { GATEWAY_SERVED } from "./gateway.ts";
 import { harmOfResponses, rowsByHarm } from "./harm.ts";
-import { type Crash, hangs, hasOddError, type RowObservation, type RowState, stateOf, statusText } from "./result.ts";
+import {
+  type Crash,
+  type Difference,
+  hangs,
+  hasOddError,
+  type RowObservation,
+  type RowState,
+  stateOf,
+  statusText,
+} from "./result.ts";
 import type { Row } from "./row.ts";
 import { hasSymptom } from "./symptoms.ts";
 
@@ -237,8 +246,15 @@ function failuresOf(result: RowResult): Pick<Evidence, "failures"> {
   if (!hasFailed(result)) return {};
   if (result.difference?.kind === "exit") return { failures: crashFailures(result) };
   const name = hangs(result) ? "hang" : result.status;
-  const shape = hasOddError(result) ? { shape: ODD_ERROR_SHAPE } : {};
+  const shape = name === "wrong" && result.difference !== undefined ? { shape: shapeOf(result.difference) } : {};
   return { failures: [{ kind: "violation", check: ROW_CHECK, rule: result.id, class: name, ...shape }] };
+}
+
+/** What is wrong, as one word that is the same in every run: "error", "success", or a field such as "kvs.version". */
+function shapeOf(difference: Difference): string {
+  if ("path" in difference) return difference.path.replace(/\[\d+\]/g, "");
+  if (difference.kind === "odd-error") return ODD_ERROR_SHAPE;
+  return difference.kind === "other-error" ? "error" : "success";
 }
 
 /** The failures of those among `failed` that end as the setup of this row did. To accept them is to accept that too. */
@@ -254,7 +270,7 @@ export function failuresOfSetup(
 /** The call, with the field that differs or else the whole response, which is then usually an error. */
 function endingKey({ status, difference, exchanges }: Pick<RowResult, "status" | "difference" | "exchanges">): string {
   const last = exchanges.at(-1);
-  const field = difference !== undefined && "path" in difference ? difference.path.replace(/\[\d+\]/g, "") : undefined;
+  const field = difference !== undefined && "path" in difference ? shapeOf(difference) : undefined;
   // The error that is odd in its own row counts as a refusal in the setup of another.
   return JSON.stringify([
     difference?.kind === "odd-error" ? "unsupported" : status,
@@ -293,6 +309,8 @@ function evidenceOfResponses(subject: string, result: RowResult, profile: Profil
     ...kind,
     ...failuresOf(result),
     ...harmField(harmOfResponses(result)),
+    ...(result.isCutShort && { isCutShort: result.isCutShort }),
+    ...(result.deviation && { declarable: [{ finding: result.id, deviation: result.deviation }] }),
     summary,
     details,
     durationMs,

@@ -19,6 +19,17 @@ export const ROW_CHECK = "row";
 export const ROW_CLASSES = ["wrong", "unsupported", "hang"] as const;
 /** The `shape` of a row that is wrong because a call that otherwise works returned an error. */
 export const ODD_ERROR_SHAPE = "refusal";
+
+/** A `known` entry narrows the class `wrong` of a row by its shape: "wrong error", "wrong kvs.version". */
+export function shapeInRowClass(name: string): string | undefined {
+  return /^wrong ([\w.]+)$/.exec(name)?.[1];
+}
+
+/** The narrowest `class` with which a `known` entry can name the violation. */
+export function narrowestClass({ check, class: name, shape }: Violation): string | undefined {
+  return check === ROW_CHECK && shape !== undefined ? `${name} ${shape}` : name;
+}
+
 /** The checks of the conformance test. No registry lists their rules. */
 export const CONFORMANCE_CHECKS: readonly string[] = [ROW_CHECK, "differential"];
 
@@ -114,6 +125,8 @@ export function failureKey(failure: Failure): string {
 /** The name as it is shown to the user, with a violation's class and shape, or with what is stuck. */
 export function failureText(failure: Failure): string {
   if (failure.kind === "liveness" && failure.stuck !== undefined) return `${failureName(failure)} of ${failure.stuck}`;
+  if (failure.kind === "violation" && failure.check === ROW_CHECK && failure.shape !== undefined)
+    return `${failureName(failure)}, ${narrowestClass(failure)}`;
   if (failure.kind === "violation" && failure.class !== undefined)
     return `${failureName(failure)}, ${failure.class}${failure.shape === undefined ? "" : ` in a ${failure.shape}`}`;
   return failure.kind === "liveness" && failure.cause === "membership-timeout"

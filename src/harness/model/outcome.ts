@@ -114,6 +114,10 @@ export type Evidence = Classification & {
   readonly failures?: readonly Failure[];
   /** For a violation: how harmful its worst finding is. Default: `data`. */
   readonly harm?: Harm;
+  /** For a violation: the classes of finding, or the row, that a deviation would cover. */
+  readonly declarable?: readonly { readonly finding: string; readonly deviation: string }[];
+  /** For a wrong conformance row: it stopped at a difference. */
+  readonly isCutShort?: true;
   /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */
   readonly outages?: readonly Outage[];
   /** For the doubt about an unverified fault: its name. */

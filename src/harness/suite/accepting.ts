@@ -1,6 +1,7 @@
 /** Finds the narrowest `known` entries that would accept a suite's failures, and writes them for `--known FILE`. */
 import { Document } from "yaml";
-import { CONFORMANCE_CHECKS, type Failure } from "../model/failure.ts";
+import { groupBy } from "../../base/group-by.ts";
+import { CONFORMANCE_CHECKS, type Failure, narrowestClass } from "../model/failure.ts";
 import { type Evidence, isFailure } from "../model/outcome.ts";
 import type { AcceptingEntry, SuiteEntry } from "../model/suite-run.ts";
 import type { Registry } from "../registry.ts";
@@ -55,13 +56,25 @@ export function acceptingSteps(runs: readonly SuiteEntry[]): readonly NextStep[]
   return [{ text, command: [...lines.slice(0, PRINTED_MAX), ...more].join("\n") }];
 }
 
+/** Names each deviation that would cover a failure. It accepts less than a `known` entry, and holds for every plan. */
+export function deviationSteps(runs: readonly SuiteEntry[]): readonly NextStep[] {
+  const failed = runs.flatMap(({ evidence = [] }) => evidence).filter(({ kind }) => isFailure(kind));
+  const declarable = failed.flatMap((evidence) => evidence.declarable ?? []);
+  return [...groupBy(declarable, ({ deviation }) => deviation)].map(([deviation, covered]) => {
+    const findings = [...new Set(covered.map(({ finding }) => finding))].join(", ");
+    return {
+      text: `If the store differs by design (${findings}), declare the deviation ${deviation} in its target file.`,
+    };
+  });
+}
+
 function keysOf(failure: Failure): Omit<AcceptingEntry, "target" | "plan"> | null {
   if (failure.kind === "crash") return failure.site === null ? null : { crash: failure.site };
   if (failure.kind === "liveness")
     return { check: LIVENESS, ...(failure.stuck !== undefined && { stuck: failure.stuck }) };
   const { check, rule } = failure;
   // An entry without `class` would cover all classes, and an empty one covers only violations that have none.
-  const name = failure.class ?? (CONFORMANCE_CHECKS.includes(check) ? undefined : "");
+  const name = narrowestClass(failure) ?? (CONFORMANCE_CHECKS.includes(check) ? undefined : "");
   return { check, ...(rule !== undefined && { rule }), ...(name !== undefined && { class: name }) };
 }
 

@@ -1,5 +1,6 @@
 /** Waives the failures of a run or a hunt that the suite's `known` list names. */
 
+import { cutShortWarning } from "../conformance/cut-short.ts";
 import {
   CONFORMANCE_CHECKS,
   type Failure,
@@ -7,6 +8,7 @@ import {
   ODD_ERROR_SHAPE,
   ROW_CHECK,
   severestKind,
+  shapeInRowClass,
   siteOf,
   stuckOfLabel,
   unavailable,
@@ -65,8 +67,10 @@ export function withKnown(attempt: Attempt, known: readonly KnownFailure[], regi
     const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
     return [...findings, ...classWarnings(entries, found, registry)];
   }
-  if (attempt.part === "conformance")
-    return attempt.evidence.map((evidence) => matchConformance(evidence, entries, registry));
+  if (attempt.part === "conformance") {
+    const rows = attempt.evidence.map((evidence) => matchConformance(evidence, entries, registry));
+    return [...rows, ...cutShortWarning(rows, "known-failure")];
+  }
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
@@ -123,7 +127,11 @@ function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePa
   const declared = CONFORMANCE_CHECKS.includes(check) ? entry.rules : rulesOfCheck(check, registry);
   const rules = declared.length === 0 ? [undefined] : rulesCovered(entry, declared);
   const violations = rules.flatMap((rule) =>
-    classes.map((name) => ({ check, rule, class: name === "" ? null : name })),
+    classes.map((name) => {
+      const shape = check === ROW_CHECK ? shapeInRowClass(name ?? "") : undefined;
+      if (shape !== undefined) return { check, rule, class: "wrong", shape };
+      return { check, rule, class: name === "" ? null : name };
+    }),
   );
   // Up to 0.5.0, a row with one odd error was unsupported.
   if (check === ROW_CHECK && entry.class?.includes("unsupported"))

@@ -28,7 +28,7 @@ import { suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
-import { acceptingSteps } from "./accepting.ts";
+import { acceptingSteps, deviationSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 
@@ -59,6 +59,7 @@ export function suiteRunResult(
     next: [
       ...stepsAfter(suiteRun, standings, openLimits, reportsDir),
       ...openLimitSteps(openLimits),
+      ...deviationSteps(runs),
       ...acceptingSteps(runs),
     ],
     opens: join(reportsDir, DASHBOARD_FILE),

@@ -7,7 +7,7 @@ import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { ROWS_WITH_GATEWAY } from "../conformance/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
 import { canReplace } from "../metrics/trends/successions.ts";
-import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES } from "../model/failure.ts";
+import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../model/failure.ts";
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "../plan/text.ts";
 import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
@@ -230,9 +230,11 @@ function conformanceErrors(
   const ids = ROWS_WITH_GATEWAY.map(({ id }) => id);
   return [
     ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], "row", rule, ids)),
-    ...classes.flatMap((name) =>
-      notOneOf(["known", i, "class"], `class of a row (${ROW_CLASSES.join(", ")})`, name, ROW_CLASSES),
-    ),
+    ...classes
+      .filter((name) => shapeInRowClass(name) === undefined)
+      .flatMap((name) =>
+        notOneOf(["known", i, "class"], `class of a row (${ROW_CLASSES.join(", ")})`, name, ROW_CLASSES),
+      ),
   ];
 }
 

@@ -128,8 +128,8 @@ test("waiver after-known-row stops at another call, error or field, and at a row
     return judged.filter(({ kind }) => kind === "warning").map(({ subject }) => subject);
   };
   assert.deepEqual(await waivedBy("range.key"), ["same.error"]);
-  assert.deepEqual(await waivedBy("range.limit"), []);
-  assert.deepEqual(await waivedBy("range.limit, range.prefix"), ["same.field"]);
+  assert.deepEqual(await waivedBy("range.limit"), ["known rows"]);
+  assert.deepEqual(await waivedBy("range.limit, range.prefix"), ["same.field", "known rows"]);
 });
 
 test("an entry must name a row that exists", async () => {

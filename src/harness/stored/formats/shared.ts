@@ -86,6 +86,8 @@ const evidence = z.object({
   durationMs: number.optional(),
   failures: z.array(FAILURE).optional(),
   harm: z.enum(HARMS).optional(),
+  declarable: z.array(z.object({ finding: text, deviation: text })).optional(),
+  isCutShort: z.literal(true).optional(),
   outages: z.array(outage).optional(),
   fault: text.optional(),
   issues: texts.optional(),
