@@ -23,6 +23,7 @@ import {
 import { CANCELLED_REASON } from "../../model/history.ts";
 import type { EpochTimes } from "../epochs/epoch.ts";
 import { type Disruptions, explainsError, isExcused } from "./disruptions.ts";
+import { isPrompt, type PromptWrites } from "./prompt-writes.ts";
 import type { Stalls } from "./stalls.ts";
 
 /** The windows of a gap begin and end at multiples of this from its start, and no batch that they need crosses one. */
@@ -50,6 +51,7 @@ export interface ErrorContext {
   /** Whether the plan accepts the errors of an overloaded store. */
   readonly mayOverload?: boolean | undefined;
   readonly stalls: Stalls;
+  readonly promptWrites: PromptWrites;
   /** The periods around each leader change. */
   readonly elections: SpanSet;
   readonly epoch: EpochTimes;
@@ -63,13 +65,15 @@ interface ClassifiedError extends Pick<AccountEntry, "hasNoPut"> {
   readonly cause: Cause;
   /** The kind of stall that can explain it; null if none can. */
   readonly stall: "halt" | "slowdown" | null;
+  /** Whether it is a timeout in a slowdown that did not hold up the other shapes on its member. Default: false. */
+  readonly isIsolated?: boolean;
 }
 
 /**
- * How a request ended. `queued` is a success that took over half the deadline. `excusable` is no error either, but a
- * fault would have explained its timeout.
+ * How a request ended. `slow` is a success that was not prompt, and `queued` one that took over half the deadline.
+ * `excusable` is no error either, but a fault would have explained its timeout.
  */
-type Result = "ok" | "queued" | "excusable" | "expected" | ClassifiedError;
+type Result = "ok" | "slow" | "queued" | "excusable" | "expected" | ClassifiedError;
 
 type Source = Pick<AccountEntry, "workload" | "shape" | "member">;
 
@@ -150,7 +154,8 @@ function countOperations(operations: Operations, gaps: Gaps, context: ErrorConte
     if (series === null) continue;
     if (operations.isOk(row)) {
       series.firstSuccessNs = Math.min(endNs, series.firstSuccessNs);
-      series.add(endNs - startNs > context.deadlineNs / 2 ? "queued" : "ok", 1, intendedNs, endNs);
+      const speed = isPrompt(endNs - intendedNs, context.deadlineNs) ? "ok" : "slow";
+      series.add(endNs - startNs > context.deadlineNs / 2 ? "queued" : speed, 1, intendedNs, endNs);
       continue;
     }
     const reason = operations.reason(row);
@@ -162,7 +167,8 @@ function countOperations(operations: Operations, gaps: Gaps, context: ErrorConte
     // or a halt excuses: after a halt, Go etcd's peer streams time out and drop the proposals on them.
     const isLost = series.overtakes(startNs, endNs) && !context.elections.touches(startNs, endNs);
     const cause = causeOf(reason, isLost, context);
-    series.add(classified(reason, cause, { startNs: intendedNs, endNs }, context.stalls), 1, intendedNs, endNs);
+    const error = classified(reason, cause, { startNs: intendedNs, endNs }, context.stalls);
+    series.add({ ...error, isIsolated: series.isIsolated(error, { startNs, endNs }) }, 1, intendedNs, endNs);
   }
   return measured;
 }
@@ -175,7 +181,8 @@ function reclassified(batch: Batch, series: Series, context: ErrorContext): Resu
   const isLost = isOvertaken && !context.elections.touches(startNs, endNs);
   const cause =
     result.cause === "drop" || result.cause === "overload" ? result.cause : causeOf(result.reason, isLost, context);
-  return { ...result, ...classified(result.reason, cause, batch, context.stalls) };
+  const error = classified(result.reason, cause, batch, context.stalls);
+  return { ...result, ...error, isIsolated: series.isIsolated(error, batch) };
 }
 
 function causeOf(reason: string, isLost: boolean, { hasQuota, hasMemoryBudget, mayOverload }: ErrorContext): Cause {
@@ -305,6 +312,15 @@ class Series {
     return this.firstSuccessNs < (startNs + endNs) / 2;
   }
 
+  /** Whether the request's shape hung on a member that was otherwise fast, although the host was slow. */
+  isIsolated({ cause, stall }: ClassifiedError, wait: Span): boolean {
+    // A workload has connections of its own, about which the mix's writes say nothing.
+    if (cause !== "delay" || stall !== "slowdown" || this.#source.workload !== MIX) return false;
+    // An overtaken request was lost in an election, which a slow host can cause. Its shape did not hang.
+    if (this.overtakes(wait.startNs, wait.endNs)) return false;
+    return this.#context.promptWrites.refutesSlowHost(this.#source, wait);
+  }
+
   /** Adds requests, unless a fault explains their error. A quota explains it only if they need space. */
   add(result: Result, count: number, startNs: number, endNs: number): void {
     if (typeof result === "string") {
@@ -325,7 +341,9 @@ class Series {
   addChecked(exact: Result, count: number, startNs: number, endNs: number): void {
     const result = typeof exact === "string" || startNs >= this.#epoch.settledNs ? exact : this.#admit(exact);
     const key =
-      typeof result === "string" ? result : `${result.cause} ${result.stall} ${result.hasNoPut} ${result.reason}`;
+      typeof result === "string"
+        ? result
+        : `${result.cause} ${result.stall} ${result.isIsolated === true} ${result.hasNoPut} ${result.reason}`;
     const slots = this.#batches.get(key) ?? put(this.#batches, key, new Map<number, Batch>());
     const slot = this.#slotOf(startNs);
     const batch = slots.get(slot);

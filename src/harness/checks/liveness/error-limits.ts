@@ -139,7 +139,7 @@ function* excessesIn(
       const limit = effectiveLimit(rate, allowances);
       // A threshold bounds the errors of a whole interval, and lets one window have them all.
       if (isWindow && limit > ERROR_RATE_MAX) continue;
-      const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved;
+      const explained = hangsAlone(rate, rates, stalls) ? rate.halted : rate.starved - rate.isolated;
       const facts = { sinceNs: rate.sinceNs, members: failingMembers(rate), errorClass: classifyError(rate.reason) };
       yield {
         subject: `${gap.startNs} ${shapeLabel(rate)} ${rate.member}`,
@@ -253,12 +253,17 @@ function isOverLimit(rate: ErrorRate, allowances: Allowances, errors = rate.erro
   return (rate.member === null || limit === ERROR_RATE_MAX) && exceeds(rate, errors, limit);
 }
 
-/** Whether nearly all requests of a shape failed while the same members served another. A slow host delays both. */
+/**
+ * Whether nearly all requests of a shape failed while the same members served nearly all of another promptly. A slow
+ * host delays both, but may take only one of them past the deadline. `isolated` has the hangs in a part of the period.
+ */
 function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls): boolean {
   // A new connection needs several round trips within one deadline, so a slow host fails it before any other shape.
   if (rate.shape === "connect") return false;
-  const isServed = ({ requests, errors, overload }: ErrorRate): boolean =>
-    requests >= ERRORS_MIN && errors + overload <= requests * ERROR_RATE_MAX;
+  const isServed = ({ requests, errors, overload, slow }: ErrorRate): boolean =>
+    requests >= ERRORS_MIN &&
+    errors + overload <= requests * ERROR_RATE_MAX &&
+    requests - slow >= requests * WAIVER_LIMITS.hangingShare;
   return (
     rate.errors >= rate.requests * WAIVER_LIMITS.hangingShare &&
     rates

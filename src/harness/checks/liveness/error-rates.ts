@@ -28,6 +28,10 @@ export interface ErrorRate extends Span, Pick<AccountEntry, "workload" | "shape"
   readonly starved: number;
   /** How many of `starved` a freeze or a stop can explain. */
   readonly halted: number;
+  /** How many of `starved` were timeouts on a member that promptly served other shapes meanwhile. */
+  readonly isolated: number;
+  /** Number of successes that were not prompt. */
+  readonly slow: number;
   /** How many of `errors` no load can cause. */
   readonly defects: number;
   /** Number of errors from deliberate overload. */
@@ -138,7 +142,7 @@ export function seeksCapacity({ loop }: Phase): boolean {
 /** Tells the causes that come from deliberate overload, given the requests that may have overloaded the store. */
 function overloadOf(phase: Phase, load: readonly Batch[]): (cause: Cause) => boolean {
   const isQueued = load.reduce((sum, { result, count }) => sum + (result === "queued" ? count : 0), 0) >= QUEUED_MIN;
-  const isServed = load.some(({ result }) => result === "ok" || result === "queued" || result === "excusable");
+  const isServed = load.some(({ result }) => typeof result === "string" && result !== "expected");
   return (cause) =>
     seeksCapacity(phase) && (cause === "delay" ? isQueued : (cause === "backpressure" || cause === "drop") && isServed);
 }
@@ -152,6 +156,8 @@ function totalOf(
   | "errors"
   | "starved"
   | "halted"
+  | "isolated"
+  | "slow"
   | "defects"
   | "overload"
   | "overQuota"
@@ -159,10 +165,21 @@ function totalOf(
   | "reason"
   | "sinceNs"
 > {
-  const total = { requests: 0, errors: 0, starved: 0, halted: 0, defects: 0, overload: 0, overQuota: 0 };
+  const total = {
+    requests: 0,
+    errors: 0,
+    starved: 0,
+    halted: 0,
+    isolated: 0,
+    slow: 0,
+    defects: 0,
+    overload: 0,
+    overQuota: 0,
+  };
   const reasons = new Map<string, number>();
   for (const { result, count } of all) {
     total.requests += count;
+    if (result === "slow" || result === "queued") total.slow += count;
     if (typeof result === "string") continue;
     const { reason, cause, stall } = result;
     if (cause === "quota") total.overQuota += count;
@@ -171,12 +188,14 @@ function totalOf(
       total.errors += count;
       if (stall !== null) total.starved += count;
       if (stall === "halt") total.halted += count;
+      if (result.isIsolated === true) total.isolated += count;
       if (cause === "defect") total.defects += count;
       reasons.set(reason, (reasons.get(reason) ?? 0) + count);
     }
   }
   assert(total.errors <= total.requests, "every error is that of a counted request", total);
   assert(total.starved <= total.errors, "a stall explains only counted errors", total);
+  assert(total.halted + total.isolated <= total.starved, "prompt writes refute only a slowdown", total);
   const [reason = ""] = [...reasons].sort(([, a], [, b]) => b - a)[0] ?? [];
   const isStalledOverload = ({ result }: Batch): boolean =>
     typeof result !== "string" && result.cause === "overload" && result.stall !== null;

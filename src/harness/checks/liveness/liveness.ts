@@ -38,6 +38,7 @@ import { checkGenerator, countDrops, type Drops } from "./generator.ts";
 import { checkHealth, excusedHealth } from "./health.ts";
 import { earliestOfEach } from "./outages.ts";
 import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
+import { type PromptSlot, PromptWrites } from "./prompt-writes.ts";
 import { checkRecovery } from "./recovery.ts";
 import { slowFailovers } from "./slow-failovers.ts";
 import { Stalls } from "./stalls.ts";
@@ -79,6 +80,8 @@ export interface LivenessOptions extends Allowances {
 /** What liveness carries from one epoch to the next. */
 interface LivenessState {
   readonly batches: readonly Batch[];
+  /** Absent in the state that an earlier release carried. */
+  readonly promptSlots?: readonly PromptSlot[];
   readonly rates: EvaluatedRates;
   readonly classes: readonly ClassTotal[];
   /** Of the closed gaps. Absent if the earlier epochs did not count it. */
@@ -192,6 +195,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     members: pastAndFinalMembers(header.members, events),
     deadlineNs: options.deadlineMs * 1e6,
     stalls,
+    promptWrites: new PromptWrites(operations, options.deadlineMs * 1e6, carried?.promptSlots),
     elections: new SpanSet(elections),
     epoch,
   };
@@ -213,6 +217,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
   const waiting = new SpanSet(late.kept);
   const state: LivenessState = {
     batches: open.flatMap(({ batches }) => batches),
+    promptSlots: context.promptWrites.since(epoch.settledNs),
     rates,
     classes: classTotals(operations, options.intervals, carried?.classes),
     coverage,

@@ -10,7 +10,7 @@ import { worded } from "../../model/wording.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { type Excuse, seconds } from "./texts.ts";
 
-const WRITES: readonly string[] = ["put", "delete", "update", "remove"];
+export const WRITES: readonly string[] = ["put", "delete", "update", "remove"];
 
 /** The stalls of one run. The public sets include each stall's aftermath: the backlog and elections that can follow. */
 export class Stalls {
