@@ -45,7 +45,9 @@ const OPTIONS = {
   target: option("<target>", `${TARGET_FORMS} (default: that of --plan, or ts)`),
   plan: option("<plan>", "keep this plan's cluster, workloads and applications, and draw its phases and faults"),
   set: SET,
-  budget: longBudgetOption("total time limit including shrinking, such as 30m or 3h").default("1h"),
+  budget: longBudgetOption(
+    "total time including shrinking, such as 30m or 3h; checked only between runs, so the last one may exceed it",
+  ).default("1h"),
   plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
   seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
   upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),

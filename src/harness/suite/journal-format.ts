@@ -37,6 +37,7 @@ export type JournalLine =
 const cause = z.union([
   FAILURE,
   z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict", "harness-failed"]) }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.literal("host-stall") }),
   z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
 ]);
 

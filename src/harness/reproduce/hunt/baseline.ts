@@ -1,4 +1,4 @@
-/** The run without faults with which a hunt starts, to learn how the applications of its plan use the store. */
+/** A hunt's runs without faults, which show whether the target starts, and how the applications use the store. */
 
 import { longestTtlMs } from "../../apps/metrics/locks.ts";
 import { type AppRecord, recordsOfKind } from "../../apps/model/checks.ts";
@@ -18,6 +18,13 @@ export function baselinePlan(base: Plan, registry: Registry): Plan | null {
   const phases = hasVerify(base) ? base.phases : [{ name: FAULT_PHASE, ...IDLE, durationMs, measured: true }];
   const plan = { ...base, name: "baseline", phases, faults: [], thresholds: [] };
   return { ...plan, checks: defaultChecks(plan, registry) };
+}
+
+/** The cluster of `base` for a second, with nothing that a hunt draws. Undefined if the baseline has started it. */
+export function plainPlan(base: Plan, registry: Registry): Plan | undefined {
+  if (baselinePlan(base, registry) !== null) return undefined;
+  const phases = [{ name: FAULT_PHASE, ...IDLE, durationMs: 1000, measured: true }];
+  return { ...base, name: "plain", phases, faults: [], thresholds: [], checks: [] };
 }
 
 /** By application. One whose traffic was not all seen is left out, and so are all if none made contact. */

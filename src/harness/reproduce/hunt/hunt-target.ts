@@ -32,7 +32,7 @@ import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
-import { baselinePlan, trafficIn } from "./baseline.ts";
+import { baselinePlan, plainPlan, trafficIn } from "./baseline.ts";
 import type { RunRecords } from "./feedback/activity-spans.ts";
 import { HuntFeedback, type StoredFindings } from "./feedback/findings.ts";
 import { loggedIn } from "./feedback/logged-activities.ts";
@@ -124,7 +124,7 @@ export function typicalPlans(request: HuntRequest, registry: Registry): readonly
 
 /**
  * Runs random plans on one target and shrinks those that fail. Rejects with `RunError` if the target cannot be found or
- * upgraded, or the first run cannot start.
+ * upgraded, or neither the first plan nor a plain one can start.
  */
 export async function huntTarget(
   request: HuntRequest,
@@ -137,7 +137,8 @@ export async function huntTarget(
   context.progress.log(`running random plans on ${targetText}, from seed ${seed}`);
   for (const note of space.notes) context.progress.log(note);
   const series = new Series(context, { budgetMs, firstSeed: seed, seedStep, lanesMax: request.jobs ?? 1 });
-  const trials = new TrialRunner(series, options);
+  const start = request.base ?? emptyPlan(request.target, request.runtime ?? "process", registry);
+  const trials = new TrialRunner(series, { ...options, plainPlan: plainPlan(start, registry) });
   const { baseline, traffic } = await runBaseline(request, trials);
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
   const controls = new Controls((control) => trials.runControl(control));

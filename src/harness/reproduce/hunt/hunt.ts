@@ -8,7 +8,7 @@ import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
 import { type Coverage, mergeCoverage } from "../trials/coverage.ts";
-import { isDoubt, problemKey, problemText, type TrialDoubt, type TrialProblem } from "../trials/problems.ts";
+import { isDoubt, isStall, problemKey, problemText, type TrialDoubt, type TrialProblem } from "../trials/problems.ts";
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntFeedback } from "./feedback/findings.ts";
@@ -44,6 +44,8 @@ export interface FailureGroup {
   readonly failure: TrialProblem;
   readonly count: number;
   readonly first: TrialRecord;
+  /** For the failures that a stall excused: the seeds of the first runs, whose folders are kept. */
+  readonly seeds?: readonly number[];
   /** Whether none of the earlier hunts that this one continues had the failure. */
   readonly isNew: boolean;
   /** The time from the start of the hunt to the end of `first`. */
@@ -131,10 +133,12 @@ export class HuntTally {
   add(one: DiagnosedRun, elapsedMs: number): boolean {
     const { name, checks } = one.plan;
     const [found, isKept] = [foundIn(one), this.keepsFolderOf(one)];
+    // A stall is the host's doing, so it neither counts against the store nor makes similar plans rarer.
+    const ofPlan = found.filter((problem) => !isStall(problem));
     this.#counts.plans++;
     this.#coverage = mergeCoverage([...this.#coverage, ...(one.coverage ?? [])]);
     if (one.status === "PASS") this.#counts.passed++;
-    else if (found.length > 0) this.#counts.failed += Number(!found.every(isExpected));
+    else if (ofPlan.length > 0) this.#counts.failed += Number(!ofPlan.every(isExpected));
     else if (one.unproven.length > 0 && isMostlyExercised(one)) this.#counts.partial++;
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
@@ -142,7 +146,7 @@ export class HuntTally {
       const excess = Number(one.idle.includes(check)) - WAIVER_LIMITS.partialShare;
       this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
     }
-    this.#feedback.add(one.plan, found);
+    this.#feedback.add(one.plan, ofPlan);
     if (one.pairs !== undefined) {
       this.#feedback.addPairs(one.pairs);
       this.#pairs = one.pairs.possible;
@@ -177,7 +181,7 @@ export class HuntTally {
 
   #addKind(failure: TrialProblem, first: TrialRecord, foundAfterMs: number): FailureGroup {
     const isNew = this.#feedback.isNew(failure);
-    const earlier = this.#kinds.get(problemKey(failure)) ?? {
+    const earlier: FailureGroup = this.#kinds.get(problemKey(failure)) ?? {
       failure,
       count: 0,
       first,
@@ -185,7 +189,8 @@ export class HuntTally {
       foundAfterMs,
       shrunk: null,
     };
-    const kind = { ...earlier, count: earlier.count + 1 };
+    const seeds = [...(earlier.seeds ?? []), first.plan.seed].slice(0, KEPT_PER_GROUP);
+    const kind = { ...earlier, count: earlier.count + 1, ...(isStall(failure) && { seeds }) };
     this.#kinds.set(problemKey(failure), kind);
     return kind;
   }

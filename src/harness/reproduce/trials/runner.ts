@@ -28,6 +28,8 @@ export interface TrialOptions {
   readonly endsAt?: (crash: Failure) => boolean;
   /** Skips the HTML reports of failed runs too. Default: false. */
   readonly noPage?: boolean;
+  /** Runs if the first plan cannot start. If this one can, the series goes on. Default: none. */
+  readonly plainPlan?: Plan | undefined;
 }
 
 type Observer = (events: readonly RunEvent[], folder: string) => void;
@@ -50,8 +52,8 @@ export class TrialRunner {
   /**
    * `observe` gets the run's events, including snapshot transfers, before its folder is deleted.
    *
-   * Rejects with `RunError` if the first run of the series cannot start, and after a second signal. Any other run that
-   * cannot start counts as inconclusive.
+   * Rejects with `RunError` if the first run of the series cannot start and no `plainPlan` can, and after a second
+   * signal. Any other run that cannot start counts as inconclusive.
    */
   async run(planned: Plan, label = `run ${this.series.runs + 1}`, observe?: Observer): Promise<TrialRecord> {
     return await this.runSeeded({ ...planned, seed: this.series.nextSeed() }, label, observe);
@@ -80,7 +82,8 @@ export class TrialRunner {
     );
     if (error !== null) {
       const isExpected = error.cause instanceof RunError || error.cause instanceof EnvironmentError;
-      if (!isExpected || series.runs === 1 || this.#isForced) throw error.cause;
+      if (!isExpected || this.#isForced) throw error.cause;
+      if (series.runs === 1 && !(await this.#canStartPlainPlan())) throw error.cause;
       // An interrupted run is not a finding, and the results of the earlier runs must still be reported.
       const doubts = series.isInterrupted ? [] : [{ kind: "inconclusive", cause: "no-verdict" } as const];
       series.context.progress.log(`the run ended without a verdict: ${error.text}`);
@@ -97,6 +100,28 @@ export class TrialRunner {
     const isKept = record.status === "FAIL" || record.failures.length > 0 || record.doubts.length > 0;
     if (!isKept) rmSync(folder, { recursive: true, force: true });
     return { ...record, coverage: coverageOfRun({ plan, events, verdict, samples: result.samples }, registry) };
+  }
+
+  /** Tells a plan that cannot be set up from a target that cannot start. Any verdict shows that it can. */
+  async #canStartPlainPlan(): Promise<boolean> {
+    const { series } = this;
+    const { plainPlan: plan, registry, reportsDir } = this.options;
+    if (plan === undefined || series.isInterrupted) return false;
+    const { result } = await series.run("a plain plan", (progress) =>
+      runPlan({
+        ...series.context,
+        plan,
+        registry,
+        reportsDir,
+        progress,
+        command: () => "",
+        keep: false,
+        noPage: true,
+      }),
+    );
+    if (result === null) return false;
+    rmSync(dirname(result.reportPath), { recursive: true, force: true });
+    return true;
   }
 }
 

@@ -45,7 +45,7 @@ export function trialOf(
   return {
     status: verdict.outcome.status,
     failures: failuresOf(verdict, unverified),
-    doubts: hasEndedEarly ? [] : doubtsOf(verdict),
+    doubts: hasEndedEarly ? [] : doubtsOf(verdict, unverified),
     evidence: hasEndedEarly ? evidence.map((piece) => waive("ended-early", piece)) : evidence,
     unproven: unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`),
     idle: idleChecksOf(verdict),

@@ -4,9 +4,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Outcome } from "../../../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { waive } from "../../../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { HuntFeedback } from "../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { type HuntResult, hunt } from "../../../../src/harness/reproduce/hunt/hunt.ts";
+import { huntDocument } from "../../../../src/harness/reproduce/hunt/report/document.ts";
 import { huntJson, outcomeOfHunt } from "../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { failuresOf } from "../../../../src/harness/reproduce/trials/problems.ts";
 import { type TrialRecord, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
@@ -92,6 +94,35 @@ test("equal failures form one group, and the remaining budget goes to shrinking 
     ],
   );
   assert.deepEqual(shrunk, [[UNORDERED, "run 3", 17_000]]);
+});
+
+test("a hunt keeps the first three runs whose failure a stall excused, and lists their seeds", async () => {
+  const excused = waive("stalled-host", { subject: "liveness", kind: "liveness", summary: "reads hung" });
+  const trial = trialOf(verdictOf({ liveness: [excused] }), []);
+  const ends = Object.fromEntries([1, 2, 4, 7].map((i) => [i, { ...trial, plan: { ...plan, seed: 100 + i } }]));
+  const log: string[] = [];
+  const feedback = new HuntFeedback(BUILT_IN);
+  const result = await runHunt(100_000, ends, [], log, feedback);
+  assert.deepEqual(
+    log.filter((line) => line.endsWith("is removed")),
+    ["run 7 is removed"],
+  );
+  assert.deepEqual([result.failed, feedback.stored.failures], [0, {}]);
+  const outcome = outcomeOfHunt(result, { interruptedBy: null, durationMs: 1, detailsOf: () => [] });
+  const { proof } = huntDocument({ ...result, states: [] }, outcome, { target: "t", seed: 100, commandOf: () => "" });
+  assert.equal(outcome.status, "PASS");
+  assert.match(
+    JSON.stringify(proof),
+    /excused a failure in 4 runs\. Run the kept folders of seeds 101, 102, 104 again/,
+  );
+});
+
+test("a stall during a fault is worth keeping only if the fault timed out", () => {
+  const verdict = verdictOf({ doubts: [{ cause: "host-stall", fault: "kill", text: "" }] });
+  const doubtsAfter = (cause: "restart-timeout" | "no-effect") =>
+    trialOf(verdict, [{ atNs: 0, kind: "fault-unproven", fault: "kill", cause, reason: "" }]).doubts;
+  assert.deepEqual(doubtsAfter("restart-timeout"), [{ kind: "inconclusive", cause: "host-stall" }]);
+  assert.deepEqual(doubtsAfter("no-effect"), []);
 });
 
 test("a hunt with nothing to shrink spends its whole budget on plans", async () => {

@@ -6,6 +6,7 @@ import type { FaultKind } from "../../../../src/harness/faults/fault.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { plainPlan } from "../../../../src/harness/reproduce/hunt/baseline.ts";
 import { TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
 import { Series } from "../../../../src/harness/run/series/series.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
@@ -29,6 +30,19 @@ phases:
   - { name: second, open: { ratePerSecond: 10 }, duration: 10m, mix: { put: 1 } }
 faults: [{ abort: {}, phase: first, at: 100ms, duration: 100ms }]
 `;
+
+test("a first plan that cannot start ends the series only if a plain plan cannot start either", async (t) => {
+  const text = "name: p\nmembers: 1\nphases: [{ name: p, open: { ratePerSecond: 1 }, duration: 1s, mix: { put: 1 } }]";
+  const good = parsePlan(text, "good", () => 1, BUILT_IN);
+  const bad = parsePlan(`${text}\nflags: { no-such-flag: 1 }`, "bad", () => 1, BUILT_IN);
+  const runFirst = (base: typeof good) => {
+    const series = new Series({ ...new FakeContext(), environment: process.env });
+    const options = { registry: BUILT_IN, reportsDir: temporaryDirectory(t), plainPlan: plainPlan(base, BUILT_IN) };
+    return new TrialRunner(series, options).run(bad);
+  };
+  assert.deepEqual((await runFirst(good)).doubts, [{ kind: "inconclusive", cause: "no-verdict" }]);
+  await assert.rejects(runFirst(bad), /no-such-flag/);
+});
 
 test("a trial ends at its first crash, which is all that it reports", { timeout: 120_000 }, async (t) => {
   const registry = { ...BUILT_IN, faults: [...BUILT_IN.faults, ABORT] };

@@ -39,6 +39,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
   const followed = outcome.status === "PASS" ? groups[0] : failing;
   const remarks: readonly Text[] = [
     ...doubts.map((doubt) => shownSummary(doubt)),
+    ...stallTexts(result),
     { text: tallyText(result, seed), style: "soft" },
   ];
   return {
@@ -92,6 +93,15 @@ function findingTexts(group: CauseGroup, plans: number): readonly Text[] {
 function descriptionOf({ cause, text, symptoms }: CauseGroup): readonly string[] {
   const isLoggedCause = symptoms.some(({ failure }) => isLogged(failure) && failureText(failure) === cause);
   return isLoggedCause ? [text || cause] : [cause, text];
+}
+
+/** A stall may hide a real bug, so even a hunt that has passed names these runs in its head. */
+function stallTexts({ kinds }: TargetHuntResult): readonly string[] {
+  return kinds.flatMap(({ count, seeds }) => {
+    if (seeds === undefined) return [];
+    const kept = `${seeds.length === 1 ? "folder of seed" : "folders of seeds"} ${seeds.join(", ")}`;
+    return `A stall of the host excused a failure in ${plural(count, "run")}. Run the kept ${kept} again on a quiet host.`;
+  });
 }
 
 function tallyText({ plans, passed, partial, states }: TargetHuntResult, seed: number): string {
