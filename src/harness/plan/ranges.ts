@@ -45,6 +45,8 @@ export interface Activity<Settings = unknown> {
   readonly holdsItself?: true;
   /** It changes stored data in a way that puts and deletes do not, so it follows every crash. */
   readonly changesData?: true;
+  /** @internal It creates, renames or removes files, so the sweep of the file sites begins with it. */
+  readonly changesDirectory?: true;
   /** @internal It is the first start of a member that takes the name of an old one, whose disk is wiped. */
   readonly replacesMember?: true;
   /** A leader does not repeat it soon. */

@@ -151,6 +151,8 @@ export interface OwnActivity {
   readonly name: string;
   readonly flags?: PlanFlags;
   readonly env?: PlanFlags;
+  /** @internal It creates, renames or removes files, so the sweep of the file sites begins with it. */
+  readonly changesDirectory?: true;
   /** How much the load must write. Default: any load will do. */
   readonly bytesPerSecond?: number;
   /** How long that load takes to set it off. Default: a moment. */

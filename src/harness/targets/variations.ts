@@ -105,6 +105,7 @@ const TAKING_SNAPSHOT: OwnActivity = {
   name: "taking a snapshot",
   flags: { "snapshot-count": 5 },
   logged: "saved snapshot",
+  changesDirectory: true,
 };
 
 /** etcd-ts deletes old segments as it takes a snapshot. */
@@ -122,6 +123,7 @@ export function goEtcdActivities(hasSmallSegments: boolean): readonly OwnActivit
       name: SEGMENT,
       ...(hasSmallSegments ? SMALL_SEGMENTS : FULL_SEGMENTS),
       logged: "created a new WAL segment|segmented wal file",
+      changesDirectory: true,
     },
     {
       name: "purging",
@@ -129,6 +131,7 @@ export function goEtcdActivities(hasSmallSegments: boolean): readonly OwnActivit
       flags: { "snapshot-count": 2 },
       through: [START, FAST_CLOCK],
       logged: "purged",
+      changesDirectory: true,
     },
   ];
 }

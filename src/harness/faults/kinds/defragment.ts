@@ -62,6 +62,7 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
         shownBy: "calls",
         settings: (draw) => ({ every: draw.duration(5, OFTEN_MS), ...draw.sometimes({ concurrency: 1 }) }),
         isIn: isOften,
+        changesDirectory: true,
       },
     ],
   },

@@ -36,7 +36,7 @@ export const KILL: BuiltInFault<TakeDownSettings> = {
     crashes: true,
     activities: [
       ONE_MEMBER_DOWN,
-      { name: START, shownBy: "start", settings: (_, member) => ({ member }), usesLinks: true },
+      { name: START, shownBy: "start", settings: (_, member) => ({ member }), usesLinks: true, changesDirectory: true },
     ],
   },
   minMembers: ({ member }) => (member === "follower" ? 2 : 1),

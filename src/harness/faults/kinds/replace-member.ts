@@ -44,6 +44,7 @@ export const REPLACE_MEMBER: BuiltInFault<ReplaceMember> = {
         ...CHANGING_MEMBERS,
         name: JOINING,
         replacesMember: true,
+        changesDirectory: true,
         settings: (draw, member) => ({ member, learner: draw.chance(0.5) }),
       },
     ],

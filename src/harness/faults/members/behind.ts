@@ -34,7 +34,7 @@ export function snapshotActivities(fault: Pick<Activity, "settings" | "until">):
   const transfer = { ...fault, usesLinks: true, isOncePerLeader: true } as const;
   return [
     { ...transfer, name: SENDING_SNAPSHOT, shownBy: "snapshot-sent" },
-    { ...transfer, name: RECEIVING_SNAPSHOT, shownBy: "snapshot-received" },
+    { ...transfer, name: RECEIVING_SNAPSHOT, shownBy: "snapshot-received", changesDirectory: true },
   ];
 }
 

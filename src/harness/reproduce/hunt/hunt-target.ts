@@ -13,7 +13,7 @@ import { whyNoUpgrade } from "../../faults/members/upgrades.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { type Failure, failureText } from "../../model/failure.ts";
-import { isFileTarget, type LaunchedTarget, type Plan, type Runtime } from "../../model/plan.ts";
+import { isFileTarget, type LaunchedTarget, loadDurationMs, type Plan, type Runtime } from "../../model/plan.ts";
 import { withProxies } from "../../model/proxies.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Registry } from "../../registry.ts";
@@ -40,6 +40,7 @@ import { type NextPlan, nextPlan, PLAN_NAME_PREFIX } from "./feedback/next-plan.
 import { coveredPairs, type RunPairs } from "./feedback/pair-coverage.ts";
 import { sitesOfRun } from "./feedback/site-sweep.ts";
 import { statesOf } from "./feedback/states.ts";
+import { SweepQueue } from "./feedback/sweep-queue.ts";
 import { possiblePairs } from "./generate/directed/pairs.ts";
 import { emptyPlan, FAULT_PHASE, type SearchSpace, searchSpaceOf } from "./generate/search-space.ts";
 import { type HuntResult, hunt } from "./hunt.ts";
@@ -143,6 +144,7 @@ export async function huntTarget(
   const failedBaseline = baseline?.failures.some(isOfVerify) ? baseline.plan : undefined;
   const controls = new Controls((control) => trials.runControl(control));
   const feedback = new HuntFeedback(registry, request.findings);
+  const queue = new SweepQueue(seed % seedStep);
   const states = new Set<string>();
   const data = new KeptData();
   const diagnosed = (record: TrialRecord): Promise<DiagnosedRun> => withDiagnoses(record, space, context);
@@ -173,8 +175,8 @@ export async function huntTarget(
     feedback,
     isQuiet: observer !== undefined,
     run: async (index) => {
-      const next = nextPlan(seed + index * seedStep, { ...space, traffic, planIndex: index }, feedback);
-      const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space);
+      const next = nextPlan(seed + index * seedStep, { ...space, traffic, planIndex: index }, feedback, queue);
+      const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space, queue);
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
       const record = { ...confirmed, sites: sitesOfRun(next, events, space), pairs };
       const { plan, folder, doubts } = record;
@@ -199,17 +201,21 @@ export async function huntTarget(
 }
 
 async function runGenerated(
-  { plan, pair }: NextPlan,
+  { plan, goal, pair }: NextPlan,
   what: string,
   trials: TrialRunner,
   space: SearchSpace,
+  queue: SweepQueue,
 ): Promise<{ readonly ran: TrialRecord; readonly events: readonly RunEvent[]; readonly pairs: RunPairs }> {
   let seen: Pick<RunRecords, "events" | "logged"> = { events: [], logged: [] };
   const label = `${what}, ${Math.max(0, Math.ceil(trials.series.leftMs / 60_000))} min left`;
+  const startMs = trials.series.elapsedMs;
+  const end = queue.start(goal, loadDurationMs(plan));
   // The run's folder may be deleted before its coverage is known, so the logs are searched at once.
   const ran = await trials.run(plan, label, (events, folder) => {
     seen = { events, logged: loggedIn(folder, events, space) };
   });
+  end(trials.series.elapsedMs - startMs);
   const met = coveredPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, space);
   // A run without a verdict has no coverage, and says nothing about its pair.
   const pairs = { possible: possiblePairs(space), tried: ran.coverage === undefined ? undefined : pair, met };

@@ -1,6 +1,6 @@
 /** The main loop of the fuzzer: it splits the budget between running random plans and shrinking failures. */
 
-import type { Failure } from "../../model/failure.ts";
+import { type Failure, failureKey } from "../../model/failure.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { amended } from "../../model/wording.ts";
 import type { SeriesRun } from "../../policy/series.ts";
@@ -12,7 +12,7 @@ import { isDoubt, isStall, problemKey, problemText, type TrialDoubt, type TrialP
 import { RunTally } from "../trials/tally.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntFeedback } from "./feedback/findings.ts";
-import type { SweepProgress } from "./feedback/site-sweep.ts";
+import { type FileKills, fileKillsOf, mayHideDamage, type SweepProgress } from "./feedback/site-sweep.ts";
 import type { Pair } from "./generate/directed/pairs.ts";
 import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./triage/groups.ts";
 
@@ -74,6 +74,7 @@ export interface HuntResult {
   readonly sweeps?: readonly SweepProgress[];
   /** The same for the file sites. */
   readonly fileSweeps?: readonly SweepProgress[];
+  readonly fileKills?: FileKills;
   /** How many pairs the hunt can draw, and those that neither it nor an earlier hunt has covered. */
   readonly pairs?: { readonly possible: number; readonly unmet: readonly Pair[] };
   /** The evidence of all runs. */
@@ -97,6 +98,7 @@ export class HuntTally {
   readonly #idleness = new Map<string, number>();
   #coverage: readonly Coverage[] = [];
   #pairs: readonly Pair[] = [];
+  #activities: readonly string[] = [];
 
   /** Each run is added to `feedback` too. */
   constructor(feedback: HuntFeedback, log: (text: string) => void, includeKnownBugs = false) {
@@ -109,11 +111,13 @@ export class HuntTally {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
     const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
     const { sweeps, fileSweeps } = this.#feedback;
+    const fileKills = fileKillsOf(this.#feedback.stored, this.#activities);
     const unmet = this.#pairs.filter((pair) => !this.#feedback.isCovered(pair));
     return {
       ...this.#counts,
       ...(sweeps.length > 0 && { sweeps }),
       ...(fileSweeps.length > 0 && { fileSweeps }),
+      ...(fileKills !== null && { fileKills }),
       ...(this.#pairs.length > 0 && { pairs: { possible: this.#pairs.length, unmet } }),
       groups: this.#groups.all,
       kinds,
@@ -154,9 +158,10 @@ export class HuntTally {
     const foundAfterMs = Math.round(elapsedMs);
     const kinds = found.map((failure) => this.#addKind(failure, one, foundAfterMs));
     const groups = this.#groups.add(one, foundAfterMs);
-    // A waived bug may have ended the run, or hide what else went wrong.
-    const isConclusive = one.doubts.length === 0 && !groups.some(({ isWaived }) => isWaived);
-    if (one.sites !== undefined) this.#feedback.addSites(one.sites, isConclusive);
+    if (one.sites !== undefined) {
+      this.#feedback.addSites(one.sites, one.doubts.length === 0 && !waivedIn(one, groups).some(mayHideDamage));
+      this.#activities = one.sites.activities;
+    }
     this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
       ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
@@ -194,6 +199,12 @@ export class HuntTally {
     this.#kinds.set(problemKey(failure), kind);
     return kind;
   }
+}
+
+/** The run's own waived failures. Its groups also have the symptoms of other runs. */
+function waivedIn({ failures }: TrialRecord, groups: readonly CauseGroup[]): readonly Failure[] {
+  const waived = groups.flatMap(({ symptoms }) => symptoms.filter(({ isWaived }) => isWaived));
+  return failures.filter((own) => waived.some(({ failure }) => failureKey(failure) === failureKey(own)));
 }
 
 function noteIfNew({ isNew, count }: FailureGroup | CauseGroup): string {

@@ -7,40 +7,66 @@ import { sum } from "../../../../base/sum.ts";
 import { innermost } from "../../../faults/members/instrumented.ts";
 import { reachOf, type Surveys } from "./site-surveys.ts";
 
+/** The tiers of the kills, in the order of the sweep. Each is followed by a tier of power losses at the same sites. */
+export const TIERS = {
+  /** The calls that create, rename or remove a file, with one caller each. */
+  directoryCalls: 0,
+  /** The other calls, such as syncs, with one caller each. */
+  otherCalls: 2,
+  furtherCallers: 4,
+  /** The sites that the activity's plans have waited for in vain. */
+  deferred: 6,
+} as const;
+
+const DIRECTORY_CALLS: readonly string[] = ["create", "rename", "remove"];
 /** The priority of a crash that leaves nearly the same files as another, relative to that one. */
 const REDUNDANT_SHARE = 0.2;
-/** An injection also waits for sites with this share of its first site's priority, in case that is not reached. */
-const FALLBACK_SHARE = 0.5;
 
 export interface Crash {
+  /** A site's name, or its `callOf` if any caller will do. */
   readonly site: string;
   readonly powerLoss: boolean;
-  /** Above 0, and at most 1. */
+  readonly tier: number;
+  /** Within a tier, the highest comes first. */
   readonly priority: number;
 }
 
-/** What one injection waits for. */
-interface CrashChoice {
-  readonly sites: readonly string[];
-  readonly powerLoss: boolean;
+/** The moment and the call of a file site, without its callers. */
+export function callOf(site: string): string {
+  return innermost(site, 1);
 }
 
-/** A kill and a power loss at each of the file sites that the activity reaches, by falling priority. */
-export function orderedCrashes(sites: readonly string[], surveys: Surveys, activity: string): readonly Crash[] {
-  const byCall = groupBy(sites, (site) => innermost(site, 1));
-  const crashes = sites.flatMap((site) => {
-    const reach = reachOf(surveys, site, activity);
-    if (reach === 0) return [];
-    // Every activity reaches the sites of the load, so each takes only its share of them.
-    const share = reach / Math.max(1, sum(Object.values(surveys.sites[site] ?? {})));
-    const callers = byCall.get(innermost(site, 1))?.length ?? 1;
-    return [false, true].map((powerLoss) => ({
-      site,
-      powerLoss,
-      priority: (share / Math.sqrt(callers)) * (isRedundant(site, powerLoss) ? REDUNDANT_SHARE : 1),
-    }));
+/** Whether the file site's call creates, renames or removes a file. */
+export function changesDirectory(site: string): boolean {
+  const [, call = ""] = site.split(" ", 2);
+  return DIRECTORY_CALLS.includes(call);
+}
+
+/** The kills, or the power losses, that the activity can add. `sites` says of each file site whether it has had one. */
+export function untriedCrashes(
+  sites: ReadonlyMap<string, boolean>,
+  powerLoss: boolean,
+  surveys: Surveys,
+  activity: string,
+): readonly Crash[] {
+  const { deferred = [] } = surveys.activities[activity] ?? {};
+  // Every activity reaches the sites of the load, so each takes only its share of them.
+  const shareOf = (site: string): number =>
+    reachOf(surveys, site, activity) / Math.max(1, sum(Object.values(surveys.sites[site] ?? {})));
+  const crashAt = (site: string, tier: number, share: number): Crash => ({
+    site,
+    powerLoss,
+    tier: (deferred.includes(site) ? TIERS.deferred : tier) + Number(powerLoss),
+    priority: share * (isRedundant(site, powerLoss) ? REDUNDANT_SHARE : 1),
   });
-  return crashes.sort((a, b) => b.priority - a.priority);
+  return [...groupBy([...sites.keys()], callOf)].flatMap(([call, callers]) => {
+    const untried = callers.filter((site) => !sites.get(site) && shareOf(site) > 0);
+    if (untried.length === 0) return [];
+    if (callers.some((site) => sites.get(site)))
+      return untried.map((site) => crashAt(site, TIERS.furtherCallers, shareOf(site) / Math.sqrt(callers.length)));
+    const tier = changesDirectory(call) ? TIERS.directoryCalls : TIERS.otherCalls;
+    return crashAt(call, tier, Math.max(...untried.map(shareOf)));
+  });
 }
 
 /**
@@ -52,22 +78,10 @@ function isRedundant(site: string, powerLoss: boolean): boolean {
 }
 
 /**
- * Distributes ordered crashes among at most `count` injections. An injection acts at whichever of its sites is visited
- * first, so a frequent site of low priority would always win if it were among them. After `misses` plans without a
- * new crash, the later ones get their turn, since the first may be out of reach.
+ * The crashes of the earliest tier, by falling priority. A plan has no others, because an injection acts at whichever
+ * of its sites is visited first, and a frequent commit would always win.
  */
-export function distributeCrashes(ordered: readonly Crash[], count: number, misses: number): readonly CrashChoice[] {
-  const skipped = (misses * count) % Math.max(1, ordered.length);
-  const crashes = [...ordered.slice(skipped), ...ordered.slice(0, skipped)];
-  const firsts = crashes.slice(0, count);
-  return firsts.map((first) => {
-    const { powerLoss } = first;
-    const peers = firsts.filter((crash) => crash.powerLoss === powerLoss);
-    const sites = crashes
-      .filter((crash) => crash.powerLoss === powerLoss)
-      .filter((_, i) => peers[i % peers.length] === first)
-      .filter(({ priority }) => priority >= FALLBACK_SHARE * first.priority)
-      .map(({ site }) => site);
-    return { sites, powerLoss };
-  });
+export function earliestTier(crashes: readonly Crash[]): readonly Crash[] {
+  const earliest = Math.min(...crashes.map(({ tier }) => tier));
+  return crashes.filter(({ tier }) => tier === earliest).sort((a, b) => b.priority - a.priority);
 }

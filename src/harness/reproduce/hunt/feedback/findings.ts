@@ -74,7 +74,14 @@ const stored = z.object({
   lockSites: z.record(lockSite, z.array(z.string())).optional(),
   surveys: z
     .object({
-      activities: z.record(z.string(), z.object({ surveys: z.int().nonnegative(), misses: z.int().nonnegative() })),
+      activities: z.record(
+        z.string(),
+        z.object({
+          surveys: z.int().nonnegative(),
+          misses: z.int().nonnegative(),
+          deferred: z.array(lockSite).optional(),
+        }),
+      ),
       sites: z.record(lockSite, z.record(z.string(), z.number().nonnegative())),
     })
     .optional(),

@@ -8,7 +8,8 @@ import { type Goal, goalOf, SWARM } from "../generate/goal.ts";
 import { randomPlan } from "../generate/random-plan.ts";
 import type { SearchSpace } from "../generate/search-space.ts";
 import type { HuntFeedback } from "./findings.ts";
-import { surveyedFirst, sweepGoal, sweptFaults } from "./site-sweep.ts";
+import { sweptFaults } from "./site-sweep.ts";
+import type { SweepQueue } from "./sweep-queue.ts";
 
 /** The name of a plan that was not redrawn is this prefix followed by the seed. */
 export const PLAN_NAME_PREFIX = "drawn-";
@@ -28,16 +29,17 @@ export interface NextPlan {
  * The seed's own plan, unless feedback replaces it: because it is likely to repeat a known failure, its pair is
  * covered, or the sweep of the file sites takes its turn. Its faults at sites are steered to untried ones.
  */
-export function nextPlan(seed: number, space: SearchSpace, feedback: HuntFeedback): NextPlan {
+export function nextPlan(seed: number, space: SearchSpace, feedback: HuntFeedback, queue: SweepQueue): NextPlan {
   const prng = namedPrng(seed, "redraw");
   const seeded = goalOf(seed, space);
   // No other plan checks availability, so the sweep replaces none of these few.
-  const swept = seeded.kind === "availability" ? null : sweepGoal(feedback.stored, space, prng);
+  const swept = seeded.kind === "availability" ? null : queue.nextGoal(feedback.stored, space, prng);
   let goal = swept ?? preferredGoal(seeded, space, feedback, prng);
   const pair = goal.kind === "pair" ? goal : undefined;
   let plan = randomPlan(seed, goal === seeded ? `${PLAN_NAME_PREFIX}${seed}` : `redrawn-${seed}`, space, goal);
   for (let redraws = 0; redraws < REDRAWS_MAX && prng.float() >= feedback.acceptanceOf(plan); redraws++) {
-    if (redraws === DIRECTED_REDRAWS_MAX) goal = SWARM;
+    // The sweep keeps its goal, or a failure during one activity would hold up its queue.
+    if (redraws === DIRECTED_REDRAWS_MAX && swept === null) goal = SWARM;
     plan = randomPlan(seed, `redrawn-${seed}`, space, goal, prng.fork());
   }
   const faults = sweptFaults(plan, feedback.stored, space, prng);
@@ -45,7 +47,6 @@ export function nextPlan(seed: number, space: SearchSpace, feedback: HuntFeedbac
 }
 
 function preferredGoal(seeded: Goal, space: SearchSpace, feedback: HuntFeedback, prng: Prng): Goal {
-  if (seeded.kind === "crash") return surveyedFirst(seeded, feedback.stored, space);
   if (seeded.kind !== "pair" || prng.float() < feedback.weightOf(seeded)) return seeded;
   const ranked = possiblePairs(space).map((pair) => ({ pair, rank: prng.exponential(1 / feedback.weightOf(pair)) }));
   return { kind: "pair", ...ranked.reduce((best, other) => (other.rank < best.rank ? other : best)).pair };

@@ -7,9 +7,20 @@ import { sum } from "../../../../base/sum.ts";
 /** An activity no longer counts as reaching a site whose reach has fallen below this. */
 const REACH_MIN = 0.1;
 
+/** After this many plans in a row without a new site, an activity goes to the back of the sweep's queue. */
+export const MISSES_PER_TURN = 2;
+
+/** How the sweep's plans for one activity have fared. */
+interface Attempts {
+  /** The number of the latest plans that tried no further file site. */
+  readonly misses: number;
+  /** The sites and calls that it was waiting for when it went to the back. Absent up to 0.5.0. */
+  readonly deferred?: readonly string[] | undefined;
+}
+
 export interface Surveys {
-  /** By activity: the number of its surveys, and of the sweep's latest plans that tried no further file site. */
-  readonly activities: Readonly<Record<string, { readonly surveys: number; readonly misses: number }>>;
+  /** By activity, with the number of its surveys. */
+  readonly activities: Readonly<Record<string, Attempts & { readonly surveys: number }>>;
   /** By site and activity: its `reachOf`. */
   readonly sites: Readonly<Record<string, Readonly<Record<string, number>>>>;
 }
@@ -26,11 +37,11 @@ export interface Survey {
 export function withSurvey(
   earlier: Surveys,
   { activity, sites: seen }: Survey,
-  misses: number,
+  attempts: Attempts,
   isKnown: (site: string) => boolean,
 ): Surveys {
   const surveys = earlier.activities[activity]?.surveys ?? 0;
-  const activities = { ...earlier.activities, [activity]: { surveys: surveys + Number(seen.length > 0), misses } };
+  const activities = { ...earlier.activities, [activity]: { surveys: surveys + Number(seen.length > 0), ...attempts } };
   if (seen.length === 0) return { ...earlier, activities };
   const isSeen = new Set(seen);
   const sites: Record<string, Readonly<Record<string, number>>> = {};

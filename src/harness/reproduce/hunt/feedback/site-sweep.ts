@@ -1,38 +1,45 @@
 /**
  * Sweeps the sites of an instrumented build: each fault that acts at one site is steered to those that it has not
  * tried yet. A site becomes known when any fault acts at it, as short sleeps do at hundreds in each run. Most file
- * sites are reached by one activity only, so the sweep also asks for crash scenarios of the activities that have some
- * left.
+ * sites are reached by one activity only, so sweep-queue.ts also asks for crash scenarios of the activities that have
+ * some left.
  */
 import { SITES_MAX } from "../../../../base/control-file.ts";
 import { groupBy } from "../../../../base/group-by.ts";
 import type { Prng } from "../../../../base/prng.ts";
-import { sum } from "../../../../base/sum.ts";
 import { POWER_LOSS } from "../../../faults/kinds/power-loss.ts";
 import { KILL_AT_LOCK } from "../../../faults/kinds/stop-at-lock.ts";
 import { shuffled } from "../../../faults/members/choose.ts";
 import { isFileSite } from "../../../faults/members/instrumented.ts";
 import { type RunEvent, wasCutShort } from "../../../model/events.ts";
+import { type Failure, isLogged } from "../../../model/failure.ts";
 import type { Fault, Plan, PlannedFault } from "../../../model/plan.ts";
 import type { Registry } from "../../../registry.ts";
 import { activitiesOf, supportedFeatures } from "../generate/directed/activities.ts";
-import type { CrashGoal } from "../generate/directed/crash-scenario.ts";
 import { activityOf } from "../generate/directed/scenario.ts";
 import type { Goal } from "../generate/goal.ts";
 import type { SearchSpace } from "../generate/search-space.ts";
-import { type Crash, distributeCrashes, orderedCrashes } from "./crash-order.ts";
-import { NO_SURVEYS, reachOf, type Survey, type Surveys, specificityOf, withSurvey } from "./site-surveys.ts";
+import { type Crash, callOf, changesDirectory, earliestTier, untriedCrashes } from "./crash-order.ts";
+import {
+  MISSES_PER_TURN,
+  NO_SURVEYS,
+  reachOf,
+  type Survey,
+  type Surveys,
+  specificityOf,
+  withSurvey,
+} from "./site-surveys.ts";
 
 /** The most characters in the names that one injection waits for, since the size of a plan's file is limited. */
 const PREFERRED_MAX_LENGTH = 5000;
 /** How many of an activity's most specific sites an injection waits for. */
 const SPECIFIC_MAX = 6;
-/** The largest share of plans for the sweep of the file sites. These are long, so they take about half of the time. */
-const FILE_SHARE = 0.3;
-/** With fewer crashes left than this, the share falls in proportion. An activity without a survey counts as many. */
-const FULL_SHARE_CRASHES = 10;
-/** An activity without a survey is as urgent as this many crashes of the highest priority. */
-const SURVEY_PRIORITY = 10;
+/** How many untried file sites a crash waits for, in case the first is not reached. */
+const AWAITED_MAX = 3;
+/** The oldest of an activity's deferred sites beyond this number return to their tiers. */
+const DEFERRED_MAX = 200;
+/** The checks of how requests are served. What a crash does to the data behind them also fails another check. */
+const SERVICE_CHECKS: readonly string[] = ["watch", "lock", "auth", "admin"];
 /** The name under which a kill at a site is recorded if it was a power loss. */
 const WITH_POWER_LOSS = `${KILL_AT_LOCK.name} with power loss`;
 
@@ -40,7 +47,7 @@ const WITH_POWER_LOSS = `${KILL_AT_LOCK.name} with power loss`;
 export type SiteRecord = Readonly<Record<string, readonly string[]>>;
 
 /** What the hunts so far know of the sites. */
-interface Sweep {
+export interface Sweep {
   readonly lockSites?: SiteRecord | undefined;
   readonly surveys?: Surveys | undefined;
 }
@@ -53,6 +60,24 @@ export interface RunSites {
   readonly crashed: SiteRecord;
   /** Absent unless the sweep asked for the plan. Another may owe its sites to flags that the sweep does not set. */
   readonly survey?: Survey | undefined;
+  /** With `survey`: the sites and calls that the plan's crashes waited for. */
+  readonly awaited?: readonly string[] | undefined;
+  /** All activities that the hunt can induce. */
+  readonly activities: readonly string[];
+}
+
+export interface SiteShare {
+  readonly tried: number;
+  readonly known: number;
+}
+
+/** The file sites at which a kill has been credited. */
+export interface FileKills {
+  /** The sites that create, rename or remove a file. Those that differ only in their callers count as one. */
+  readonly firstTier: SiteShare;
+  readonly all: SiteShare;
+  /** The activities whose sites may not be known yet. */
+  readonly unsurveyed: readonly string[];
 }
 
 /** The coverage of the lock sites, or of the file sites, by one kind of fault. */
@@ -88,8 +113,24 @@ export function sitesOfRun(
     if (isFileCrash && isDirected && isTested) crashed = mergeSites(crashed, tried);
     if (isDirected && kind.onlyObserves?.(planned.fault) === true) for (const site of event.sites) surveyed.add(site);
   }
-  if (goal.kind !== "crash" || goal.crashesAtSites === undefined) return { acted, crashed };
-  return { acted, crashed, survey: { activity: goal.activity, sites: [...surveyed] } };
+  const sites = { acted, crashed, activities: activitiesOf(space) };
+  const activity = sweptActivityOf(goal);
+  if (activity === null) return sites;
+  const awaited = plan.faults.flatMap(({ fault }) => (fault["prefer"] as readonly string[] | undefined) ?? []);
+  return { ...sites, survey: { activity, sites: [...surveyed] }, awaited };
+}
+
+/** Null unless the goal is one of the sweep's. */
+export function sweptActivityOf(goal: Goal): string | null {
+  return goal.kind === "crash" && goal.crashesAtSites !== undefined ? goal.activity : null;
+}
+
+/** Whether waiving this failure may hide what a crash did: it ended the run, or failed a check of the stored data. */
+export function mayHideDamage(failure: Failure): boolean {
+  if (failure.kind === "violation") return !SERVICE_CHECKS.includes(failure.check);
+  // The data of a member that never came back was not checked.
+  if (failure.kind === "liveness") return failure.cause !== "unavailable";
+  return !isLogged(failure);
 }
 
 /** Whether the run reached its end, and the faults that change the data in the phase after this crash took effect. */
@@ -118,16 +159,10 @@ function recordedKind(fault: Fault): string {
   return fault.kind === KILL_AT_LOCK.name && fault["powerLoss"] === true ? WITH_POWER_LOSS : fault.kind;
 }
 
-function hasSites(space: SearchSpace): boolean {
-  return (
-    space.template.apps === undefined && supportedFeatures(space).crashes.some(({ name }) => name === KILL_AT_LOCK.name)
-  );
-}
-
 /** The fields of the sweep that the run changes. */
 export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sweep {
   const { lockSites: earlier = {}, surveys = NO_SURVEYS } = sweep;
-  const { acted, survey } = run;
+  const { acted, survey, awaited = [] } = run;
   const crashed = isConclusive ? run.crashed : {};
   const lockSites = mergeSites(mergeSites(earlier, acted), crashed);
   const changed = Object.keys(acted).length > 0 ? { lockSites } : {};
@@ -138,8 +173,13 @@ export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sw
   const files = survey.sites.filter(isFileSite);
   // The first survey of a build begins the activity's sweep anew. A few sites are new in many surveys.
   const isNewBuild = files.filter((site) => reachOf(surveys, site, survey.activity) === 0).length > files.length / 2;
-  const misses = hasTried || isNewBuild ? 0 : (surveys.activities[survey.activity]?.misses ?? 0) + 1;
-  return { ...changed, surveys: withSurvey(surveys, survey, misses, (site) => Object.hasOwn(lockSites, site)) };
+  const before = surveys.activities[survey.activity];
+  const misses = hasTried || isNewBuild ? 0 : (before?.misses ?? 0) + 1;
+  // Some sites are seen once, by chance. They would hold up the activity's other sites on each of its turns.
+  const goesToBack = misses > 0 && misses % MISSES_PER_TURN === 0;
+  const deferred = [...new Set([...(before?.deferred ?? []), ...(goesToBack ? awaited : [])])].slice(-DEFERRED_MAX);
+  const isKnown = (site: string): boolean => Object.hasOwn(lockSites, site);
+  return { ...changed, surveys: withSurvey(surveys, survey, { misses, deferred }, isKnown) };
 }
 
 /** A site's name has a line number, so each new build brings new sites. Those not seen for longest are forgotten. */
@@ -168,6 +208,19 @@ export function fileSweepProgress({ lockSites = {} }: Sweep, kinds: Registry["fa
   return all.filter(({ kind, tried }) => kind !== WITH_POWER_LOSS || tried > 0);
 }
 
+/** Null if no file site is known. */
+export function fileKillsOf({ lockSites = {}, surveys }: Sweep, activities: readonly string[]): FileKills | null {
+  const known = Object.keys(lockSites).filter(isFileSite);
+  if (known.length === 0) return null;
+  const tried = known.filter((site) => lockSites[site]?.includes(KILL_AT_LOCK.name));
+  const countCalls = (sites: readonly string[]): number => new Set(sites.filter(changesDirectory).map(callOf)).size;
+  return {
+    firstTier: { tried: countCalls(tried), known: countCalls(known) },
+    all: { tried: tried.length, known: known.length },
+    unsurveyed: activities.filter((activity) => (surveys?.activities[activity]?.surveys ?? 0) === 0),
+  };
+}
+
 function sweepingKinds(kinds: Registry["faults"]): readonly string[] {
   return kinds.flatMap(({ name, ranges }) => (ranges?.sweep === undefined ? [] : name));
 }
@@ -184,49 +237,17 @@ function untriedBy(kind: string, names: readonly string[], sites: SiteRecord): r
   return names.filter((site) => !sites[site]?.includes(kind));
 }
 
-function crashesLeft(sweep: Sweep, activity: string, space: SearchSpace): readonly Crash[] {
+/** The crashes for the activity's next plan. They are of one tier, so either all or none are power losses. */
+export function nextCrashes(sweep: Sweep, activity: string, space: SearchSpace): readonly Crash[] {
   const { lockSites = {}, surveys = NO_SURVEYS } = sweep;
   // Among equals the latest come first, since the others may be those of another build.
   const sites = Object.keys(lockSites).filter(isFileSite).reverse();
   const canLosePower = supportedFeatures(space).crashes.some(({ name }) => name === POWER_LOSS.name);
-  return orderedCrashes(sites, surveys, activity)
-    .filter(({ powerLoss }) => canLosePower || !powerLoss)
-    .filter(({ site, powerLoss }) => !lockSites[site]?.includes(powerLoss ? WITH_POWER_LOSS : KILL_AT_LOCK.name));
-}
-
-/**
- * The goal with which the sweep replaces that of a seed, or null. The number of untried crashes decides whether it
- * does, and their priorities decide for which activity.
- */
-export function sweepGoal(sweep: Sweep, space: SearchSpace, prng: Prng): CrashGoal | null {
-  if (!hasSites(space)) return null;
-  const { surveys = NO_SURVEYS } = sweep;
-  const candidates = activitiesOf(space).map((activity) => {
-    const { surveys: count = 0, misses = 0 } = surveys.activities[activity] ?? {};
-    const crashes = crashesLeft(sweep, activity, space);
-    const likely = sum(crashes.map(({ site }) => reachOf(surveys, site, activity)));
-    const priority = count === 0 ? SURVEY_PRIORITY : sum(crashes.map((crash) => crash.priority));
-    // Some sites are seen once, by chance, and no plan reaches them again.
-    const confidence = 1 / 4 ** misses;
-    return {
-      goal: { kind: "crash", activity, crashesAtSites: Math.max(1, Math.ceil(likely)) } as const,
-      left: (count === 0 ? FULL_SHARE_CRASHES : likely) * confidence,
-      weight: priority * confidence,
-    };
-  });
-  const left = sum(candidates.map((candidate) => candidate.left));
-  if (prng.float() >= FILE_SHARE * Math.min(1, left / FULL_SHARE_CRASHES)) return null;
-  let position = prng.float() * sum(candidates.map(({ weight }) => weight));
-  for (const { goal, weight } of candidates) {
-    position -= weight;
-    if (position < 0) return goal;
-  }
-  return null;
-}
-
-/** `goal`, or the sweep's first plan for its activity, without which a crash knows no site to wait for. */
-export function surveyedFirst(goal: CrashGoal, { surveys = NO_SURVEYS }: Sweep, space: SearchSpace): CrashGoal {
-  return hasSites(space) && !Object.hasOwn(surveys.activities, goal.activity) ? { ...goal, crashesAtSites: 1 } : goal;
+  const untried = (kind: string): readonly Crash[] => {
+    const isTried = new Map(sites.map((site) => [site, lockSites[site]?.includes(kind) === true]));
+    return untriedCrashes(isTried, kind === WITH_POWER_LOSS, surveys, activity);
+  };
+  return earliestTier([...untried(KILL_AT_LOCK.name), ...(canLosePower ? untried(WITH_POWER_LOSS) : [])]);
 }
 
 /** The plan's faults, with sites distributed among the injections of each kind that sweeps. Null if none got any. */
@@ -257,10 +278,9 @@ export function sweptFaults(
       }
       steer(alike, specificSites(sweep, activity, kind, prng).slice(0, SPECIFIC_MAX * alike.length));
       if (kind !== KILL_AT_LOCK.name) continue;
-      const { misses = 0 } = sweep.surveys?.activities[activity] ?? {};
-      const choices = distributeCrashes(crashesLeft(sweep, activity, space), alike.length, misses);
-      for (const [turn, { sites, powerLoss }] of choices.entries())
-        steer(alike.slice(turn, turn + 1), sites, powerLoss ? { powerLoss } : {});
+      const crashes = nextCrashes(sweep, activity, space).slice(0, AWAITED_MAX * alike.length);
+      const sites = crashes.map(({ site }) => site);
+      steer(alike, sites, crashes[0]?.powerLoss ? { powerLoss: true } : {});
     }
   }
   if (added.size === 0) return null;

@@ -8,6 +8,7 @@ import { asShown } from "../../../model/wording.ts";
 import type { NextStep, ResultDocument, Text } from "../../../report/document/result.ts";
 import { shownSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
+import type { FileKills, SiteShare } from "../feedback/site-sweep.ts";
 import type { TargetHuntResult } from "../hunt-target.ts";
 import { type CauseGroup, isUnknown } from "../triage/groups.ts";
 import { huntJson } from "./outcome.ts";
@@ -41,6 +42,7 @@ export function huntDocument(result: TargetHuntResult, outcome: Outcome, setup: 
     ...doubts.map((doubt) => shownSummary(doubt)),
     ...stallTexts(result),
     { text: tallyText(result, seed), style: "soft" },
+    ...(result.fileKills === undefined ? [] : [sweepText(result.fileKills)]),
   ];
   return {
     name: "hunt",
@@ -107,6 +109,16 @@ function stallTexts({ kinds }: TargetHuntResult): readonly string[] {
 function tallyText({ plans, passed, partial, states }: TargetHuntResult, seed: number): string {
   const unverified = partial === 0 ? "" : `, and ${formatCount(partial)} more with some faults unverified`;
   return `${formatCount(passed)} of ${plural(plans, "random plan")} from seed ${seed} passed${unverified}. The hunt reached ${plural(states.length, "state")} of the cluster.`;
+}
+
+function sweepText({ firstTier, all, unsurveyed }: FileKills): Text {
+  const share = ({ tried, known }: SiteShare): string =>
+    `${formatCount(tried)} of ${formatCount(known)} (${Math.floor((100 * tried) / known)} %)`;
+  const sentences = [`Known file sites tested with a kill: ${share(all)}.`];
+  if (firstTier.known > 0)
+    sentences.push(`Of those that create, rename or remove a file, with one caller each: ${share(firstTier)}.`);
+  if (unsurveyed.length > 0) sentences.push(`Activities not yet searched for sites: ${unsurveyed.length}.`);
+  return { text: sentences.join(" "), style: "soft" };
 }
 
 function stepsFor(group: CauseGroup, { commandOf }: HuntSetup): readonly NextStep[] {

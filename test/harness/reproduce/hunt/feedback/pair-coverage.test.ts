@@ -14,6 +14,7 @@ import {
 import { loggedSpans } from "../../../../../src/harness/reproduce/hunt/feedback/logged-activities.ts";
 import { nextPlan } from "../../../../../src/harness/reproduce/hunt/feedback/next-plan.ts";
 import { coveredPairs } from "../../../../../src/harness/reproduce/hunt/feedback/pair-coverage.ts";
+import { SweepQueue } from "../../../../../src/harness/reproduce/hunt/feedback/sweep-queue.ts";
 import { pairKey, possiblePairs } from "../../../../../src/harness/reproduce/hunt/generate/directed/pairs.ts";
 import { goalOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
 import { isRepeatedBySeed } from "../../../../../src/harness/reproduce/hunt/hunt-target.ts";
@@ -152,7 +153,7 @@ test("a later hunt prefers the pairs that are not covered, and does not claim th
   const later = new HuntFeedback(BUILT_IN, readFindings(file));
   const seeds = Array.from({ length: 50 }, (_, seed) => seed).filter((seed) => goalOf(seed, SPACE).kind === "pair");
   const unmet = seeds.filter((seed) => {
-    const { plan, goal } = nextPlan(seed, SPACE, later);
+    const { plan, goal } = nextPlan(seed, SPACE, later, new SweepQueue());
     assert.equal(isRepeatedBySeed(plan), JSON.stringify(goal) === JSON.stringify(goalOf(seed, SPACE)));
     return goal.kind === "pair" && !later.isCovered(goal);
   });

@@ -1,5 +1,6 @@
 /** Hunts try each site once with each fault that stops there, and remember that in their findings. */
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SITES_MAX } from "../../../../../src/base/control-file.ts";
@@ -15,17 +16,18 @@ import {
 } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { nextPlan } from "../../../../../src/harness/reproduce/hunt/feedback/next-plan.ts";
 import {
+  fileKillsOf,
   mergeSites,
   type RunSites,
   sitesOfRun,
-  surveyedFirst,
-  sweepGoal,
+  sweptActivityOf,
   sweptFaults,
 } from "../../../../../src/harness/reproduce/hunt/feedback/site-sweep.ts";
+import { SweepQueue } from "../../../../../src/harness/reproduce/hunt/feedback/sweep-queue.ts";
 import type { CrashGoal } from "../../../../../src/harness/reproduce/hunt/generate/directed/crash-scenario.ts";
 import { activityOf } from "../../../../../src/harness/reproduce/hunt/generate/directed/scenario.ts";
-import { goalOf } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
-import { directedPlan } from "../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
+import { goalOf, SWARM } from "../../../../../src/harness/reproduce/hunt/generate/goal.ts";
+import { directedPlan, randomPlan } from "../../../../../src/harness/reproduce/hunt/generate/random-plan.ts";
 import type { SearchSpace } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { slowTest } from "../../../../support/effort.ts";
 import { buildOf } from "../../../cluster/programs.ts";
@@ -75,7 +77,7 @@ test("successive hunts stop once at every site with each kind, and then leave th
 const OF_LOAD = ["before fdatasync wal.sync:1", "mvcc.Put:1"];
 const OF_ACTIVITY: Readonly<Record<string, readonly string[]>> = {
   defragmentation: ["backend.defrag:9", ...[1, 2, 3, 4, 5].map((line) => `after rename backend.defrag:${line}`)],
-  "receiving a snapshot": [1, 2].map((line) => `before fsync fileutil.Fsync:1 < snap.Save:${line}`),
+  "receiving a snapshot": [1, 2].map((line) => `after create fileutil.Create:1 < snap.Save:${line}`),
 };
 /** Every survey of a start sees this site, but no crash reaches it. */
 const ELUSIVE = "after remove snap.cleanup:1";
@@ -88,50 +90,67 @@ function eventsOf({ faults }: Pick<Plan, "faults">, space: SearchSpace): readonl
     const reached = [...OF_LOAD, ...(OF_ACTIVITY[activity] ?? [])];
     if (fault.kind === "delay-locks") return acted(name, activity === "start" ? [...reached, ELUSIVE] : reached);
     const preferred = (fault["prefer"] ?? []) as string[];
-    return acted(name, [reached.find((site) => preferred.includes(site)) ?? "mvcc.Put:1"]);
+    return acted(name, [reached.find((site) => preferred.some((start) => site.startsWith(start))) ?? "mvcc.Put:1"]);
   });
 }
 
-/** Simulates the sweep's part of 300 plans. `crashes` has each kill at a file site, in order. */
+/** A queue whose turn it is, because the other plans have had an hour. */
+function dueQueue(shard = 0): SweepQueue {
+  const queue = new SweepQueue(shard);
+  queue.start(SWARM, 0)(3_600_000);
+  return queue;
+}
+
+/** Simulates the sweep until its queue is empty. `crashes` has each kill at a file site, in order. */
 function sweepOn(space: SearchSpace) {
   const feedback = new HuntFeedback(BUILT_IN);
-  const seeds: number[] = [];
+  const goals: string[] = [];
   const crashes: string[] = [];
-  for (let seed = 0; seed < 300; seed++) {
+  for (let seed = 0; ; seed++) {
+    assert.ok(seed < 60, "the sweep ends");
     const prng = new Prng(seed);
-    const goal = sweepGoal(feedback.stored, space, prng);
-    if (goal === null) continue;
+    const goal = dueQueue().nextGoal(feedback.stored, space, prng);
+    if (goal === null) break;
     const drawn = directedPlan(seed, "directed", space, goal) ?? assert.fail(goal.activity);
     const plan = { ...drawn, faults: sweptFaults(drawn, feedback.stored, space, prng) ?? drawn.faults };
     const sites = sitesOfRun({ plan, goal }, eventsOf(plan, space), space);
     for (const [site, kinds] of Object.entries(sites.crashed))
       crashes.push(...kinds.map((kind) => `${kind} at ${site}`));
     feedback.addSites(sites, true);
-    seeds.push(seed);
+    goals.push(`${goal.activity}: ${goal.crashesAtSites}`);
   }
-  return { feedback, seeds, crashes };
+  return { feedback, goals, crashes };
 }
 
 const untriedFiles = ({ fileSweeps }: HuntFeedback, kind: string): readonly string[] | undefined =>
   fileSweeps.find((progress) => progress.kind === kind)?.untried;
 
 slowTest("the sweep learns each activity's file sites, kills and cuts the power at each, and then ends", (t) => {
-  const { feedback, seeds, crashes } = sweepOn(SPACE);
+  const { feedback, goals, crashes } = sweepOn(SPACE);
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock with power loss"), [ELUSIVE]);
-  for (const site of OF_ACTIVITY["receiving a snapshot"] ?? [])
-    assert.deepEqual(
-      [...new Set(crashes.filter((crash) => crash.endsWith(site)))],
-      [`kill-at-lock with power loss at ${site}`, `kill-at-lock at ${site}`],
-    );
+  assert.deepEqual(goals.slice(0, 13), [
+    ...["start: 0", "start: 1", "start: 1"],
+    ...["defragmentation: 0", "defragmentation: 5"],
+    ...["taking a snapshot: 0", "new WAL segment: 0", "purging: 0"],
+    ...["receiving a snapshot: 0", "receiving a snapshot: 1", "joining: 0"],
+    ...["defragmentation: 5", "receiving a snapshot: 1"],
+  ]);
+  const calls = [5, 4, 3, 2, 1].map((line) => `after rename backend.defrag:${line}`);
+  const [first, second] = OF_ACTIVITY["receiving a snapshot"] ?? [];
+  const expected = [[...calls, first], [OF_LOAD[0]], [second]].flatMap((sites) =>
+    ["kill-at-lock", "kill-at-lock with power loss"].flatMap((kind) => sites.map((site) => `${kind} at ${site}`)),
+  );
+  const withoutLine = (crash: string): string => crash.replace(/defrag:\d/, "defrag");
+  assert.deepEqual(crashes.map(withoutLine), expected.map(withoutLine));
+  assert.deepEqual(fileKillsOf(feedback.stored, ["start", "other"]), {
+    firstTier: { tried: 6, known: 7 },
+    all: { tried: 8, known: 9 },
+    unsurveyed: ["other"],
+  });
   assert.deepEqual(
     feedback.sweeps.map(({ kind }) => kind),
     ["kill-at-lock", "pause-at-lock"],
-  );
-  assert.ok(seeds.filter((seed) => seed < 50).length <= 20, "most plans are left for other faults");
-  assert.deepEqual(
-    seeds.filter((seed) => seed >= 250),
-    [],
   );
 
   const file = join(temporaryDirectory(t), "findings.json");
@@ -152,10 +171,10 @@ slowTest("a host without power loss gets only kills, and a build without sites n
   assert.deepEqual(untriedFiles(feedback, "kill-at-lock"), [ELUSIVE]);
   assert.ok(!crashes.some((crash) => crash.includes("power loss")));
   assert.equal(untriedFiles(feedback, "kill-at-lock with power loss"), undefined);
-  assert.deepEqual(sweepOn(searchSpaceFor("etcd@3.7.5")).seeds, []);
+  assert.deepEqual(sweepOn(searchSpaceFor("etcd@3.7.5")).goals, []);
 });
 
-const DEFRAGMENTING = { kind: "crash", activity: "defragmentation", crashesAtSites: 1 } as const;
+const DEFRAGMENTING = { kind: "crash", activity: "defragmentation", crashesAtSites: 2 } as const;
 
 test("a crash at a file site counts only if the data then changed, and the run was conclusive", () => {
   const site = "after rename backend.defrag:1";
@@ -197,11 +216,12 @@ test("an activity's own calls come before a commit with many callers, which coul
     kills?.map(({ fault }) => [fault["prefer"], fault["powerLoss"]]),
     [
       [[after], undefined],
-      [[before], true],
+      [[before], undefined],
     ],
   );
 
-  for (let miss = 0; miss < 2; miss++) feedback.addSites({ acted: seen, crashed: {}, survey }, true);
+  const missed = { acted: seen, crashed: {}, survey, awaited: [before, after] };
+  for (let miss = 0; miss < 2; miss++) feedback.addSites(missed, true);
   const later = sweptFaults(plan, feedback.stored, SPACE, new Prng(1))?.find(({ fault }) => "prefer" in fault);
   assert.match(`${later?.fault["prefer"]}`, /^after fdatasync/, "sites that are out of reach give way");
 });
@@ -220,16 +240,59 @@ test("only the sweep's plans survey an activity, and they all have the same flag
     feedback.addSites(sitesOfRun({ plan, goal }, eventsOf(plan, SPACE), SPACE), true);
   };
   run(drawn);
-  assert.deepEqual(surveyedFirst(drawn, feedback.stored, SPACE), DEFRAGMENTING);
+  assert.equal(feedback.stored.surveys, undefined);
   run(DEFRAGMENTING);
-  assert.equal(surveyedFirst(drawn, feedback.stored, SPACE), drawn);
+  assert.equal(feedback.stored.surveys?.activities["defragmentation"]?.surveys, 1);
+});
+
+test("the other plans keep half of the time, however much longer than planned the sweep's take", () => {
+  const queue = new SweepQueue();
+  const spentMs = { sweep: 0, others: 0 };
+  for (let seed = 0; seed < 100; seed++) {
+    const goal = queue.nextGoal({}, SPACE, new Prng(seed)) ?? SWARM;
+    const [kind, tookMs] =
+      sweptActivityOf(goal) === null ? (["others", 10_000] as const) : (["sweep", 90_000] as const);
+    queue.start(goal, 5000)(tookMs);
+    spentMs[kind] += tookMs;
+  }
+  assert.deepEqual(spentMs, { sweep: 900_000, others: 900_000 });
+});
+
+test("plans and shards that run side by side sweep different activities", () => {
+  const queue = dueQueue();
+  const next = (one: SweepQueue): CrashGoal => one.nextGoal({}, SPACE, new Prng(1)) ?? assert.fail();
+  const end = queue.start(next(queue), 1000);
+  assert.equal(next(queue).activity, "defragmentation");
+  end(1000);
+  assert.deepEqual([next(queue).activity, next(dueQueue(1)).activity], ["start", "defragmentation"]);
+});
+
+slowTest("the first plan of a hunt is its seed's own, so that the seed repeats a finding", () => {
+  for (let seed = 0; seed < 30; seed++) {
+    const { plan } = nextPlan(seed, SPACE, new HuntFeedback(BUILT_IN), new SweepQueue());
+    assert.deepEqual(plan, randomPlan(seed, `drawn-${seed}`, SPACE));
+  }
+});
+
+/** Findings with a survey, in the format of 0.5.0. Never regenerate it. */
+const SURVEYED =
+  '{"format":1,"runs":2,"ingredients":{},"failures":{},"lockSites":{"after create a.b:1":["kill-at-lock"],"after rename a.b:2":["delay-locks"]},"surveys":{"activities":{"start":{"surveys":2,"misses":1}},"sites":{"after create a.b:1":{"start":1},"after rename a.b:2":{"start":1}}}}';
+
+test("the queue continues the sweep of an earlier release", (t) => {
+  const file = join(temporaryDirectory(t), "findings.json");
+  writeFileSync(file, SURVEYED);
+  const { plan } = nextPlan(636, SPACE, new HuntFeedback(BUILT_IN, readFindings(file)), dueQueue());
+  assert.deepEqual(
+    plan.faults.flatMap(({ fault }) => fault["prefer"] ?? []),
+    ["after rename a.b:2"],
+  );
 });
 
 test("the sweep takes the place of no availability plan", () => {
   const seeds = Array.from({ length: 150 }, (_, seed) => seed);
   const goals = seeds
     .filter((seed) => goalOf(seed, SPACE).kind === "availability")
-    .map((seed) => nextPlan(seed, SPACE, new HuntFeedback(BUILT_IN)).goal.kind);
+    .map((seed) => nextPlan(seed, SPACE, new HuntFeedback(BUILT_IN), dueQueue()).goal.kind);
   assert.deepEqual([...new Set(goals)], ["availability"]);
 });
 

@@ -20,6 +20,7 @@ import { withPlugin } from "../../../../../src/harness/plugins/plugin.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { nextPlan } from "../../../../../src/harness/reproduce/hunt/feedback/next-plan.ts";
+import { SweepQueue } from "../../../../../src/harness/reproduce/hunt/feedback/sweep-queue.ts";
 import { EMPTY_PLAN } from "../../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { refuseImpossible } from "../../../../../src/harness/run/launch/possible.ts";
 import { loadPlanText } from "../../../../../src/harness/run/plan-file.ts";
@@ -177,7 +178,7 @@ test("a base plan keeps its cluster, workloads and duration", () => {
 test("the feature of a frequent failure is drawn less often, and the others are not", () => {
   const [space, findings] = [searchSpaceFor("ts"), new HuntFeedback(BUILT_IN)];
   const plans = Array.from({ length: 150 }, (_, seed) => {
-    const { plan } = nextPlan(seed, space, findings);
+    const { plan } = nextPlan(seed, space, findings, new SweepQueue());
     findings.add(plan, plan["compactions"] === null ? [] : [UNORDERED]);
     return plan;
   }).slice(30);

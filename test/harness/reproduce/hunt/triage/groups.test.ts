@@ -38,6 +38,26 @@ test("a frequent known bug is listed and waived by name, with its evidence", () 
   assert.ok(notes[0].details.includes("evidence the leader n1 was paused from 1.000 s to 4.000 s"));
 });
 
+test("a crash at a file site counts despite a waived bug, unless that ended the run or shows in the data", () => {
+  const site = "after rename backend.defrag:1";
+  const sites = { acted: { [site]: [] }, crashed: { [site]: ["kill-at-lock"] }, activities: [] };
+  const inWatch = { kind: "violation", check: "watch" };
+  const inData = { kind: "violation", check: "hashes" };
+  const [known] = KNOWN.diagnoses;
+  const runWith = (...failures) => ({
+    ...KNOWN,
+    failures,
+    diagnoses: [{ ...known, symptoms: failures, match: { ...known.match, bug: "22376" } }],
+  });
+  const credited = (run: DiagnosedRun): number | undefined => {
+    const { groups, fileKills } = huntOf([runWith(inData), { ...run, sites }]);
+    assert.ok(groups.every(({ isWaived }) => isWaived));
+    return fileKills?.all.tried;
+  };
+  const removal = diagnosedRun([crash(6, "failed to find local ID"), logLine(5, "removed member")], "3.7.5");
+  assert.deepEqual([runWith(inWatch), runWith(inWatch, inData), removal].map(credited), [1, 0, 0]);
+});
+
 test("a hunt whose runs all had a waived bug is inconclusive", () => {
   const { status, reasons } = huntOf([KNOWN, KNOWN]).outcome;
   assert.deepEqual([status, reasons[0].summary], ["INCONCLUSIVE", "None of 2 runs passed"]);

@@ -56,7 +56,10 @@ export interface CrashGoal {
   readonly activity: string;
   /** The number of crashes. Default: a few. */
   readonly rounds?: number;
-  /** For a sweep: the number of crashes at sites that it wants, in place of `rounds`. Default: any fault may crash. */
+  /**
+   * For a sweep: the number of crashes at sites that it wants, in place of `rounds`. With 0, the plan only surveys the
+   * activity. Default: any fault may crash.
+   */
   readonly crashesAtSites?: number;
 }
 
@@ -89,7 +92,8 @@ export function crashScenario(context: GeneratorContext, goal: CrashGoal): Plan 
     const index = names.indexOf(member) + (source.activity.replacesMember ? number : 0);
     const [first = member, second = member] = [index, index + 1].map((i) => names[i % names.length]);
     // If all members do the work, a sweep crashes two, each at a site of its own. A third would have no quorum.
-    const victims = isSweep && isQuick(source) && second !== first ? [first, second] : [first];
+    const wantsTwo = (goal.crashesAtSites ?? 0) >= 2 * Math.max(1, number);
+    const victims = wantsTwo && isQuick(source) && second !== first ? [first, second] : [first];
     return { scenario, source, member: first, victims };
   };
   const rounds = Math.min(roundsOf(goal, roundAt(0)), source.activity.replacesMember ? names.length - 1 : Infinity);
@@ -100,6 +104,8 @@ export function crashScenario(context: GeneratorContext, goal: CrashGoal): Plan 
     elapsedMs += addCrash(roundAt(number), prng.pick(weighted), number === 1 ? FAULT_PHASE : `crash-${number}`);
     elapsedMs += addChanges(roundAt(number), changes, `changes-${number}`, context);
   }
+  // A survey needs data for the activity to work on.
+  if (goal.crashesAtSites === 0) addChanges(roundAt(0), changes, FAULT_PHASE, context);
   // One member is enough to record the sites, and the others keep the cluster serving.
   const last = roundAt(0);
   addRepetition({ ...last, victims: [last.member] });
@@ -113,7 +119,7 @@ function withoutCompactionBugs(context: GeneratorContext): GeneratorContext {
 }
 
 /** Whether every member can do the activity at once, and again within seconds. */
-function isQuick(source: ActivitySource): boolean {
+export function isQuick(source: ActivitySource): boolean {
   return (repeats(source) && source.automatic?.afterMs === undefined) || source.activity.shownBy === "start";
 }
 
