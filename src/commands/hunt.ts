@@ -20,10 +20,11 @@ import { huntDocument } from "../harness/reproduce/hunt/report/document.ts";
 import { outcomeOfHunt } from "../harness/reproduce/hunt/report/outcome.ts";
 import { HuntPage } from "../harness/reproduce/hunt/report/page.ts";
 import type { CauseGroup } from "../harness/reproduce/hunt/triage/groups.ts";
-import { SHRUNK_FILE } from "../harness/reproduce/shrink/shrink-run.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { dropsPackets } from "../harness/run/launch/private-network.ts";
+import { uploadedPack } from "../harness/run/pack/file.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
+import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
 import { type ShardResults, withShards } from "../harness/worker/fan-out.ts";
 import { announce } from "./shared/announce.ts";
@@ -119,7 +120,7 @@ async function huntFor(options: Options, line: CommandLine<typeof OPTIONS>): Pro
   ];
   const commandOf = (group: CauseGroup): string => {
     const commands = new Map(commandsOf(group));
-    return commands.get("smallest plan") ?? (commands.get("repeat") as string);
+    return commands.get("smallest plan") ?? commands.get("pack") ?? (commands.get("repeat") as string);
   };
   const page = new HuntPage({ ...trials, target: targetText, seed, command: line.repeat({ seed }), commandsOf });
   return await withSeriesContext("stopping", async (plainContext) => {
@@ -158,7 +159,7 @@ function reproductionOf(
       : ["run", folder === "" ? savedPlanFile(out, plan) : folder];
   const lines: Labelled[] = [["repeat", shellLine("faultline", [...args, ...line.words(PLUGIN_OPTIONS)])]];
   if (folder !== "") lines.push(["first", folder]);
-  if (shrunk !== null) lines.push(["shrunk", join(folder, SHRUNK_FILE)]);
+  if (shrunk !== null) lines.push(["shrunk", join(folder, RUN_FILES.shrunkPlan)]);
   if (shrunk?.stock !== undefined) lines.push(["stock", stockText(shrunk.stock)]);
   return lines;
 }
@@ -167,5 +168,7 @@ function reproductionOf(
 function nextCommands({ first, shrunk, match }: CauseGroup, target: string, plugins: readonly string[]): Labelled[] {
   const run = (...args: readonly string[]): string => shellLine("faultline", ["run", ...args, ...plugins]);
   const shipped = (match?.plans ?? []).map((plan): Labelled => ["shipped plan", run(plan, "--target", target)]);
-  return shrunk === null ? shipped : [["smallest plan", run(join(first.folder, SHRUNK_FILE))], ...shipped];
+  const pack = uploadedPack(first.folder);
+  if (shrunk === null) return pack === null ? shipped : [["pack", run(pack)], ...shipped];
+  return [["smallest plan", run(pack ?? join(first.folder, RUN_FILES.shrunkPlan))], ...shipped];
 }

@@ -17,13 +17,19 @@ export const PACK: Command = defineCommand({
   options: {
     folder: argument("[run]", "a run folder (default: the latest in reports/)"),
     out: option("<file>", "output file (default: standard output)"),
+    original: toggle("pack the run itself, even if it has been shrunk"),
     trust: toggle("include the files that the commands of the plan's applications name"),
   },
-  async run({ out, trust, folder = latestRun(FINISHED_RUN, trust) }) {
+  async run({ out, original, trust, folder = latestRun(FINISHED_RUN, trust) }) {
     await concludeIfKilled(folder);
-    if (!existsSync(join(folder, RUN_FILES.verdict)))
-      throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: expected the folder of a finished run`);
-    const text = await packRun(folder, trust === true, (line) => console.error(printable(line)));
+    if (!existsSync(join(folder, RUN_FILES.verdict))) {
+      const pack = join(folder, RUN_FILES.pack);
+      const advice = existsSync(pack) ? `use the pack that it has, ${pack}` : "expected the folder of a finished run";
+      throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: ${advice}`);
+    }
+    const text = await packRun(folder, trust === true, (line) => console.error(printable(line)), {
+      original: original === true,
+    });
     if (out === undefined) return { text: text.trimEnd() };
     try {
       writeFileSync(out, text);

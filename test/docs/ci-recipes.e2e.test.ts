@@ -28,7 +28,7 @@ interface Step {
   readonly if?: string;
   readonly run?: string;
   readonly uses?: string;
-  readonly with?: { readonly args: string };
+  readonly with?: { readonly args?: string; readonly path?: string };
 }
 
 const ACTION = ".github/actions/faultline";
@@ -140,6 +140,17 @@ test("actionlint accepts our workflows, the documented ones, and their use of th
   runOrFail("actionlint", folder);
 });
 
+test("every recipe uploads the pages and the packs, and nothing else of a run folder", () => {
+  const uploads = ["gate", "release", "nightly"].map((name) => {
+    const [job] = Object.values(parse(recipe(new RegExp(`^name: ${name}\n`))).jobs) as [{ steps: Step[] }];
+    const upload = job.steps.find(({ uses }) => uses?.startsWith("actions/upload-artifact"));
+    return upload?.with?.path?.trim().split("\n");
+  });
+  uploads.push(parse(recipe(/^faultline:\n/)).faultline.artifacts.paths);
+  uploads.push(/archiveArtifacts '(.*?)'/.exec(recipe(/^stage\(/))?.[1]?.split(", "));
+  for (const paths of uploads) assert.deepEqual(paths, ["reports/**/*.html", "reports/**/pack.yaml"]);
+});
+
 test("the GitHub gate fails with the command's exit code, an annotation and a summary", { skip }, () => {
   const folder = project("gate", { ...TINY_GATE, "plan.yaml": PLAN + UNREACHABLE_THRESHOLD });
   const { failures, log, outputs, summary } = runWorkflow(recipe(/^name: gate\n/), folder);
@@ -156,6 +167,8 @@ test("the lines that a failed gate prints make it pass with --known", () => {
   const workflow = JSON.stringify({ jobs: { job: { steps: [{ uses: USES_ACTION, with: { args } }] } } });
   const failed = runWorkflow(workflow, folder);
   assert.deepEqual(failed.failures, [2], failed.log);
+  const pack = /reports\/\S+\/pack\.yaml/.exec(failed.summary)?.[0] ?? assert.fail(failed.summary);
+  assert.ok(existsSync(join(folder, pack)), pack);
   const lines = failed.log.match(/^ +- \{ target: .*$/gm) ?? assert.fail(failed.log);
   for (const line of lines) assert.ok(failed.summary.includes(line.trim()), failed.summary);
   writeFileSync(join(folder, "known.yaml"), lines.join("\n"));

@@ -10,6 +10,7 @@ import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkCaveats } from "../../harness/report/run/caveats.ts";
 import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
+import { uploadedPack } from "../../harness/run/pack/file.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
 
@@ -78,11 +79,14 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
           { text: "`--verbose` lists every finding.", verbose: false },
         ]
       : nextStepsOf(verdict.outcome);
+  const pack = uploadedPack(folder);
+  const logs = pack === null ? join(folder, RUN_FILES.logs) : "the pack";
+  const download = pack === null ? "" : "download the pack, and ";
   const shrink = shrinkOptions
     ? [
         {
-          text: "Then find the smallest plan that fails in this way:",
-          command: commandText(["shrink", folder, ...shrinkOptions]),
+          text: `Then ${download}find the smallest plan that fails in this way:`,
+          command: commandText(["shrink", pack ?? folder, ...shrinkOptions]),
         },
       ]
     : [];
@@ -90,7 +94,7 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
     case "violation":
       return [{ text: "Open the report for the counterexample and the logs around it." }, ...shrink];
     case "crash":
-      return [{ text: `Read the member's log, in the report or in ${join(folder, RUN_FILES.logs)}` }, ...shrink];
+      return [{ text: `Read the member's log, in the report or in ${logs}` }, ...shrink];
     case "liveness":
       return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":

@@ -27,7 +27,7 @@ import { loadNamedPlugins, type NamedPlugins } from "../plugins/load.ts";
 import { BUILT_IN, type Registry } from "../registry.ts";
 import { secretsIn } from "../secrets/find.ts";
 import { addSecrets, addSecretsOfPlan } from "../secrets/known.ts";
-import { requireConfined } from "../stored/confined-path.ts";
+import { findConfined, requireConfined } from "../stored/confined-path.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { absoluteTarget, locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
@@ -182,7 +182,9 @@ export function findPlan(argument: string): string | null {
   if (argument === STANDARD_INPUT || PIPED_INPUTS.has(argument)) return argument;
   if (existsSync(argument) && !statSync(argument).isDirectory()) return argument;
   const recorded = requireConfined(argument, RUN_FILES.plan);
-  return existsSync(recorded) ? recorded : shippedFile(argument);
+  if (existsSync(recorded)) return recorded;
+  // The commands in a report name its folder, of which a CI job's artifact has only the report and the pack.
+  return shippedFile(argument) ?? findConfined(argument, RUN_FILES.pack, "file");
 }
 
 /** The `text` for a caller that loads a plan several times, which standard input or a pipe would not allow. */

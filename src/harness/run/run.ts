@@ -59,6 +59,7 @@ import { type LoadResult, runLoad } from "./observe/load.ts";
 import { recordMissingCalls } from "./observe/missing-calls.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
+import { writePack } from "./pack/file.ts";
 import { atTestedCommits } from "./tested-source.ts";
 import { toWriteError } from "./write-error.ts";
 
@@ -314,7 +315,9 @@ class Run {
 
   async #writeReport(leases: LeaseEvidence | null): Promise<string> {
     const { writeReport } = await import("../report/run/write.ts");
-    return await writeReport(this.#folder, leases);
+    const path = await writeReport(this.#folder, leases);
+    await writePack(this.#folder, (text) => this.#options.progress.log(text));
+    return path;
   }
 
   #removeData(): void {

@@ -45,6 +45,10 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   redactions: "redactions.json",
   report: "report.html",
+  pack: "pack.yaml",
+  /** The result of shrinking the run, and the folder of a failed run of that plan. */
+  shrunkPlan: "shrunk.yaml",
+  shrunkRun: "shrunk-run",
   logs: "logs",
   profiles: "profiles",
   data: "data",
@@ -118,6 +122,12 @@ export function writeVerdict(folder: string, verdict: Verdict): void {
 
 export function readPlanText(folder: string): string {
   return readStoredText(requireConfined(folder, RUN_FILES.planText));
+}
+
+/** Null if the run has not been shrunk. */
+export function readShrunkPlanText(folder: string): string | null {
+  const file = findConfined(folder, RUN_FILES.shrunkPlan, "file");
+  return file === null ? null : readStoredText(file);
 }
 
 export function readPlan(folder: string): Plan {

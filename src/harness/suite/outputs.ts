@@ -1,6 +1,6 @@
 /** The result of `suite` and `merge`, as a document. */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
 import { measuredChanges } from "../metrics/trends/paired-trends.ts";
 import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.ts";
@@ -26,6 +26,7 @@ import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
+import { uploadedPack } from "../run/pack/file.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import { acceptingSteps, deviationSteps } from "./accepting.ts";
@@ -139,6 +140,8 @@ function stepsAfter(
   if (comparison !== undefined && outcome.reasons[0]?.cause === "too-few-samples") return [...open, MORE_PAIRS];
   const isLimit =
     outcome.reasons[0]?.kind === "regression" && openLimits.some(({ run }) => runSubject(run) === subject);
+  const pack = report ? uploadedPack(dirname(join(reportsDir, report))) : null;
+  if (pack !== null) return [...open, { text: `Download its pack, which \`run\` and \`shrink\` take: \`${pack}\`` }];
   return isLimit ? open : [...open, ...nextStepsOf(outcome)];
 }
 

@@ -9,7 +9,7 @@ import { fatalReport, haltingReport, isExitSummary } from "./sanitizer-reports.t
  * The maximum number of ordinary log entries between the fatal messages of one crash. A fatal message followed by more
  * entries than this belongs to something earlier.
  */
-const LINES_BETWEEN_MAX = 20;
+export const LINES_BETWEEN_MAX = 20;
 const REASON_MAX_CHARACTERS = 200;
 /** A joining member's errors when no peer responds, or when the peer has not yet applied the MemberAdd. */
 const NO_CLUSTER = /cannot fetch cluster info from peer urls|error validating peerURLs/;
@@ -166,7 +166,7 @@ interface Fatal {
 }
 
 /** Parses a log line as a fatal message. Returns null for any other line. */
-function fatalIn(line: string): Fatal | null {
+export function fatalIn(line: string): Fatal | null {
   if (GO_SIGNAL.test(line)) return { message: line };
   const plain = /^(?:panic|fatal error|FATAL ERROR|etcd-ts): (.+)|^[-\d]+ [\d:.]+ C \| (.+)/.exec(line);
   if (plain !== null) return { message: (plain[1] ?? plain[2] ?? "").replace(/ \[recovered(?:, repanicked)?\]$/, "") };
@@ -179,7 +179,7 @@ function entryIn(line: string): Fatal | null {
     const { msg, error, panic, stacktrace } = JSON.parse(line) as Readonly<Record<string, unknown>>;
     const parts = msg === JOB_PANICKED && typeof panic === "string" ? [panic] : [msg, error, panic];
     const message = parts.filter((part) => typeof part === "string" && part !== "").join(": ");
-    return message === "" ? null : { message, stack: String(stacktrace).split("\n") };
+    return message === "" ? null : { message, stack: typeof stacktrace === "string" ? stacktrace.split("\n") : [] };
   } catch {
     // The line is not valid JSON, because it was truncated.
     return null;

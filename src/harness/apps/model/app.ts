@@ -41,3 +41,13 @@ export function commandsOf(app: App): readonly (readonly string[])[] {
 export function instanceNames({ name, count }: Pick<App, "name" | "count">): readonly string[] {
   return Array.from({ length: count }, (_, index) => `${name}-n${index + 1}`);
 }
+
+/** A plan's applications in a pack. */
+export interface PackedApps {
+  /** With working directories that are relative to the pack. */
+  readonly apps: readonly App[];
+  /** The texts by their paths, relative to the pack. */
+  readonly files: Readonly<Record<string, string>>;
+  /** A line for each file that was left out or redacted. */
+  readonly supply: readonly string[];
+}

@@ -18,7 +18,7 @@ import {
 } from "../../secrets/files.ts";
 import { mentionsSecret, PRIVATE_KEY } from "../../secrets/find.ts";
 import { addSecrets, redact } from "../../secrets/known.ts";
-import type { App } from "../model/app.ts";
+import type { App, PackedApps } from "../model/app.ts";
 
 /** The rest of a plan file's size is for the plan, the evidence and indentation. */
 const FILES_MAX_BYTES = PLAN_MAX_BYTES / 2;
@@ -33,15 +33,6 @@ interface AppFile {
   readonly option: string;
   /** The names of the folders on the way to it from the application's `dir`. */
   readonly folders: readonly string[];
-}
-
-interface PackedApps {
-  /** With working directories that are relative to the pack. */
-  readonly apps: readonly App[];
-  /** The texts by their paths, relative to the pack. */
-  readonly files: Readonly<Record<string, string>>;
-  /** A line for each file that was left out or redacted. */
-  readonly supply: readonly string[];
 }
 
 /** Reads the files that the applications name by relative paths, and those that scripts among them import. */

@@ -7,6 +7,7 @@ import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { planText } from "../../plan/plan.ts";
 import type { Recorded } from "../../run/evaluate/samples.ts";
+import { writePack } from "../../run/pack/file.ts";
 import { atTestedCommits } from "../../run/tested-source.ts";
 import { HistoryLog } from "../../run/whole/log.ts";
 import { addSecretsOfPlan } from "../../secrets/known.ts";
@@ -49,6 +50,7 @@ export async function keepFailedRun(folder: string, evaluated: EvaluatedRun, log
   if (existsSync(logs)) renameSync(logs, join(folder, RUN_FILES.logs));
   await new QuotedSecrets().finish(folder, [recorder.lists().custom, journal.events, samples, verdict]);
   writeVerdict(folder, { ...verdict, run });
+  await writePack(folder, (text) => journal.note(text));
   const { writeReport } = await import("../../report/run/write.ts");
   return await writeReport(folder);
 }

@@ -1,10 +1,13 @@
 /**
  * Summarizes a run folder as plain text for `faultline pack`, so that a failure can be understood without the folder.
  */
+
 import { stepOf } from "../../checks/steps.ts";
 import { isBookkeeping, type LoggedFailure } from "../../model/events.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { asShown } from "../../model/wording.ts";
 import { redact } from "../../secrets/known.ts";
 import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
@@ -20,6 +23,10 @@ export interface PackEvidence {
   readonly system: string;
   readonly faultline: string;
   readonly headline: string;
+  /** The fatal message and the stack of each kind of crash, below its event. Absent if there is none. */
+  readonly crashes?: readonly string[];
+  /** What the liveness check has found. Absent if it passed. */
+  readonly outages?: readonly string[];
   /** Each check's first findings, or its summary if it has none. */
   readonly checks: Readonly<Record<string, readonly string[]>>;
   readonly events: readonly string[];
@@ -27,7 +34,7 @@ export interface PackEvidence {
   readonly operations: readonly string[];
   /** The first sanitizers' reports and matches of `failOnLog`, each below its event. Absent if there is none. */
   readonly logged?: readonly string[];
-  /** Each member's log lines around the first finding or crash. */
+  /** Each member's log lines around the first finding, crash or outage. */
   readonly logs: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -37,24 +44,29 @@ const OPERATIONS_MAX = 60;
 const LINES_MAX = 20;
 const LOGGED_MAX = 10;
 const LOGGED_MAX_CHARACTERS = 20_000;
-/** Log lines are taken from this long before and after the first finding or crash. */
+/** Log lines are taken from this long before and after the first finding, crash or outage. */
 const AROUND_NS = 3e9;
 
 /** Reads the evidence from a run folder. Throws if a file is missing or invalid. */
-export async function readEvidence(folder: string): Promise<PackEvidence> {
+export async function readEvidence(folder: string, crashTexts: readonly string[] = []): Promise<PackEvidence> {
   const verdict = readVerdict(folder);
   const samples = readSamples(folder);
   const findings = verdict.checks.flatMap((check) => check.findings.slice(0, FINDINGS_MAX));
   const involved = new Set(findings.flatMap(({ operations }) => operations));
   const { header, records } = await openRunHistory(folder, hasNoDeliveries);
   const operations: string[] = [];
-  for await (const record of records)
-    if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
-      operations.push(operationText(record));
+  for await (const record of records) {
+    if (record.type === "operation" && involved.has(record.id)) operations.push(operationText(record));
+    if (operations.length >= Math.min(involved.size, OPERATIONS_MAX)) break;
+  }
   const events = readEvents(folder);
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
   const logged = events.filter((event) => event.kind === "failure-logged");
-  const atNs = Math.min(...[...findings, ...crashes, ...logged].map((one) => one.atNs ?? Number.POSITIVE_INFINITY));
+  const outages = verdict.outcome.reasons.filter(({ kind }) => kind === "liveness");
+  const onsets = outages.map(({ window }) => ({ atNs: window?.startNs }));
+  const atNs = Math.min(
+    ...[...findings, ...crashes, ...logged, ...onsets].map((one) => one.atNs ?? Number.POSITIVE_INFINITY),
+  );
   const logs: Record<string, readonly string[]> = {};
   // Members that joined during the run are not in the history's header.
   const started = events.flatMap((event) => (event.kind === "member-started" ? [event.member] : []));
@@ -70,6 +82,8 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
     system: samples.environment.target,
     faultline: samples.environment.faultlineVersion,
     headline: verdict.headline,
+    ...(crashTexts.length > 0 && { crashes: crashTexts }),
+    ...(outages.length > 0 && { outages: outageTexts(outages) }),
     checks: Object.fromEntries(
       verdict.checks.map(({ check, summary, findings }) => [
         check,
@@ -85,6 +99,11 @@ export async function readEvidence(folder: string): Promise<PackEvidence> {
     ...(logged.length > 0 && { logged: loggedTexts(logged) }),
     logs,
   };
+}
+
+function outageTexts(outages: readonly Evidence[]): readonly string[] {
+  const texts = outages.map(asShown).flatMap(({ summary, details = [] }) => [summary, ...details]);
+  return texts.slice(0, LINES_MAX);
 }
 
 function loggedTexts(events: readonly LoggedFailure[]): readonly string[] {

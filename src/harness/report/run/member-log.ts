@@ -80,7 +80,8 @@ export async function readLastLines(
   );
 }
 
-async function* linesOf(file: ConfinedPath | null): AsyncGenerator<string> {
+/** The lines of a log, as far as the run has searched it for secrets. A missing log has none. */
+export async function* linesOf(file: ConfinedPath | null): AsyncGenerator<string> {
   if (file === null) return;
   const stream = createReadStream(file, { end: LOG_READ_MAX_BYTES });
   try {
@@ -128,6 +129,7 @@ function timeOf(line: string): number | null {
 }
 
 function printable(line: string): string {
-  const text = line.replace(CONTROL, "\u{fffd}");
+  // A secret that was cut could no longer be redacted.
+  const text = (line.length > LINE_MAX_CHARACTERS ? redact(line) : line).replace(CONTROL, "\u{fffd}");
   return text.length > LINE_MAX_CHARACTERS ? `${text.slice(0, LINE_MAX_CHARACTERS)}...` : text;
 }

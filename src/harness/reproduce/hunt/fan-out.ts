@@ -13,14 +13,15 @@ import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir } from "../../run/folder.ts";
+import { writePack } from "../../run/pack/file.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
 import { InputCollector, portablePath, portablePlugins } from "../../worker/inputs.ts";
 import type { Task } from "../../worker/protocol.ts";
 import type { RemoteShard } from "../../worker/remote-shard.ts";
 import { SeedShare } from "../../worker/split.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { SHRUNK_FILE } from "../shrink/shrink-run.ts";
 import type { TrialOptions } from "../trials/runner.ts";
 import { HuntFeedback } from "./feedback/findings.ts";
 import { HuntTally } from "./hunt.ts";
@@ -193,7 +194,11 @@ class MergedHunt {
     if (this.#tally.isShrunk(run, failure)) return;
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
-    replaceFile(join(folder, SHRUNK_FILE), text);
+    replaceFile(join(folder, RUN_FILES.shrunkPlan), text);
+    // The run's folder has usually arrived before it was shrunk.
+    rmSync(join(folder, RUN_FILES.shrunkRun), { recursive: true, force: true });
+    await shard.fetchFolder(join(run.folder, RUN_FILES.shrunkRun), folder);
+    await writePack(folder, (line) => this.#context.progress.log(line));
     this.#tally.addShrunk({ ...run, folder }, failure, shrunk);
   }
 

@@ -28,7 +28,7 @@ import { readAppRecords } from "../../stored/run-files.ts";
 import { describeTarget, findProgram } from "../../targets/resolve.ts";
 import type { Program } from "../../targets/target.ts";
 import type { ShrunkPlan } from "../shrink/shrink.ts";
-import { SHRUNK_FILE, shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
+import { shrinkWith, shrunkText } from "../shrink/shrink-run.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { type TrialOptions, TrialRunner } from "../trials/runner.ts";
 import type { TrialRecord } from "../trials/trial.ts";
@@ -160,10 +160,7 @@ export async function huntTarget(
       budgetMs,
       onKept,
     });
-    if (shrunk === null) return null;
-    const text = shrunkText(shrunk, failure, registry);
-    replaceFile(join(folder, SHRUNK_FILE), text);
-    observer?.shrank(found, failure, shrunk, text);
+    if (shrunk !== null) observer?.shrank(found, failure, shrunk, shrunkText(shrunk, failure, registry));
     return shrunk;
   };
   const completed = (result: HuntResult): TargetHuntResult => ({ ...result, states: [...states].sort() });

@@ -1,5 +1,6 @@
 /** The result of `shrink`, as a document. The plan itself is printed before it. */
 
+import { dirname, join } from "node:path";
 import type { Caveat } from "../../model/caveats.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
@@ -8,6 +9,7 @@ import type { Plan } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
 import { asShown } from "../../model/wording.ts";
 import type { Fact, ResultDocument } from "../../report/document/result.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { rateText } from "./shrink.ts";
 import type { ShrinkResult } from "./shrink-run.ts";
 import { stockText } from "./stock.ts";
@@ -41,10 +43,17 @@ export function shrinkDocument(
     proof: [{ facts }, stock === undefined ? null : stockText(stock)],
     caveats: caveatsOf(asShown(shrunk)),
     next: [
-      { text: "Debug the failure with this plan, or attach it to a bug report:", command: runCommand },
+      { text: "Debug the failure with this plan:", command: runCommand },
+      { text: "Attach the pack to a bug report. It has the plan and its evidence." },
       ...(stoppedBy === null ? [] : [{ text: "Shrink the new plan to continue the search." }]),
     ],
-    terminal: { lacksVerbose: true, footer: [["plan", file]] },
+    terminal: {
+      lacksVerbose: true,
+      footer: [
+        ["plan", file],
+        ["pack", join(dirname(file), RUN_FILES.pack)],
+      ],
+    },
     json: shrunk,
     sections: [],
   };

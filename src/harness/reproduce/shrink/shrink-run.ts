@@ -18,8 +18,11 @@ import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import { makeFolder } from "../../run/folder.ts";
 import { refuseImpossible, whyImpossible } from "../../run/launch/possible.ts";
+import { writePack } from "../../run/pack/file.ts";
+import { keepShrunkRun } from "../../run/pack/shrunk-run.ts";
 import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
 import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
 import { requireSelectable, selectFailure, selectRecorded } from "../trials/selection.ts";
@@ -31,9 +34,6 @@ import { readSighting } from "./sighting.ts";
 import type { Sighting } from "./steps.ts";
 import { stockPlan, stockText, tryOnStock } from "./stock.ts";
 import { respectingVerify } from "./verify.ts";
-
-/** The name of the smaller plan in the folder of the original run. */
-export const SHRUNK_FILE = "shrunk.yaml";
 
 /** A plan without a recorded verdict must fail within this many runs. */
 const FIRST_RUNS = 20;
@@ -81,14 +81,13 @@ export async function shrinkRun(
   if (shrunk === null)
     throw new RunError(`${source}: ${name}: not reproduced by any new run of this plan`, "inconclusive");
   const text = shrunkText(shrunk, original.failure, options.registry);
-  // The search may have taken hours, so its result should outlive the terminal.
-  const file = join(original.source, SHRUNK_FILE);
-  if (existsSync(file)) renameSync(file, join(original.source, `previous-${SHRUNK_FILE}`));
-  replaceFile(file, text);
-  return { failure: name, ...shrunk, text, file };
+  return { failure: name, ...shrunk, text, file: join(original.source, RUN_FILES.shrunkPlan) };
 }
 
-/** Runs `shrinkPlan` on real clusters, in a new folder that keeps one run of each failure that they show. */
+/**
+ * Runs `shrinkPlan` on real clusters, in a new folder that keeps one run of each failure that they show. The original
+ * run's folder gets the smaller plan, a failed run of it, and that run's pack.
+ */
 export async function shrinkWith({ series, options }: TrialRunner, request: ShrinkRequest): Promise<ShrunkPlan | null> {
   const { plan, failure, source, out = join(source, "..") } = request;
   const { registry } = options;
@@ -96,6 +95,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const folder = join(out, makeFolder(out, `${basename(resolve(source))}-shrink`));
   const trials = new TrialRunner(series, { ...options, reportsDir: folder, endsAt: endingAt(failure), noPage: true });
   const kept = new KeptRuns(failure);
+  const log = (text: string): void => series.context.progress.log(text);
   const tally = new RunTally();
   const controls = new Controls((control) => trials.runControl(control));
   const run = async (candidate: Plan, label: string): Promise<TrialRecord & { sighting: Sighting | null }> => {
@@ -105,7 +105,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     // A run with the failure has answered the question, whatever else it left open.
     if (!series.isInterrupted) tally.add(hasFailed ? [] : record.evidence);
     const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
-    for (const other of kept.add(record)) series.context.progress.log(`another failure: ${other}: ${record.folder}`);
+    for (const other of kept.add(record)) log(`another failure: ${other}: ${record.folder}`);
     return { ...record, sighting };
   };
   const share = stockPlan(plan, registry) === null ? 1 : 1 - STOCK_SHARE;
@@ -120,20 +120,34 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     });
     const shrunk = await shrinkPlan(series, failure.kind === "liveness" ? keepingAllowances(search) : search);
     const doubt = doubtOfSearch(tally.runs);
-    if (doubt !== null) series.context.progress.log(asShown(doubt).summary);
+    if (doubt !== null) log(asShown(doubt).summary);
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
     for (const keptFolder of kept.folders) {
       await writeReport(keptFolder);
+      await writePack(keptFolder, log);
       request.onKept?.(keptFolder, keptFolder === kept.latest);
     }
-    if (kept.folders.size > 0) series.context.progress.log(`the last run with the failure is in ${folder}`);
+    if (kept.folders.size > 0) log(`the last run with the failure is in ${folder}`);
     const texts = doubt && worded((wording) => ({ doubt: inWording(doubt, wording).summary }));
-    return shrunk && { ...shrunk, ...(stock === null ? {} : { stock }), ...texts };
+    if (shrunk === null) return null;
+    const result = { ...shrunk, ...(stock === null ? {} : { stock }), ...texts };
+    saveShrunkPlan(source, shrunkText(result, failure, registry));
+    keepShrunkRun(source, kept.failedRunOf(shrunk.plan));
+    await writePack(source, log);
+    return result;
   } finally {
+    kept.removeSpares();
     if (readdirSync(folder).length === 0) rmdirSync(folder);
   }
+}
+
+/** A search may have taken hours, so the result of an earlier one is kept too. */
+function saveShrunkPlan(folder: string, text: string): void {
+  const file = join(folder, RUN_FILES.shrunkPlan);
+  if (existsSync(file)) renameSync(file, join(folder, `previous-${RUN_FILES.shrunkPlan}`));
+  replaceFile(file, text);
 }
 
 /** An inconclusive run rejects a candidate as a pass does. Returns why that cannot be trusted, or null if it can. */
@@ -142,11 +156,16 @@ export function doubtOfSearch(runs: readonly SeriesRun[]): Evidence | null {
   return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE") ?? null;
 }
 
-/** Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. */
+/**
+ * Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. The search can
+ * return to any plan that has failed, so a spare run of each stays until it ends, without the members' data.
+ */
 export class KeptRuns {
   readonly #wanted: Failure;
   /** By the failure's text, which has its class. */
   readonly #folders = new Map<string, string>();
+  /** The latest run with the wanted failure, by `planKey`. */
+  readonly #byPlan = new Map<string, string>();
 
   constructor(wanted: Failure) {
     this.#wanted = wanted;
@@ -164,15 +183,41 @@ export class KeptRuns {
   /** Returns the texts of the other failures that no earlier run had. */
   add(run: TrialRecord): readonly string[] {
     const { folder, failures } = run;
-    const before = this.folders;
+    const before = [...this.folders, ...this.#byPlan.values()];
     const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureText);
     const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
     for (const name of fresh) this.#folders.set(name, folder);
-    if (others.length < failures.length) this.#folders.set("", folder);
-    for (const one of [...before, folder])
-      if (one !== "" && !this.folders.has(one)) rmSync(one, { recursive: true, force: true });
+    if (others.length < failures.length) {
+      this.#folders.set("", folder);
+      this.#byPlan.set(planKey(run.plan), folder);
+    }
+    this.#prune([...before, folder]);
     return fresh;
   }
+
+  /** The folder of the latest run of this plan with the wanted failure. */
+  failedRunOf(plan: Plan): string {
+    const folder = this.#byPlan.get(planKey(plan));
+    if (folder === undefined) throw new Error("the search has accepted a plan that never failed");
+    return folder;
+  }
+
+  removeSpares(): void {
+    const spares = [...this.#byPlan.values()];
+    this.#byPlan.clear();
+    this.#prune(spares);
+  }
+
+  #prune(folders: readonly string[]): void {
+    const spares = new Set(this.#byPlan.values());
+    for (const folder of folders.filter((one) => one !== "" && !this.folders.has(one)))
+      rmSync(spares.has(folder) ? join(folder, RUN_FILES.data) : folder, { recursive: true, force: true });
+  }
+}
+
+/** The search gives its result the default checks, even if no run is left to try them. */
+function planKey(plan: Plan): string {
+  return JSON.stringify({ ...plan, seed: 0, checks: [] });
 }
 
 /** What the search needs to know about plans with the kinds of this registry. */

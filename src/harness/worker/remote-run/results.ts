@@ -2,6 +2,7 @@
  * The user's side of a run that the load pod has begun: it relays the progress, fetches the run folder, and disposes of
  * the namespace. `run` and `fetch` both end this way.
  */
+
 import { readdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,6 +10,7 @@ import { EXIT } from "../../model/exit.ts";
 import { readLeaseEvidence } from "../../report/run/lease-evidence.ts";
 import { RunError } from "../../run/error.ts";
 import type { RunOptions, RunResult } from "../../run/options.ts";
+import { writePack } from "../../run/pack/file.ts";
 import { toWriteError } from "../../run/write-error.ts";
 import type { Pod } from "../../runtimes/kubernetes/api/objects.ts";
 import { KubernetesError, PodGoneError } from "../../runtimes/kubernetes/error.ts";
@@ -146,8 +148,10 @@ export class RemoteResults {
     const verdict = readVerdict(folder);
     try {
       const leases = await readLeaseEvidence(folder);
-      if (!noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass))
+      if (!noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass)) {
         await (await import("../../report/run/write.ts")).writeReport(folder, leases);
+        await writePack(folder, (text) => this.#options.progress.log(text));
+      }
       const server = readServer(folder) as RunResult["server"];
       return { samples: readSamples(folder), server, verdict, leases, reportPath: join(folder, RUN_FILES.report) };
     } catch (error) {

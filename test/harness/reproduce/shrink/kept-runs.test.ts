@@ -21,3 +21,20 @@ test("the last run with the wanted failure is kept, and the first with each othe
   assert.deepEqual(announced, ["linearizable, lost write", "linearizable, duplicate write"]);
   assert.deepEqual(readdirSync(parent).sort(), ["1", "2", "4"]);
 });
+
+test("a failed run of each plan outlasts later runs, such as those of undone steps, until the search ends", (t) => {
+  const parent = mkdtempSync(join(tmpdir(), "kept-runs-"));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const failure: Failure = { kind: "crash", site: "a" };
+  const kept = new KeptRuns(failure);
+  const runs = [3, 3, 1].map((members, seed) => {
+    const folder = join(parent, `${seed}`);
+    mkdirSync(join(folder, "data"), { recursive: true });
+    return { folder, plan: { members, seed }, failures: [failure] } as unknown as TrialRecord;
+  });
+  for (const run of runs) kept.add(run);
+  assert.equal(kept.failedRunOf(runs[0].plan), runs[1].folder);
+  assert.deepEqual(readdirSync(parent, { recursive: true }).sort(), ["1", "2", "2/data"]);
+  kept.removeSpares();
+  assert.deepEqual(readdirSync(parent), ["2"]);
+});

@@ -1,0 +1,34 @@
+/** The pack that a failed run leaves beside its report. CI jobs upload only these two, which hold no secrets. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { replaceFile } from "../../../env/node/replace-file.ts";
+import { failuresIn } from "../../model/outcome.ts";
+import { RUN_FILES, readVerdict } from "../../stored/run-files.ts";
+import { readShrunkRun } from "./shrunk-run.ts";
+
+/** Older releases of Jenkins do not set CI. */
+const CI_VARIABLES = ["CI", "GITHUB_ACTIONS", "JENKINS_URL"];
+
+/**
+ * Writes the pack of a run that has a violation, a crash or a liveness failure, or has been shrunk. An error is only
+ * logged, so that it cannot take the place of that failure.
+ */
+export async function writePack(folder: string, log: (text: string) => void): Promise<void> {
+  const path = join(folder, RUN_FILES.pack);
+  try {
+    const shrunk = readShrunkRun(folder);
+    if (shrunk === null && failuresIn(readVerdict(folder).outcome.reasons).length === 0) return;
+    const { packText } = await import("./text.ts");
+    replaceFile(path, await packText(folder, { shrunk, log: () => undefined }));
+  } catch (error) {
+    log(`cannot write ${path}: ${(error as Error).message}`);
+  }
+}
+
+/** In a CI job, the run's pack, which outlives the job while its folder does not. Null elsewhere, or without a pack. */
+export function uploadedPack(folder: string): string | null {
+  const isInCi = CI_VARIABLES.some((name) => !["", "false", "0"].includes(process.env[name] ?? ""));
+  const path = join(folder, RUN_FILES.pack);
+  return isInCi && folder !== "" && existsSync(path) ? path : null;
+}

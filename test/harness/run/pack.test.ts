@@ -1,0 +1,81 @@
+/** What a pack quotes of a crash, and which run it shows. */
+import assert from "node:assert/strict";
+import { appendFileSync, cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { parse } from "yaml";
+import { packRun } from "../../../src/harness/reproduce/pack/pack.ts";
+import { keepShrunkRun } from "../../../src/harness/run/pack/shrunk-run.ts";
+import { findPlan } from "../../../src/harness/run/plan-file.ts";
+import { addSecrets } from "../../../src/harness/secrets/known.ts";
+import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
+import { temporaryDirectory } from "../cluster/support.ts";
+
+const ENTRY = '{"level":"info","ts":"2000-01-01T00:00:00Z","msg":"ordinary"}';
+
+const panicOf = (message: string, frame: string) => [`panic: ${message}`, "", "goroutine 7 [running]:", frame];
+const pack = (run: string): Promise<string> => packRun(run, false, () => undefined);
+
+function storedRun(t: TestContext): string {
+  const run = temporaryDirectory(t);
+  cpSync("test/harness/report/released-run", run, { recursive: true });
+  return run;
+}
+
+/** The lines that a pack quotes for each of n1's crashes, which have these signatures. */
+async function quoted(t: TestContext, log: readonly string[], ...reasons: readonly string[]): Promise<string[][]> {
+  const run = storedRun(t);
+  mkdirSync(join(run, "logs"), { recursive: true });
+  writeFileSync(join(run, "logs/n1.log"), log.join("\n"));
+  const exit = { kind: "member-exited", atNs: 1e9, member: "n1", code: 2, signal: null, planned: false, crashed: true };
+  for (const reason of reasons) appendFileSync(join(run, "events.jsonl"), `${JSON.stringify({ ...exit, reason })}\n`);
+  return parse(await pack(run))["x-evidence"].crashes.map((text: string) => text.split("\n").slice(1));
+}
+
+test("each kind of crash has its own stack, among restarts and a failpoint's panic", async (t) => {
+  const [first, second] = [panicOf("first", "main.apply()"), panicOf("second", "main.boot()")];
+  const log = [panicOf("failpoint panic: a", "main.save()"), first, second, second].flatMap((one) => [...one, ENTRY]);
+  assert.deepEqual(await quoted(t, log, "first", "second", "second"), [first, second]);
+});
+
+test("a stack inside a JSON entry is unfolded, also if other entries follow", async (t) => {
+  const fatal = JSON.stringify({ level: "fatal", msg: "no WAL", stacktrace: "wal.Open\n\twal.go:7" });
+  const [lines] = await quoted(t, [fatal, ...Array(30).fill(ENTRY)], "no WAL");
+  assert.deepEqual(lines?.slice(1), ["wal.Open", "  wal.go:7"]);
+});
+
+test("a race that halts the member is quoted from the end of its log", async (t) => {
+  const race = ["WARNING: DATA RACE", "Write at 0x1:", "  main.put()", "Previous read at 0x1:", "  main.get()"];
+  const [lines] = await quoted(t, [ENTRY, ...race], "data race between main.get and main.put");
+  assert.deepEqual(lines?.slice(1), race);
+});
+
+test("a stack is limited, and no limit leaves a part of a secret", async (t) => {
+  addSecrets(["open-millet-9012"]);
+  const log = [...panicOf("deep", `${"x".repeat(388)} open-millet-9012`), ...Array(5000).fill("main.recurse()")];
+  const [lines = []] = await quoted(t, log, "deep");
+  assert.equal(lines.length, 121);
+  assert.doesNotMatch(lines.join(), /millet/);
+});
+
+test("a store's text cannot leave the leading comment", async (t) => {
+  const run = storedRun(t);
+  writeVerdict(run, { ...readVerdict(run), headline: "a\rb\nc\u2028d" });
+  assert.match(await pack(run), /^# a b c d\n/);
+});
+
+test("the run of the shrunk plan is packed, unless it is a link", async (t) => {
+  const [run, shrunk] = [storedRun(t), storedRun(t)];
+  writeVerdict(shrunk, { ...readVerdict(shrunk), headline: "of the shrunk plan" });
+  keepShrunkRun(run, shrunk);
+  assert.match(await pack(run), /of the shrunk plan/);
+  rmSync(join(run, "shrunk-run"), { recursive: true });
+  symlinkSync(shrunk, join(run, "shrunk-run"));
+  assert.doesNotMatch(await pack(run), /of the shrunk plan/);
+});
+
+test("a run folder from a CI job's artifact stands for its pack", (t) => {
+  const [downloaded, whole] = [temporaryDirectory(t), storedRun(t)];
+  for (const folder of [downloaded, whole]) writeFileSync(join(folder, "pack.yaml"), "");
+  assert.deepEqual([downloaded, whole].map(findPlan), [join(downloaded, "pack.yaml"), join(whole, "plan.json")]);
+});
