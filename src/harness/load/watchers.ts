@@ -65,11 +65,10 @@ export function startWatchers(options: WatchersOptions): Watcher[] {
         accountant,
         canceller,
       },
-      // On each member, every second watcher covers only half of the keys. Overall, every second one requests
-      // `prev_kv`.
+      // On each member, every second watcher covers only half of the keys.
       range: randomKeys() ?? (Math.floor(watcher / members.length) % 2 === 0 ? "all" : "half"),
       start: clients.watchFrom ?? "next",
-      prevKv: watcher % 2 === 1 || profile === "kubernetes",
+      prevKv: (clients.watchPrevKv ?? watcher % 2 === 1) || profile === "kubernetes",
       progressEveryMs: clients.progressEveryMs ?? null,
       rewatchEveryMs: clients.watchAgainEveryMs ?? null,
       // After a leading spread, V8 gives each object a hidden class of its own, which costs 2 µs for each response.

@@ -270,6 +270,8 @@ interface ClientPlan {
   readonly watchAgainEveryMs?: number | null;
   /** The start revision of each watch. Default: `next`. */
   readonly watchFrom?: WatchStart;
+  /** Whether the watchers request `prev_kv`. Default: every second one. */
+  readonly watchPrevKv?: boolean | undefined;
   /** Number of consecutive keys that each watcher watches. Default: the whole key space or its second half. */
   readonly watchedKeys?: number | null;
   /**

@@ -228,6 +228,12 @@ const clientFields = z.strictObject({
     .describe(
       "Where each watch starts: after the last revision received (`next`), at the oldest uncompacted revision (`oldest`), or this many revisions in the future. With `oldest`, watch latencies include replayed events.",
     ),
+  watchPrevKv: z
+    .boolean()
+    .describe(
+      "Whether the watchers request `prev_kv`. Under the profile `kubernetes` they always do. Default: every second one.",
+    )
+    .optional(),
   watchedKeys: count(KEYS_MAX)
     .nullable()
     .default(null)

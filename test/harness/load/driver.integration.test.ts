@@ -858,3 +858,16 @@ test("watchers and final reads move from a removed member to the one that joins 
   const reads = [...driver.recorder.records()].filter(({ type, phase }) => type === "operation" && phase === "final");
   assert.deepEqual([...new Set(reads.map(({ member }) => member))].sort(), ["n2", "n3", "n4"]);
 });
+
+test("watchPrevKv decides for all watchers whether they request prev_kv", async () => {
+  for (const watchPrevKv of [true, false])
+    await withDriver(
+      async ({ driver }) => {
+        await driver.runPhase(closed);
+        assert.equal(await driver.watchersCaughtUp(LONG_MS), true);
+        const requested = ofType(driver, "event").map(({ previous }) => previous !== undefined);
+        assert.deepEqual(new Set(requested), new Set([watchPrevKv]));
+      },
+      { plan: { ...plan, clients: { ...plan.clients, watchPrevKv } } },
+    );
+});
