@@ -92,6 +92,7 @@ function report(t: TestContext, planText: string, exitCode: number, runs: number
 test("a crash arrives with its stack", (t) => {
   const { text, evidence } = report(t, CRASH, 1, 1);
   assert.match(evidence.crashes[0], /TypeError: .*'term'.*\n +at \S*plantedBug /);
+  assert.match(text, /^# +n1 crashed at .* after pause/m);
   assert.match(text, /^# +faultline did not modify the build/m);
 });
 

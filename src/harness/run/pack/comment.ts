@@ -1,9 +1,11 @@
 /** The comment that leads a pack. It answers the questions of etcd's template for bug reports. */
 
 import { commitText } from "../../model/build.ts";
+import type { RunEvent } from "../../model/events.ts";
 import type { Failure, LivenessCause } from "../../model/failure.ts";
-import { clip } from "../../model/format.ts";
-import { failuresIn } from "../../model/outcome.ts";
+import { precedingFault, precedingText } from "../../model/fault-spans.ts";
+import { clip, formatTimestamp } from "../../model/format.ts";
+import { failuresIn, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -27,6 +29,7 @@ const EXPECTED_LIVENESS: Readonly<Record<LivenessCause, string>> = {
 interface PackedRun {
   readonly plan: Plan;
   readonly verdict: Verdict;
+  readonly events: readonly RunEvent[];
   readonly environment: Environment;
   /** What `shrink` has measured. Empty if the plan was not shrunk. */
   readonly rates: readonly string[];
@@ -34,13 +37,13 @@ interface PackedRun {
 }
 
 /** Returns the comment without its hash signs and secrets. */
-export function packComment({ plan, verdict, environment, rates, needsTrust }: PackedRun): string {
-  const { headline, proof } = verdictHead(verdict, "see x-evidence");
+export function packComment({ plan, verdict, events, environment, rates, needsTrust }: PackedRun): string {
+  const { headline, proof } = verdictHead(withoutDoubts(verdict), "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
   const lines = [
     headline,
-    ...section("What happened", [...proof, ...bugs, "The events, requests, stacks and logs are under x-evidence."]),
+    ...section("What happened", [...crashLines(events), ...proof, ...bugs, "The details are under x-evidence."]),
     ...section("What was expected", [...expected]),
     ...section("Version", versionLines(plan, environment)),
     ...section("How to reproduce it", [
@@ -54,6 +57,21 @@ export function packComment({ plan, verdict, environment, rates, needsTrust }: P
 
 function section(title: string, lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : ["", `${title}:`, ...lines.slice(0, SECTION_LINES_MAX).map((line) => `  ${line}`)];
+}
+
+/** Beside a failure, doubts mostly say that it has ended the run early, which is nothing to report. */
+function withoutDoubts(verdict: Verdict): Verdict {
+  const reasons = verdict.outcome.reasons.filter(({ kind }) => isFailure(kind));
+  return reasons.length === 0 ? verdict : { ...verdict, outcome: { ...verdict.outcome, reasons } };
+}
+
+/** The circumstances of the first crash. The proof of any other failure has its own. */
+function crashLines(events: readonly RunEvent[]): readonly string[] {
+  const inOrder = events.toSorted((a, b) => a.atNs - b.atNs);
+  const crash = inOrder.filter((event) => event.kind === "member-exited").find(({ crashed }) => crashed);
+  if (crash === undefined) return [];
+  const fault = precedingFault(inOrder, crash.atNs);
+  return [`${crash.member} crashed at ${formatTimestamp(crash.atNs)}${fault ? `, ${precedingText(fault)}` : ""}.`];
 }
 
 function expectation(failure: Failure): string {

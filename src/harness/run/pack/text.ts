@@ -35,13 +35,15 @@ export async function packText(original: string, { shrunk, packApps, log }: Pack
   const { folder, rates } = shrunk ?? { folder: original, rates: [] };
   for (const run of new Set([original, folder])) addSecretsOfRun(run);
   const { environment, startedAt } = readSamples(folder);
-  const crashes = await readCrashes(folder, readEvents(folder), Date.parse(startedAt));
+  const events = readEvents(folder);
+  const crashes = await readCrashes(folder, events, Date.parse(startedAt));
   const evidence = await readEvidence(folder, crashes);
   const stored = readPlan(folder);
   const runsCommands = stored.apps?.some(({ command }) => command !== undefined) === true;
   const comment = packComment({
     plan: stored,
     verdict: readVerdict(folder),
+    events,
     environment,
     rates,
     needsTrust: needsTrust(stored),
