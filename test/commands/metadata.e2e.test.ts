@@ -1,6 +1,9 @@
 /** A run compares the users and roles of real members, and `check` finds the same in its files. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { after, test } from "node:test";
+import { readEvidence } from "../../src/harness/report/run/evidence.ts";
 import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { check } from "../../src/index.ts";
 import { Workspace } from "../support/faultline.ts";
@@ -25,5 +28,10 @@ for (const [mutant, finding] of [
     const [{ findings }] = readVerdict(folder).checks;
     assert.equal(findings.length, 1);
     assert.match(findings[0].text, finding);
+    const page = readFileSync(join(folder, "report.html"), "utf8");
+    const hasDiverged = mutant === "drift-roles";
+    assert.equal(/VERDICT FAIL +n\d[^.]* diverged/.test(stdout), hasDiverged, stdout);
+    assert.equal(page.includes('id="divergence"'), hasDiverged);
+    assert.equal("divergence" in (await readEvidence(folder)), hasDiverged);
     assert.deepEqual((await check(folder)).checks[0].findings, findings);
   });

@@ -46,7 +46,7 @@ export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
     .flatMap(({ mismatches, atNs, restart }) =>
       mismatches
         .filter((mismatch) => !mayHaveExpired(mismatch, run, atNs))
-        .map((mismatch) => findingOf(mismatch, atNs, restart)),
+        .map((mismatch) => mismatchFinding(mismatch, atNs, restart)),
     );
   // A fault may begin during an audit, so only the final comparison must be complete.
   const { sections = [], unread = [], skipped = [] } = comparisons.findLast(({ isFinal }) => isFinal) ?? {};
@@ -74,7 +74,11 @@ function classOf(mismatch: MetadataMismatch): AnomalyClass {
   return mismatch.expected?.grantedNs === undefined ? wrong : "premature expiry";
 }
 
-function findingOf(mismatch: MetadataMismatch, atNs: number, restart: RestartAfterChange | undefined): Finding {
+export function mismatchFinding(
+  mismatch: MetadataMismatch,
+  atNs: number,
+  restart: RestartAfterChange | undefined,
+): Finding {
   const name = classOf(mismatch);
   const cause =
     restart === undefined

@@ -15,6 +15,7 @@ import { Analysis, type AnalysisOptions, compareWithModel } from "./analysis.ts"
 import { type Budget, DEFAULT_STEPS } from "./budget.ts";
 import { CHECK_KINDS, STORE_CHECKS } from "./catalogue.ts";
 import { withinTraits } from "./deviations.ts";
+import { divergenceOf } from "./divergence.ts";
 import type { Epoch } from "./epochs/epoch.ts";
 import { mergeEpochs } from "./epochs/merge.ts";
 import { Findings, withPrecedingFaults } from "./findings.ts";
@@ -212,6 +213,7 @@ export function verdictOf(
     denied: deniedChecks(records.events),
     planned: options.unplanned ? [] : options.checks,
     checks: checks.map((result) => withPrecedingFaults(result, records.events)),
+    divergence: divergenceOf(checks, records.events) ?? undefined,
     serializableAsLinearizable: checked.hasSerializableReads ? checked.readsVerdict : "unknown",
     interruptedBy: options.interruptedBy,
     crashed: crashes.map(({ member }) => member),

@@ -1,5 +1,6 @@
 /** Combines the results of a run's checks with its crashes, signals and liveness into its verdict and outcome. */
 
+import { type Divergence, divergenceTitle } from "../model/divergence.ts";
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
 import type { DeniedCheck, LoggedFailure, StopSignal } from "../model/events.ts";
 import { byHarm, type Harm, harmField, worstHarm } from "../model/harm.ts";
@@ -28,6 +29,7 @@ export interface VerdictInput extends HasTraits {
   /** The checks that the plan requires. One without a result is inconclusive. */
   readonly planned: readonly CheckName[];
   readonly checks: readonly CheckResult[];
+  readonly divergence?: Divergence | undefined;
   /** The checks that could not collect their data for lack of a right. */
   readonly denied?: readonly DeniedCheck[];
   readonly silentPhases: readonly UnresponsivePhase[];
@@ -83,7 +85,8 @@ export function combine(input: VerdictInput): Verdict {
     run: input.run,
     ...traitsField(traitsOf(input)),
     verdict,
-    ...decided(withFailures(outcome, { ...input, checks }), checks),
+    ...decided(withFailures(outcome, { ...input, checks }), checks, input.divergence),
+    ...(input.divergence && { divergence: input.divergence }),
     interrupted,
     crashed: input.crashed,
     ...(reasons.length > 0 ? { crashReasons: reasons } : {}),
@@ -172,12 +175,13 @@ function inconclusive(check: CheckName, cause: DoubtCause, summary: string): Che
 /** Adds evidence to a verdict, and recomputes its outcome, headline and exit code. */
 export function amendVerdict(verdict: Verdict, more: readonly Evidence[]): Verdict {
   const outcome = withFailures(withEvidence(verdict.outcome, more), verdict);
-  return { ...inWording(verdict, "stored"), ...decided(outcome, verdict.checks) };
+  return { ...inWording(verdict, "stored"), ...decided(outcome, verdict.checks, verdict.divergence) };
 }
 
 function decided(
   outcome: Outcome,
   checks: readonly CheckResult[],
+  divergence: Divergence | undefined,
 ): Pick<Verdict, "outcome" | "headline" | "shown" | "exitCode"> {
   const naming = (words: string, wanted: VerdictKind, among = checks): string => {
     const names = among.filter(({ verdict }) => verdict === wanted).map(({ check }) => check);
@@ -203,6 +207,7 @@ function decided(
     return wording === "shown" && reasons[0] === others[0] ? [other, ...violations] : [...violations, other];
   };
   const sentences = (wording: Wording): readonly string[] => [
+    wording === "shown" && divergence !== undefined ? divergenceTitle(divergence) : "",
     ofApps.length > 0 && isStoreAtFault ? "The store failed" : "",
     ...failures(wording),
     status === "INCONCLUSIVE" ? naming("Inconclusive checks", "unknown") : "",

@@ -3,9 +3,11 @@
  * A name has only what one bug repeats from run to run, so it leaves out the request that happened to notice it.
  */
 
+import { memberEvents } from "../checks/divergence.ts";
+import { type Divergence, divergenceTitle, lastEventsText, oddMembers, showedNs } from "../model/divergence.ts";
 import { type Failure, failureText, isLogged, type Violation } from "../model/failure.ts";
 import { effectiveSettings } from "../plan/effective-settings.ts";
-import { type AnomalyClass, WRONG_STATE_CLASSES } from "../policy/anomaly-classes.ts";
+import { type AnomalyClass, STALE_READ_CLASSES, WRONG_STATE_CLASSES } from "../policy/anomaly-classes.ts";
 import type { RunFacts } from "./facts.ts";
 import type { Onset } from "./onsets.ts";
 import { explainsOutage, isOfRequests, outageName } from "./outages.ts";
@@ -22,7 +24,7 @@ type Family =
 /** The classes of anomaly that one defect causes interchangeably. Each other class is a family of its own. */
 const FAMILIES: Readonly<Record<Family, readonly AnomalyClass[]>> = {
   "wrong state": WRONG_STATE_CLASSES,
-  "stale read": ["stale read", "missing key", "non-monotonic read"],
+  "stale read": STALE_READ_CLASSES,
   "premature expiry": ["premature expiry"],
   "progress notification out of order": ["premature progress notification", "stale progress notification"],
   "repeated or reordered event": ["duplicate event", "reordered event"],
@@ -34,6 +36,10 @@ const OF_THE_STREAM: readonly AnomalyClass[] = [...FAMILIES["progress notificati
 const READ_CHECKS: readonly string[] = ["linearizable", "serializable", "lists", "converged"];
 /** The checks whose guarantees rest on leases. */
 const SESSION_CHECKS: readonly string[] = ["lock", "recipes"];
+
+/** Files of findings store this name for any wrong state that is not traced to a restart or a snapshot. */
+const WITHOUT_RECOVERY = "wrong state in normal operation";
+const PLAIN_RESTART = "a restart";
 
 /** How long after a snapshot a watch can receive what that made the member send. */
 const SNAPSHOT_REACH_NS = 5e9;
@@ -113,7 +119,29 @@ function wrongStateName(first: Violation, atNs: number, onsets: readonly Onset[]
   if (recovery !== null) return `wrong state after ${recovery}`;
   // Members that agree, and are wrong in a single way, have a mistake in one kind of request.
   const isSingleMistake = classes.size === 1 && !classes.has("diverged members");
-  return isSingleMistake ? (first.class ?? first.check) : "wrong state in normal operation";
+  return isSingleMistake ? (first.class ?? first.check) : WITHOUT_RECOVERY;
+}
+
+/** A title for a cause whose stored name would deny the run's faults; undefined for any other. */
+export function correctedName(
+  cause: string,
+  { member, atNs, against }: Onset,
+  { events }: RunFacts,
+): string | undefined {
+  if (cause !== WITHOUT_RECOVERY) return undefined;
+  const own = member === undefined ? [] : memberEvents(events, member, Math.max(atNs, against?.endNs ?? 0));
+  if (own.length > 0) return `wrong state after ${lastEventsText(own)}`;
+  return events.some(({ kind }) => kind === "fault-injected") ? "wrong state" : undefined;
+}
+
+/** Names the odd member and what last happened to it. Its log may tell more than the run's events. */
+export function divergenceName(divergence: Divergence, facts: RunFacts): string {
+  const [odd, ...others] = oddMembers(divergence);
+  if (odd === undefined || others.length > 0) return divergenceTitle(divergence);
+  const events = facts.events.filter((event) => !("member" in event) || event.member === odd.member);
+  const log = facts.log.filter(({ member }) => member === odd.member);
+  const recovery = lastRecovery({ ...facts, events, log }, showedNs(divergence));
+  return divergenceTitle(divergence, recovery === null || recovery === PLAIN_RESTART ? undefined : recovery);
 }
 
 /** How a member last rebuilt its state before `untilNs`; null if none has. */
@@ -125,7 +153,7 @@ function lastRecovery(facts: RunFacts, untilNs: number): string | null {
   const together = restarts.filter(({ endNs }) => endNs >= last.startNs);
   if (together.some((restart) => followsDefragment(facts, restart))) return "a defragmentation and a restart";
   const resumed = logged(facts, "compaction-resumed", { fromNs: last.startNs, untilNs });
-  return resumed.length > 0 ? "a restart during a compaction" : "a restart";
+  return resumed.length > 0 ? "a restart during a compaction" : PLAIN_RESTART;
 }
 
 /** Whether the member went down during a defragmentation, or before its next periodic commit after one. */

@@ -1,8 +1,9 @@
 /** Traces the symptoms of one run to their causes. This is a pure function of the run's stored records. */
 import { groupBy } from "../../base/group-by.ts";
+import type { Divergence } from "../model/divergence.ts";
 import type { Failure } from "../model/failure.ts";
 import type { BugMatch } from "../model/known-bug.ts";
-import { causeName, explains, isAlike } from "./causes.ts";
+import { causeName, correctedName, divergenceName, explains, isAlike } from "./causes.ts";
 import type { Diagnosis } from "./diagnosis.ts";
 import type { RunFacts } from "./facts.ts";
 import { type EtcdBuild, matchOf } from "./match.ts";
@@ -39,8 +40,18 @@ export function diagnose(
     const { root, match } = same[0] as Chain;
     const own = all.filter((onset) => same.some(({ onsets }) => onsets.includes(onset)));
     const { text, counterexample = null } = root;
-    return { cause, symptoms: own.map(({ symptom }) => symptom), text, counterexample, match };
+    const divergence = divergenceAmong(own, facts);
+    const title = divergence && match === null ? divergenceName(divergence, facts) : correctedName(cause, root, facts);
+    const shown = { ...(title !== undefined && { title }), ...(divergence && { divergence }) };
+    return { cause, ...shown, symptoms: own.map(({ symptom }) => symptom), text, counterexample, match };
   });
+}
+
+/** The run's divergence, if the finding that proves it is one of `onsets`. */
+function divergenceAmong(onsets: readonly Onset[], { verdict: { divergence } }: RunFacts): Divergence | undefined {
+  const isProof = ({ symptom }: Onset): boolean =>
+    symptom.kind === "violation" && symptom.check === divergence?.check && symptom.class === divergence.class;
+  return onsets.some(isProof) ? divergence : undefined;
 }
 
 function nameOf({ root, onsets, match }: Chain, facts: RunFacts): string {

@@ -9,7 +9,7 @@ import type { Timeline } from "./timeline.ts";
 
 export interface RunFacts extends Timeline {
   readonly plan: Plan;
-  readonly verdict: Pick<Verdict, "checks" | "outcome">;
+  readonly verdict: Pick<Verdict, "checks" | "outcome" | "divergence">;
   /** By crash signature: the innermost functions of the store's own code. */
   readonly frames: ReadonlyMap<string, readonly string[]>;
   readonly requests: RequestFacts;

@@ -1,5 +1,6 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
+import type { Divergence } from "./divergence.ts";
 import type { DoubtCause } from "./doubts.ts";
 import type { PrecedingFault } from "./fault-spans.ts";
 import type { KnownBug } from "./known-bug.ts";
@@ -192,6 +193,8 @@ export interface Verdict extends HasTraits {
   readonly crashed?: readonly string[];
   /** The distinct crash signatures. Absent if there are none, and in verdicts of earlier versions. */
   readonly crashReasons?: readonly string[];
+  /** Absent unless members hold different states, and up to 0.5.0. */
+  readonly divergence?: Divergence;
   /** The bugs of Go etcd that the failures match. They waive nothing. Absent if there are none, and up to 0.3.0. */
   readonly knownBugs?: readonly KnownBug[];
   /** Results of the plan's thresholds, in plan order; absent if it has none. */

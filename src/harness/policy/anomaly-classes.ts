@@ -145,6 +145,9 @@ export const WRONG_STATE_CLASSES: readonly AnomalyClass[] = [
   "wrong value",
 ];
 
+/** The classes of a read that returns an earlier state than it must. */
+export const STALE_READ_CLASSES: readonly AnomalyClass[] = ["stale read", "missing key", "non-monotonic read"];
+
 /** The classes which show that members, alarms, leases, users or roles are wrong, while the keys may be right. */
 export const METADATA_CLASSES: readonly AnomalyClass[] = [
   "diverged alarm list",

@@ -1,5 +1,6 @@
 /** Builds failed runs from a few findings, events, log lines and requests. All times are in seconds. */
 
+import { divergenceOf } from "../../../src/harness/checks/divergence.ts";
 import { diagnose } from "../../../src/harness/diagnosis/diagnose.ts";
 import { RequestFacts } from "../../../src/harness/diagnosis/facts.ts";
 import { logParser } from "../../../src/harness/diagnosis/timeline.ts";
@@ -71,7 +72,15 @@ export function diagnosedRun(parts: readonly Part[], version?: string, isRelease
   const crashReasons = events.flatMap(({ crashed, reason }) => (crashed ? reason : []));
   const crashed = events.flatMap(({ crashed, member }) => (crashed ? member : []));
   const logged = events.filter(({ kind }) => kind === "failure-logged");
-  const verdict = verdictOf({ checks: [...checks, VALID], liveness: all("outage"), crashed, crashReasons, logged });
+  const divergence = divergenceOf(checks, events) ?? undefined;
+  const verdict = verdictOf({
+    checks: [...checks, VALID],
+    liveness: all("outage"),
+    crashed,
+    crashReasons,
+    logged,
+    divergence,
+  });
   const requests = new RequestFacts();
   for (const record of all("record")) requests.add(record);
   const plan = { ...PLAN, ...all("plan")[0] };

@@ -3,6 +3,7 @@
  */
 
 import { stepOf } from "../../checks/steps.ts";
+import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
 import { isBookkeeping, type LoggedFailure } from "../../model/events.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
@@ -14,6 +15,7 @@ import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { readMemberLog } from "./member-log.ts";
+import { readStorageLogs, type StorageLogs } from "./storage-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface PackEvidence {
@@ -23,6 +25,8 @@ export interface PackEvidence {
   readonly system: string;
   readonly faultline: string;
   readonly headline: string;
+  /** If members have diverged: which, what last happened to them, and what they had logged about their storage. */
+  readonly divergence?: { readonly summary: readonly string[]; readonly logs: StorageLogs };
   /** The fatal message and the stack of each kind of crash, below its event. Absent if there is none. */
   readonly crashes?: readonly string[];
   /** What the liveness check has found. Absent if it passed. */
@@ -64,8 +68,10 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
   const logged = events.filter((event) => event.kind === "failure-logged");
   const outages = verdict.outcome.reasons.filter(({ kind }) => kind === "liveness");
   const onsets = outages.map(({ window }) => ({ atNs: window?.startNs }));
+  // A finding may blame a request from long before the members diverged.
+  const violations = verdict.divergence ? [{ atNs: showedNs(verdict.divergence) }] : findings;
   const atNs = Math.min(
-    ...[...findings, ...crashes, ...logged, ...onsets].map((one) => one.atNs ?? Number.POSITIVE_INFINITY),
+    ...[...violations, ...crashes, ...logged, ...onsets].map((one) => one.atNs ?? Number.POSITIVE_INFINITY),
   );
   const logs: Record<string, readonly string[]> = {};
   // Members that joined during the run are not in the history's header.
@@ -82,6 +88,12 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     system: samples.environment.target,
     faultline: samples.environment.faultlineVersion,
     headline: verdict.headline,
+    ...(verdict.divergence && {
+      divergence: {
+        summary: [divergenceTitle(verdict.divergence), ...divergenceLines(verdict.divergence)],
+        logs: await readStorageLogs(folder, verdict.divergence, Date.parse(samples.startedAt)),
+      },
+    }),
     ...(crashTexts.length > 0 && { crashes: crashTexts }),
     ...(outages.length > 0 && { outages: outageTexts(outages) }),
     checks: Object.fromEntries(

@@ -12,6 +12,8 @@ const LAST_ENTRIES = 4;
 const ENTRY_LINES_MAX = 40;
 const CONTROL = /\p{Cc}/gu;
 
+export const DEBUG_LINE: RegExp = /^\{"level":"debug"|^\S+ \S+ D \| /;
+
 export interface LogLine {
   /** Time since the start of the run. Derived from the wall clock, so it may be slightly off. */
   readonly atNs: number;

@@ -1,5 +1,6 @@
 /** The head of a run's result, which the terminal, Markdown and the run's page share. */
 import { findingLines } from "../../checks/findings.ts";
+import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
 import { type KnownBug, matchText } from "../../model/known-bug.ts";
@@ -55,17 +56,24 @@ export function checkText(result: CheckResult): string {
 function proofOf(verdict: Verdict, more: string): readonly string[] {
   const reasons = verdict.outcome.reasons.filter(({ kind }) => isFailure(kind) || kind === "inconclusive");
   const hasOnlyDoubts = verdict.outcome.reasons.every(({ kind }) => kind === "inconclusive");
-  const proofs: (readonly string[])[] = [];
-  for (const reason of reasons.filter(({ kind }) => hasOnlyDoubts || isFailure(kind)).slice(0, REASONS_MAX)) {
-    // A secret that was cut could no longer be redacted.
-    const lines = reasonLines(asShown(reason), asShown(verdict)).map((line) =>
-      clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX),
-    );
+  const { divergence } = verdict;
+  const proofs: (readonly string[])[] = divergence === undefined ? [] : [divergenceLines(divergence).map(fitted)];
+  const proven = reasons
+    .filter(({ kind }) => hasOnlyDoubts || isFailure(kind))
+    // Once members have diverged, the other checks may blame the responses of a healthy one.
+    .filter(({ kind }) => divergence === undefined || kind !== "violation");
+  for (const reason of proven.slice(0, REASONS_MAX)) {
+    const lines = reasonLines(asShown(reason), asShown(verdict)).map(fitted);
     if (proofs.length > 0 && [...proofs.flat(), ...lines].join("").length > PROOF_CHARACTERS_MAX) break;
     proofs.push(lines);
   }
   const omitted = reasons.length - proofs.length;
   return [...proofs.flat(), ...(omitted > 0 ? [`${plural(omitted, "more result")} did not pass; ${more}.`] : [])];
+}
+
+/** Redacts first, because a secret that was cut could no longer be found. */
+function fitted(line: string): string {
+  return clip(redact(line).replaceAll("\n", " "), LINE_CHARACTERS_MAX);
 }
 
 function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {

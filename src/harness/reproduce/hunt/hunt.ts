@@ -14,7 +14,7 @@ import type { TrialRecord } from "../trials/trial.ts";
 import type { HuntFeedback } from "./feedback/findings.ts";
 import { type FileKills, fileKillsOf, mayHideDamage, type SweepProgress } from "./feedback/site-sweep.ts";
 import type { Pair } from "./generate/directed/pairs.ts";
-import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP } from "./triage/groups.ts";
+import { type CauseGroup, CauseGroups, type DiagnosedRun, KEPT_PER_GROUP, titleOf } from "./triage/groups.ts";
 
 interface HuntOptions {
   readonly plansMax: number;
@@ -164,7 +164,7 @@ export class HuntTally {
     }
     this.#runs.add(evidenceIn(one), groups.length > 0 && groups.every(({ isWaived }) => isWaived));
     const texts = [
-      ...groups.map((group) => group.cause + (group.isWaived ? " (waived)" : noteIfNew(group))),
+      ...groups.map((group) => titleOf(group) + (group.isWaived ? " (waived)" : noteIfNew(group))),
       ...kinds.filter(({ failure }) => isDoubt(failure)).map((kind) => problemText(kind.failure) + noteIfNew(kind)),
     ];
     if (texts.length > 0)

@@ -1,6 +1,7 @@
 /** The format of verdict.json. */
 
 import { z } from "zod";
+import { MEMBER_EVENT_KINDS } from "../../model/divergence.ts";
 import { DOUBT_CAUSES } from "../../model/doubts.ts";
 import type { StoredEpochResult } from "../../model/epochs.ts";
 import { STRENGTHS } from "../../model/known-bug.ts";
@@ -122,6 +123,25 @@ const silentPhases = z.array(z.object({ phase: text, requests: number, answered:
 
 const sideStaleness = z.array(z.object({ window: text, ...staleness })).optional();
 
+const memberEvent = z.object({
+  kind: z.enum(MEMBER_EVENT_KINDS),
+  name: text,
+  detail: text.optional(),
+  startNs: number,
+  endNs: number,
+});
+
+const divergence = z.object({
+  check: text,
+  class: text.optional(),
+  text,
+  comparedNs: number,
+  members: z.array(
+    z.object({ member: text, state: text, isOdd: z.boolean(), events: z.array(memberEvent), faults: number }),
+  ),
+  conflict: z.object({ class: text, atNs: number, responses: texts }).optional(),
+});
+
 /** A line of epochs.jsonl.gz. */
 export const EPOCH_RESULT: Format<StoredEpochResult> = format(
   z.object({
@@ -151,6 +171,7 @@ export const VERDICT: Format<StoredVerdict> = format(
     interrupted: z.boolean(),
     crashed: texts.optional(),
     crashReasons: texts.optional(),
+    divergence: divergence.optional(),
     knownBugs: z.array(knownBug).optional(),
     thresholds: z.array(threshold).optional(),
     checks: z.array(check),

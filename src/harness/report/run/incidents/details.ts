@@ -12,6 +12,7 @@ import { HistoryError } from "../../../stored/reader.ts";
 import { logOf } from "../../../stored/run-files.ts";
 import { readLastLines } from "../member-log.ts";
 import type { DrawnStep } from "../step-records.ts";
+import { readStorageLogs, type StorageLogs } from "../storage-log.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type LogExcerpt, outputExcerpt, readExcerpts } from "./logs.ts";
 import { type IncidentScope, readOperations, readSurroundings, type Surroundings } from "./surroundings.ts";
@@ -45,6 +46,8 @@ export interface Incidents {
   readonly details: readonly IncidentDetails[];
   /** The logs at the start of the first liveness failure. Absent without one. */
   readonly liveness?: { readonly atNs: number; readonly logs: LogExcerpt } | undefined;
+  /** Absent unless members have diverged. */
+  readonly storageLogs?: StorageLogs;
   /** The run folder, as commands name it. */
   readonly folder: string;
   /** Whether the history is stored in epochs. Default: false. */
@@ -98,6 +101,8 @@ export async function readIncidents(
   const inWindow =
     window && (await attempt("the logs", readExcerpts(folder, [...members], times, [window.startNs])))?.[0];
   const liveness = window && inWindow && { atNs: window.startNs, logs: inWindow };
+  const { divergence } = run.verdict;
+  const storageLogs = divergence && (await attempt("the logs", readStorageLogs(folder, divergence, times.startedMs)));
   const details = proofs.map((proof, i) => {
     const { check, atNs } = detailed[i] as Incident;
     // The load's requests and the members' logs say nothing about an application.
@@ -106,7 +111,15 @@ export async function readIncidents(
     const excerpt = atNs === null ? undefined : logs?.[moments.indexOf(atNs)];
     return { proof, surroundings: surroundings?.[i] ?? null, logs: excerpt ?? null, lastLines: ends?.[i] };
   });
-  return { all, details, liveness, folder, isInEpochs: isInEpochs(folder), problems: [...problems] };
+  return {
+    all,
+    details,
+    liveness,
+    ...(storageLogs && { storageLogs }),
+    folder,
+    isInEpochs: isInEpochs(folder),
+    problems: [...problems],
+  };
 }
 
 /** The incidents as far as the verdict describes them, without the history and the logs. */

@@ -4,7 +4,7 @@ import { groupBy } from "../../../../base/group-by.ts";
 import type { AppRecord } from "../../../apps/model/checks.ts";
 import { logOf } from "../../../stored/run-files.ts";
 import { shapeOf } from "../../document/text-shape.ts";
-import { type LogLine, readableLine, timedLines } from "../member-log.ts";
+import { DEBUG_LINE, type LogLine, readableLine, timedLines } from "../member-log.ts";
 import { Nearest } from "./nearest.ts";
 
 export const LOG_REACH_NS = 5e9;
@@ -12,7 +12,6 @@ const CANDIDATES_MAX = 300;
 const LINES_PER_MEMBER = 6;
 /** Of lines that differ only in numbers, this many are shown, so that a flood does not hide an election. */
 const SIMILAR_MAX = 2;
-const DEBUG = /^\{"level":"debug"|^\S+ \S+ D \| /;
 
 type MemberLine = LogLine & { readonly member: string };
 
@@ -44,7 +43,7 @@ export async function readExcerpts(
       for (const { atNs, plain, debug, early } of near) {
         if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
         const isStartUp = line.atNs < loadNs && atNs > loadNs;
-        (isStartUp ? early : DEBUG.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
+        (isStartUp ? early : DEBUG_LINE.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
       }
     for (const [i, { plain, debug, early }] of near.entries()) {
       // A debug log has lines for every request, so they are shown only if there are no others.

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { shellLine, shellWords } from "../../../../base/shell-word.ts";
+import { type Divergence, namesOf, oddMembers } from "../../../model/divergence.ts";
 import type { RunEvent } from "../../../model/events.ts";
 import { failureName } from "../../../model/failure.ts";
 import { precedingFault, precedingText } from "../../../model/fault-spans.ts";
@@ -21,6 +22,7 @@ import type { Answer } from "../first-screen.ts";
 import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
+import { divergenceFigure } from "./divergence.ts";
 import { findingText, incidentLinks } from "./finding-text.ts";
 import { checkLabel, harmOfIncident, type Incident } from "./incidents.ts";
 import { LOG_REACH_NS, type LogExcerpt } from "./logs.ts";
@@ -42,7 +44,7 @@ interface IncidentContext {
 }
 
 interface IncidentParts {
-  /** The proof of the most harmful incident, for the first screen. Null if there is none, or an outage is worse. */
+  /** For the first screen: diverged members, or the worst incident. Null without one, or if an outage is worse. */
   readonly lead: Answer | null;
   readonly section: Section;
 }
@@ -69,7 +71,9 @@ function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, s
   const { all, problems, folder } = incidents;
   const title = titleOf(all);
   const entries = incidents.details.slice(0, detailed).map((details, i) => ({ ...(all[i] as Incident), ...details }));
-  const first = run.verdict.outcome.reasons[0]?.kind === "liveness" ? undefined : byHarm(entries, harmOfIncident)[0];
+  const { divergence, outcome } = run.verdict;
+  const hasOtherLead = divergence !== undefined || outcome.reasons[0]?.kind === "liveness";
+  const first = hasOtherLead ? undefined : byHarm(entries, harmOfIncident)[0];
   const articles = entries.map((entry) => {
     const context = contextOf(run, incidents, entry, entry !== first);
     return entry === first
@@ -77,13 +81,36 @@ function partsOf(run: IncidentContext, incidents: Incidents, detailed: number, s
       : html`<article class="incident" id="${entry.id}">${proofOf(run, entry, share)}${context}</article>\n`;
   });
   const body = html`${problems.map((text) => html`<p class="warning">${text}.</p>`)}
-${articles}${listed(all.slice(detailed))}`;
+${storageArticles(incidents)}${articles}${listed(all.slice(detailed))}`;
   const section = { id: "violations", title, body: all.length === 0 ? null : body };
+  if (divergence !== undefined) return { lead: divergenceLead(run, incidents, divergence), section };
   if (first === undefined) return { lead: null, section };
   const others = all.filter(({ id }) => id !== first.id);
   const figure = html`<article class="incident" id="${first.id}">${proofOf(run, first, share)}</article>
 ${others.length === 0 ? null : html`<p>Also found: ${incidentLinks(others)}</p>`}`;
   return { lead: { figure, replacesProof: true, shrink: shrinkCommand(run, folder, first) }, section };
+}
+
+function divergenceLead(run: IncidentContext, { all, folder }: Incidents, divergence: Divergence): Answer {
+  const own = all.find(({ check, finding }) => check?.check === divergence.check && finding.class === divergence.class);
+  const figure = html`<article class="incident">${divergenceFigure("divergence", divergence)}</article>
+<p>The checks found: ${incidentLinks(all)}</p>`;
+  return { figure, replacesProof: true, shrink: shrinkCommand(run, folder, own) };
+}
+
+function storageArticles({ storageLogs = {} }: Incidents): readonly Html[] {
+  return Object.entries(storageLogs).map(
+    ([member, lines]) => html`<article class="incident"><h3>What ${member} had logged about its storage</h3>
+<pre class="log" tabindex="0">${lines.join("\n")}</pre></article>\n`,
+  );
+}
+
+/** Warns if a counterexample marks the response of a member that is not known to be an odd one. */
+function blameCaveat({ proof: { steps, conflict } }: Entry, { divergence }: Verdict): Html | null {
+  const blamed = divergence?.members.find(({ member }) => member === steps[conflict?.wrong ?? -1]?.member);
+  if (divergence === undefined || blamed === undefined || blamed.isOdd) return null;
+  const who = namesOf(oddMembers(divergence)) || "The members";
+  return html`<p class="warning">${who} diverged, so the marked response of ${blamed.member} may be correct.</p>`;
 }
 
 function titleOf(all: readonly Incident[]): string {
@@ -109,7 +136,7 @@ function proofOf(run: IncidentContext, entry: Entry, share: number): Html {
   };
   return html`${heading(entry)}
 ${isShownWithoutText(entry, run.verdict) ? null : html`<p>${findingText(finding, proof.steps.length === 0, 2000)}</p>`}
-${breakdown(finding, run.events)}${hint}
+${breakdown(finding, run.events)}${hint}${blameCaveat(entry, run.verdict)}
 ${lastLines.length === 0 ? null : html`<pre class="log" tabindex="0">${lastLines.join("\n")}</pre>`}
 ${proof.steps.length === 0 ? null : counterexampleFigure(proof, around)}
 ${surroundings === null ? null : surroundingsPlot(`${id}-surroundings`, proof, surroundings, around, share)}`;

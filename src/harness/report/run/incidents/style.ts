@@ -5,6 +5,7 @@ export const INCIDENT_STYLE = `
 .incident { background: var(--card); border: 1px solid var(--line); border-radius: 8px; padding: 14px 16px; margin: 12px 0; overflow-wrap: anywhere; }
 .incident > h3 { margin: 0 0 4px; font-size: 17px; color: var(--invalid); } .incident > h3 .soft { font-size: 13px; font-weight: 400; margin-left: 6px; }
 .incident > p { margin: 4px 0; max-width: 100ch; } .incident > p.soft { margin-top: 14px; } .incident .breakdown, .incident > p.soft, .incident details { font-size: 14px; }
+.incident > .lines { white-space: pre-wrap; max-width: none; font-size: 14px; }
 .incident .plots { margin: 8px 0; } .incident .plot, .proof { --gutter: 116px; }
 .proof { border: 0; padding: 0; margin: 14px 0 10px; } .proof figcaption { margin: 6px 0 0; }
 .proof .canvas { cursor: auto; user-select: text; -webkit-user-select: text; touch-action: auto; font-size: 12px; }

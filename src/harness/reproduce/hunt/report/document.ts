@@ -1,7 +1,8 @@
 /** The result of a hunt, as a document. Its page adds a section for each finding. */
 
+import { divergenceTitle } from "../../../model/divergence.ts";
 import { failureText, isLogged } from "../../../model/failure.ts";
-import { clip, formatCount, plural } from "../../../model/format.ts";
+import { capitalize, clip, formatCount, plural } from "../../../model/format.ts";
 import { issueUrl, matchText } from "../../../model/known-bug.ts";
 import { headlineOf, type Outcome } from "../../../model/outcome.ts";
 import { asShown } from "../../../model/wording.ts";
@@ -92,9 +93,10 @@ function findingTexts(group: CauseGroup, plans: number): readonly Text[] {
 }
 
 /** The text of a logged failure has its signature, which is all that its cause says. */
-function descriptionOf({ cause, text, symptoms }: CauseGroup): readonly string[] {
+function descriptionOf({ cause, title, divergence, text, symptoms }: CauseGroup): readonly string[] {
+  if (divergence !== undefined) return [title ?? divergenceTitle(divergence), capitalize(divergence.text)];
   const isLoggedCause = symptoms.some(({ failure }) => isLogged(failure) && failureText(failure) === cause);
-  return isLoggedCause ? [text || cause] : [cause, text];
+  return isLoggedCause ? [text || cause] : [title ?? cause, text];
 }
 
 /** A stall may hide a real bug, so even a hunt that has passed names these runs in its head. */

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { shownCoverage } from "../../../model/coverage.ts";
+import { divergenceTitle } from "../../../model/divergence.ts";
 import { failureText } from "../../../model/failure.ts";
 import { clip, formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { type BugMatch, issueUrl, matchText } from "../../../model/known-bug.ts";
@@ -15,13 +16,14 @@ import type { Block, ResultSection } from "../../../report/document/result.ts";
 import { dataTable, folded } from "../../../report/document/table.ts";
 import { counterexampleFigure } from "../../../report/run/incidents/counterexample.ts";
 import { proofOfCounterexample } from "../../../report/run/incidents/details.ts";
+import { divergenceFigure } from "../../../report/run/incidents/divergence.ts";
 import { shownSummary } from "../../../report/text/caveats.ts";
 import { redact } from "../../../secrets/known.ts";
 import { RUN_FILES } from "../../../stored/run-files.ts";
 import { rateText, type ShrunkPlan } from "../../shrink/shrink.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
 import type { HuntResult } from "../hunt.ts";
-import { type CauseGroup, isUnknown } from "../triage/groups.ts";
+import { type CauseGroup, isUnknown, titleOf } from "../triage/groups.ts";
 
 /** The most findings that a section shows in full. */
 export const CARDS_MAX = 30;
@@ -66,7 +68,7 @@ export function findingSections(
 export function findingsTable({ groups, plans }: HuntResult): Html | null {
   if (groups.length === 0) return null;
   const rows = redact(groups.slice(0, ROWS_MAX)).map((group) => [
-    html`<a href="#${anchorOf(group)}">${clip(group.match?.isAffected ? group.match.summary : group.cause, CAUSE_MAX_LENGTH)}</a>`,
+    html`<a href="#${anchorOf(group)}">${clip(group.match?.isAffected ? group.match.summary : titleOf(group), CAUSE_MAX_LENGTH)}</a>`,
     isUnknown(group) ? html`<b class="worse">${statusOf(group)}</b>` : statusOf(group),
     `${formatCount(group.count)} of ${formatCount(plans)}`,
   ]);
@@ -90,18 +92,24 @@ function statusOf(group: CauseGroup): string {
 
 function card(original: CauseGroup, plans: number, { registry, commandsOf }: FindingContext): Html {
   const group = redact(original);
-  const { cause, count, text, match, counterexample, foundAfterMs, first } = group;
+  const { count, text, divergence, match, foundAfterMs, first } = group;
   const rate = `in ${formatCount(count)} of ${plural(plans, "run")} (${formatShare(count, plans)}), first after ${formatDuration(foundAfterMs * 1e6)}`;
-  const figure = counterexample?.steps.length ? counterexampleFigure(proofOfCounterexample(counterexample), {}) : null;
+  const sentence = divergence === undefined ? text : divergenceTitle(divergence);
   const commands = redact(commandsOf(original)).map(
     ([label, command]) => html`<dt>${label}</dt><dd><code>${command}</code></dd>`,
   );
-  return html`<article class="incident" id="${anchorOf(group)}"><h3>${clip(cause, TEXT_MAX_LENGTH)} <span class="soft">${rate}</span></h3>
-<p>${clip(text, TEXT_MAX_LENGTH)}</p>${match === null ? null : matchParagraph(match)}${figure}
+  return html`<article class="incident" id="${anchorOf(group)}"><h3>${clip(titleOf(group), TEXT_MAX_LENGTH)} <span class="soft">${rate}</span></h3>
+${divergence && group.title ? null : html`<p>${clip(sentence, TEXT_MAX_LENGTH)}</p>`}${match === null ? null : matchParagraph(match)}${figureOf(group)}
 ${symptomTable(group)}
 ${planDetails(group, registry)}
 <dl class="commands"><dt>report</dt><dd>${runLink(first)}</dd>${commands}</dl></article>
 `;
+}
+
+function figureOf(group: CauseGroup): Html | null {
+  const { divergence, counterexample } = group;
+  if (divergence !== undefined) return divergenceFigure(`${anchorOf(group)}-members`, divergence);
+  return counterexample?.steps.length ? counterexampleFigure(proofOfCounterexample(counterexample), {}) : null;
 }
 
 function matchParagraph(match: BugMatch): Html {

@@ -13,6 +13,7 @@ import {
   isFailure,
   type Outcome,
 } from "../../../model/outcome.ts";
+import { type Phrase, phrase, type Wording, worded } from "../../../model/wording.ts";
 import { harmOfFailures } from "../../../policy/anomaly-classes.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../../policy/series.ts";
 import { waive } from "../../../policy/waivers.ts";
@@ -20,7 +21,7 @@ import { isDoubt, isViolationOrCrash, problemName, problemText } from "../../tri
 import { summarizeSeries } from "../../trials/tally.ts";
 import type { TrialRecord } from "../../trials/trial.ts";
 import type { FailureGroup, HuntResult } from "../hunt.ts";
-import type { CauseGroup, GroupSymptom } from "../triage/groups.ts";
+import { type CauseGroup, type GroupSymptom, titleOf } from "../triage/groups.ts";
 
 const SUBJECT = "hunt";
 /** The symptoms that a finding names, besides those that its bug does not list. The JSON has all. */
@@ -101,31 +102,42 @@ function whyNotCovered({ isWithinLimit, inconclusive, masked }: EvaluatedSeries,
 
 /** A failure for the symptoms that count, and a note for those that are waived. */
 function evidenceOfGroup(group: CauseGroup, plans: number, facts: HuntFacts): readonly Evidence[] {
-  const { cause, match, text, count } = group;
-  const describe = (symptoms: readonly GroupSymptom[], summary: string): Evidence => ({
+  const { cause, match, count } = group;
+  const describe = (symptoms: readonly GroupSymptom[], summary: Phrase): Evidence => ({
     subject: cause,
     kind: severestKind(symptoms.map(({ failure }) => failure)),
     failures: symptoms.map(({ failure }) => failure),
     ...harmOfSymptoms(symptoms),
     ...(match && { issues: [match.bug] }),
-    summary,
-    details: [
-      ...reproductionOf(group, facts),
-      ...(text === "" ? [] : [`earliest ${text}`]),
-      ...symptomLines(symptoms, group),
-      // Markdown shortens the details, but keeps the last.
-      ...(match === null ? [] : [`plan     ${match.plans.join(", ")}`, `evidence ${match.evidence}`]),
-    ],
+    ...worded((wording) => ({
+      summary: summary[wording],
+      details: [
+        ...reproductionOf(group, facts),
+        ...proofLines(group, wording),
+        ...symptomLines(symptoms, group),
+        // Markdown shortens the details, but keeps the last.
+        ...(match === null ? [] : [`plan     ${match.plans.join(", ")}`, `evidence ${match.evidence}`]),
+      ],
+    })),
   });
-  const summary = `${match === null ? cause : matchText(match)}: ${rateText(group, plans)}`;
-  const explained = match === null ? summary : `${summary}. ${match.summary}`;
+  const rate = rateText(group, plans);
+  const name: Phrase = { stored: cause, shown: titleOf(group) };
+  const explained = phrase((wording) =>
+    match === null ? `${name[wording]}: ${rate}` : `${matchText(match)}: ${rate}. ${match.summary}`,
+  );
   const waived = group.symptoms.filter(({ isWaived }) => isWaived);
   const failing = group.symptoms.filter(({ isWaived }) => !isWaived);
   if (waived.length === 0) return [describe(failing, explained)];
   const note = waive("known-bug", describe(waived, explained), count);
   if (failing.length === 0) return [note];
   const unlisted = failing.map(({ failure }) => failureText(failure)).join("; ");
-  return [describe(failing, `${unlisted}: followed ${cause}, but is not one of its known symptoms`), note];
+  const unexplained = phrase(() => `${unlisted}: followed ${cause}, but is not one of its known symptoms`);
+  return [describe(failing, unexplained), note];
+}
+
+function proofLines({ text, divergence }: CauseGroup, wording: Wording): readonly string[] {
+  if (wording === "shown" && divergence !== undefined) return [`compared ${divergence.text}`];
+  return text === "" ? [] : [`earliest ${text}`];
 }
 
 function harmOfSymptoms(symptoms: readonly GroupSymptom[]): Pick<Evidence, "harm"> {

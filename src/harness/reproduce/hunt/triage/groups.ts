@@ -28,7 +28,7 @@ export interface GroupSymptom {
   readonly isWaived: boolean;
 }
 
-/** The runs that had one cause. `text`, `counterexample` and the evidence of `match` are those of `first`. */
+/** The runs that had one cause. Its title and its evidence are those of `first`. */
 export interface CauseGroup extends Omit<Diagnosis, "symptoms"> {
   readonly symptoms: readonly GroupSymptom[];
   /** The number of runs. A run with several causes is in the group of each. */
@@ -90,7 +90,7 @@ export class CauseGroups {
       const symptoms = this.#withSymptoms(earlier.symptoms, diagnosis, run);
       const isWaived = symptoms.every((symptom) => symptom.isWaived);
       // The command of a finding that fails the hunt must not repeat a run in which everything was waived.
-      const example = earlier.isWaived && !isWaived ? { ...diagnosis, first: run } : {};
+      const example = earlier.isWaived && !isWaived ? exampleOf(diagnosis, run) : {};
       const group = { ...earlier, ...example, symptoms, count: earlier.count + 1, isWaived };
       this.#byCause.set(group.cause, group);
       this.#feedback.addCause(group.cause);
@@ -108,8 +108,8 @@ export class CauseGroups {
   addShrunk(run: DiagnosedRun, failure: Failure, shrunk: ShrunkPlan): void {
     const diagnosis = diagnosisWith(run, failure);
     const group = this.#byCause.get(diagnosis?.cause ?? "");
-    if (group === undefined) return;
-    this.#byCause.set(group.cause, { ...group, ...diagnosis, symptoms: group.symptoms, first: run, shrunk });
+    if (diagnosis === undefined || group === undefined) return;
+    this.#byCause.set(group.cause, { ...group, ...exampleOf(diagnosis, run), shrunk });
   }
 
   #withSymptoms(earlier: readonly GroupSymptom[], { symptoms, match }: Diagnosis, run: DiagnosedRun): GroupSymptom[] {
@@ -124,6 +124,16 @@ export class CauseGroups {
     }
     return [...byKey.values()];
   }
+}
+
+/** All that a group takes from its example, so that nothing of the previous one remains. */
+function exampleOf({ title, divergence, text, counterexample, match }: Diagnosis, first: DiagnosedRun) {
+  return { title, divergence, text, counterexample, match, first };
+}
+
+/** What people are shown as the name of a finding. */
+export function titleOf({ title, cause }: CauseGroup): string {
+  return title ?? cause;
 }
 
 /** A known bug explains only the symptoms that it lists. */

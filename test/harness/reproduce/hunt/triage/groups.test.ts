@@ -9,6 +9,7 @@ import { METADATA_CLASSES } from "../../../../../src/harness/policy/anomaly-clas
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
 import { HuntTally } from "../../../../../src/harness/reproduce/hunt/hunt.ts";
+import { findingSections } from "../../../../../src/harness/reproduce/hunt/report/findings.ts";
 import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { KeptData } from "../../../../../src/harness/reproduce/hunt/triage/kept-data.ts";
@@ -163,4 +164,15 @@ test("the known bug that promotes a learner waives the wrong member list that fo
   ];
   assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/wrong member list")), "PASS");
   assert.equal(statusOnOldEtcd(...promoted, found(20, "converged/diverged member list")), "FAIL");
+});
+
+test("a finding of diverged members is shown under the odd one, and stored under its cause", () => {
+  const final = event(20, "converged", { revisions: { n1: 9, n2: 9, n3: 5 }, unserved: {} });
+  const hunt = huntOf([diagnosedRun([...pause(1, "n3"), final, found(20, "converged/diverged members")])]);
+  const [{ summary, shown }] = hunt.outcome.reasons;
+  assert.equal(summary, "wrong state in normal operation: in 1 of 1 run");
+  assert.equal(shown.summary, "n3 diverged from n1 and n2 after pause: in 1 of 1 run");
+  const [{ blocks }] = findingSections(hunt, hunt.outcome, { registry: BUILT_IN, commandsOf: () => [] });
+  assert.match(blocks[0].markup, /<h3>n3 diverged from n1 and n2 after pause .*What last happened to n3/s);
+  assert.doesNotMatch(blocks[0].markup, /normal operation|class="proof/);
 });
