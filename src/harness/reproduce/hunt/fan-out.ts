@@ -195,11 +195,11 @@ class MergedHunt {
     const folder = this.#folders.get(run.plan.seed) ?? (await this.#fetch(run, shard));
     if (folder === "") return;
     replaceFile(join(folder, RUN_FILES.shrunkPlan), text);
+    this.#tally.addShrunk({ ...run, folder }, failure, shrunk);
     // The run's folder has usually arrived before it was shrunk.
     rmSync(join(folder, RUN_FILES.shrunkRun), { recursive: true, force: true });
     await shard.fetchFolder(join(run.folder, RUN_FILES.shrunkRun), folder);
     await writePack(folder, (line) => this.#context.progress.log(line));
-    this.#tally.addShrunk({ ...run, folder }, failure, shrunk);
   }
 
   result(): TargetHuntResult {
