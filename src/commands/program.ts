@@ -2,7 +2,7 @@
 import { Command, CommanderError } from "commander";
 import { openFilesText } from "../harness/host/open-files.ts";
 import { faultlineVersion } from "../harness/host/package.ts";
-import { EnvironmentError, EXIT, type Prerequisite } from "../harness/model/exit.ts";
+import { type ErrorFacts, EXIT, factsOfError } from "../harness/model/exit.ts";
 import { NEWEST_ETCD } from "../harness/model/newest-etcd.ts";
 import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
@@ -205,8 +205,7 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
     const known = isCommanderError ? EXIT.usage : exitCodeOf(error);
     const message = redact(known === null ? bugText(error, argv) : (error as Error).message);
     if (!isCommanderError) console.error(printable(message));
-    const missing = error instanceof EnvironmentError ? error.missing : undefined;
-    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message, missing);
+    publish(known ?? EXIT.bug, isCommanderError ? message.replace(COMMANDER_PREFIX, "") : message, factsOfError(error));
     return known ?? EXIT.bug;
   } finally {
     process.off("uncaughtExceptionMonitor", onUncaught);
@@ -219,15 +218,15 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
 async function errorPublisher(
   program: Command,
   argv: readonly string[],
-): Promise<(exitCode: number, message: string, missing?: Prerequisite) => void> {
+): Promise<(exitCode: number, message: string, facts?: ErrorFacts) => void> {
   const hasOutputs = ({ options, commands }: Command): boolean =>
     options.some(({ long }) => long === "--junit") || commands.some(hasOutputs);
   const called = program.commands.find(hasOutputs);
   if (called === undefined) return () => undefined;
   const { outputOptionsIn, publishError } = await import("./shared/outputs.ts");
   const { kindOfExitCode } = await import("../harness/model/outcome.ts");
-  return (exitCode, message, missing) =>
-    publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), missing);
+  return (exitCode, message, facts) =>
+    publishError(called.name(), kindOfExitCode(exitCode), message, outputOptionsIn(argv), facts);
 }
 
 /**

@@ -4,7 +4,7 @@ import { appendFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
-import type { Prerequisite } from "../../harness/model/exit.ts";
+import type { ErrorFacts } from "../../harness/model/exit.ts";
 import {
   classified,
   decideOutcome,
@@ -137,9 +137,9 @@ export function publishError(
   kind: EvidenceKind,
   message: string,
   options: OutputOptions,
-  missing?: Prerequisite,
+  facts: ErrorFacts = {},
 ): void {
-  const summary = summaryOfError(name, kind, redact(message), missing);
+  const summary = summaryOfError(name, kind, redact(message), facts);
   // Ignore write errors here: they would only bury the error that ended the command.
   writeFiles(summary, options);
   announce(summary, options);
@@ -147,14 +147,14 @@ export function publishError(
   if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));
 }
 
-function summaryOfError(name: string, kind: EvidenceKind, message: string, missing?: Prerequisite): ResultDocument {
+function summaryOfError(name: string, kind: EvidenceKind, message: string, facts: ErrorFacts = {}): ResultDocument {
   const [headline = "", ...details] = message.split("\n");
   const evidence = {
     subject: name,
     ...classified(kind, "no-result"),
     summary: headline,
     details,
-    ...(missing && { missing }),
+    ...facts,
     durationMs: performance.now(),
   };
   return { name, headline, outcome: decideOutcome([name], [evidence]), json: {}, sections: [] };

@@ -25,8 +25,11 @@ export class LaunchError extends EnvironmentError {
   override readonly name = "LaunchError";
 
   /** `areAllUp` says that every process is ready, so that none can be missing a service outside the run. */
-  constructor(message: string, { areAllUp = false }: { readonly areAllUp?: boolean } = {}) {
-    super(isInPrivateNetwork() && !areAllUp ? `${message}\n${ONLY_LOOPBACK}` : message);
+  constructor(
+    message: string,
+    { areAllUp = false, ...options }: { readonly areAllUp?: boolean; readonly advice?: string } = {},
+  ) {
+    super(isInPrivateNetwork() && !areAllUp ? `${message}\n${ONLY_LOOPBACK}` : message, options);
   }
 }
 
@@ -61,6 +64,8 @@ export interface MemberExit extends ProcessExit {
   readonly explanation?: string;
   /** Set if the member was killed because it had not exited this long after the stop signal of `terminate`. */
   readonly killedAfterMs?: number;
+  /** @internal The member was stopped with SIGQUIT, and its log ends with a goroutine dump. */
+  readonly hasDump?: boolean;
   /** Says what happened, if there is neither a code nor a signal: "pod n2 was evicted or deleted". */
   readonly cause?: string;
 }
@@ -282,6 +287,8 @@ export interface LaunchedCluster extends Cluster {
   restart(member: string): Promise<void>;
   /** @internal Likewise, with further flags that later starts do not get. Absent in a disposable cluster. */
   restartWith?(member: string, flags: MemberFlags): Promise<void>;
+  /** @internal Makes `stop` end the member with a goroutine dump. Returns false unless it is a running Go etcd. */
+  dumpAtStop?(member: string): boolean;
   /** Freezes the member's process. Has no effect on a member that is down. */
   pause(member: string): Promise<void>;
   resume(member: string): Promise<void>;

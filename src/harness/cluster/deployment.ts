@@ -26,11 +26,13 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
   proxyVersion = "";
   readonly #clusters: readonly RoleCluster<H>[];
   readonly #signal: AbortSignal | undefined;
+  readonly #runDir: string;
   readonly #keys: ClusterKeys | undefined;
   #stopping: Promise<void> | null = null;
 
   constructor(host: H, options: ClusterOptions) {
     this.host = host;
+    this.#runDir = options.runDir;
     this.#signal = options.signal;
     const { security = [] } = options;
     const addresses = host.instances.flatMap((instance) => [instance.host, instance.proxyHost]);
@@ -100,7 +102,9 @@ class Deployment<H extends Host> implements ClusterOwner<H> {
     const failed = new Promise<never>((_, reject) => {
       signal?.throwIfAborted();
       signal?.addEventListener("abort", () => reject(signal.reason), { signal: done.signal });
-      this.host.events.exitListeners.push(() => void (done.signal.aborted || throwIfExited(this.host).catch(reject)));
+      this.host.events.exitListeners.push(
+        () => void (done.signal.aborted || throwIfExited(this.host, this.#runDir).catch(reject)),
+      );
     });
     return await Promise.race([step, failed]).finally(() => done.abort());
   }

@@ -1,13 +1,15 @@
 /** What a runtime implements to host a cluster. A host knows where processes run, and a role what they run. */
 
 import type { KeyFiles } from "../host/key-folder.ts";
-import type { ProcessExit } from "../host/managed-process.ts";
+import { type ProcessExit, readLogEnd } from "../host/managed-process.ts";
 import { refusedFlag } from "../targets/crash-signature.ts";
+import { START_CRASH_ADVICE, startCrashIn } from "../targets/start-crash.ts";
 import type { RestoreTool } from "../targets/target.ts";
 import { LaunchError, type MemberExit } from "./cluster.ts";
 import type { DiskFaultType, MemberDisks } from "./disk-faults.ts";
 import type { MemberFailpoints } from "./failpoints.ts";
 import type { MemberInstruments } from "./instruments.ts";
+import { memberLogFile } from "./paths.ts";
 import type { ProxyControl } from "./proxies.ts";
 import { exitText } from "./ready.ts";
 import type { Instance } from "./roles/role.ts";
@@ -107,10 +109,20 @@ export class ClusterEvents {
 }
 
 /** During the launch, no process may exit. Rejects with `LaunchError` if one has. */
-export async function throwIfExited(host: Host): Promise<void> {
+export async function throwIfExited(host: Host, runDir: string): Promise<void> {
   const exit = host.events.firstExit;
   if (exit === null) return;
   const tail = await host.logTail(exit.member);
+  // The log of a container is complete only after `logTail`.
+  const logFile = memberLogFile(runDir, exit.member);
+  const isOfTarget = host.instances.some(({ name, role }) => name === exit.member && role.application === undefined);
+  const crash = isOfTarget ? startCrashIn(readLogEnd(logFile), exit.signal) : null;
+  if (crash !== null) {
+    const kept = `It ${exitText(exit)}, and its output is in ${logFile}`;
+    throw new LaunchError(`the build of ${exit.member} crashed at its start: ${crash}\n${kept}`, {
+      advice: START_CRASH_ADVICE,
+    });
+  }
   const refused = refusedFlag(tail);
   throw new LaunchError(`${exit.member} ${refused ? `did not start: ${refused}` : `${exitText(exit)}; ${tail}`}`);
 }

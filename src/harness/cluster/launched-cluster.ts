@@ -8,6 +8,7 @@ import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { hasStatusLeader } from "../model/roles.ts";
+import { GO_ETCD_FORMAT } from "../targets/go-etcd.ts";
 import type { MemberFlags } from "../targets/target.ts";
 import type {
   ClusterBuilds,
@@ -39,6 +40,8 @@ const STOP_GRACE_MS = 3000;
  * The time between SIGTERM and SIGKILL during the run. Go etcd waits several seconds for clients with an open watch.
  */
 const TERMINATE_GRACE_MS = 15_000;
+/** The time between SIGQUIT and SIGKILL. Go writes a dump in many small pieces. */
+const DUMP_GRACE_MS = 8000;
 
 type ByMember = Readonly<Record<string, number | null>>;
 
@@ -75,6 +78,7 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   readonly #all: readonly Member[];
   /** The names of the current members. */
   readonly #roster: Set<string>;
+  readonly #toDump = new Set<string>();
 
   constructor(role: LaunchRole, options: ClusterOptions, owner: ClusterOwner<H>) {
     const { host } = owner;
@@ -128,8 +132,8 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
   /** Waits for the first election, if Status names the role's leader. */
   async waitForElection(): Promise<void> {
     const { host } = this;
-    const { signal } = this.#options;
-    const watch = { logTail: (name: string) => host.logTail(name), throwIfExited: () => throwIfExited(host) };
+    const { signal, runDir } = this.#options;
+    const watch = { logTail: (name: string) => host.logTail(name), throwIfExited: () => throwIfExited(host, runDir) };
     if (hasStatusLeader(this.#role)) await waitUntilReady({ cluster: this, prng: this.#prng, signal, ...watch });
   }
 
@@ -157,9 +161,20 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const isGraceful = this.#options.keepData || this.#role.described !== undefined;
     this.abandonMembers();
     await Promise.allSettled(
-      this.#all.map(({ supervisor }) => (isGraceful ? supervisor.stop(STOP_GRACE_MS) : supervisor.kill())),
+      this.#all.map(({ name, supervisor }) => {
+        if (this.#toDump.has(name)) return supervisor.stopWithDump(DUMP_GRACE_MS);
+        return isGraceful ? supervisor.stop(STOP_GRACE_MS) : supervisor.kill();
+      }),
     );
     this.closeProbes();
+  }
+
+  /** The dump waits for the stop, because peers that outlived the member would log its loss. */
+  dumpAtStop(name: string): boolean {
+    const { server, supervisor } = this.member(name);
+    if (server.dataFormat !== GO_ETCD_FORMAT || supervisor.pid === null) return false;
+    this.#toDump.add(name);
+    return true;
   }
 
   /** Gives up the members without waiting, for the host to end them. */

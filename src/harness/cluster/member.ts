@@ -131,6 +131,6 @@ export class Member implements RoleMember, SpareMember {
   }
 
   throwIfExited(): Promise<void> {
-    return throwIfExited(this.#host);
+    return throwIfExited(this.#host, this.options.runDir);
   }
 }

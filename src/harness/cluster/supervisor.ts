@@ -2,11 +2,13 @@
 import type { Clock, Timer } from "../../env/clock.ts";
 import type { ProcessExit } from "../host/managed-process.ts";
 import { descendantsOf } from "../host/pid.ts";
+import { GOROUTINE_HEADER } from "../model/goroutine-dump.ts";
 import {
   CrashReasons,
   crashSignature,
   exitedOverReports,
   foundNoCluster,
+  isCrashSignal,
   noSpaceMessage,
 } from "../targets/crash-signature.ts";
 import type { MemberExit } from "./cluster.ts";
@@ -17,21 +19,11 @@ const EXIT_EVENT_TIMEOUT_MS = 10_000;
 /** A timer counts from the start of its turn of the event loop, so it can fire a little early. */
 const TIMER_SLACK_MS = 100;
 
-/** Signals that a process raises on itself. Any other comes from outside, including the OOM killer's SIGKILL. */
-const CRASH_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
-  "SIGABRT",
-  "SIGSEGV",
-  "SIGBUS",
-  "SIGILL",
-  "SIGFPE",
-  "SIGTRAP",
-  "SIGSYS",
-]);
 /** Exit codes of a graceful shutdown: 0, or the shell's codes for SIGINT and SIGTERM. */
 const GRACEFUL_CODES: ReadonlySet<number> = new Set([0, 128 + 2, 128 + 15]);
 
 export function isCrash({ code, signal }: ProcessExit): boolean {
-  if (signal !== null) return CRASH_SIGNALS.has(signal);
+  if (signal !== null) return isCrashSignal(signal);
   return code === null || !GRACEFUL_CODES.has(code);
 }
 
@@ -63,6 +55,8 @@ export interface ProcessHandle {
   kill(): Promise<unknown>;
   /** Sends the stop signal, and SIGKILL after `graceMs`. */
   stop(graceMs: number): Promise<unknown>;
+  /** Sends SIGQUIT, and does not wait for the exit. Absent in a runtime that cannot. */
+  quit?(): Promise<unknown>;
   pause(): Promise<unknown>;
   resume(): Promise<unknown>;
   isPaused(): Promise<boolean>;
@@ -109,6 +103,7 @@ export class Supervisor {
   #grace: { readonly sinceMs: number; readonly lengthMs: number } | null = null;
   #stopped = false;
   #crashed = false;
+  #wasSentQuit = false;
   #restart: Timer | null = null;
   #queue: Promise<unknown> = Promise.resolve();
   /** Resolves once the last exit has been reported. Operations wait for it, so that no restart undoes them. */
@@ -192,6 +187,20 @@ export class Supervisor {
     await this.terminate(graceMs);
   }
 
+  /** Like `stop`, but with SIGQUIT, on which a Go program logs the stacks of its goroutines and exits. */
+  async stopWithDump(graceMs: number): Promise<void> {
+    const { process, clock } = this.#options;
+    this.abandon();
+    const request = async (): Promise<unknown> => {
+      if (process.quit === undefined) return await process.kill();
+      this.#wasSentQuit = true;
+      return await process.quit().catch(() => process.kill());
+    };
+    // If this kill fails, the wait for the exit times out.
+    const late = clock.after(graceMs, () => void process.kill().catch(() => undefined));
+    await this.#end(request, true).finally(() => late.cancel());
+  }
+
   /** Prevents any further start, without waiting. */
   abandon(): void {
     this.#stopped = true;
@@ -238,7 +247,7 @@ export class Supervisor {
     const expected = this.#stopped || (isServerCrash ? this.crashAllowed : wasAskedToExit);
     const mayLackSpace = isServerCrash && !expected && this.noSpaceAllowed;
     // The crash signature is read from the log, here and by the listeners. An application's exit follows its output.
-    if (!expected || restarts !== undefined) await process.flushLog?.();
+    if (!expected || restarts !== undefined || this.#wasSentQuit) await process.flushLog?.();
     const log = this.#reasons.takeLog(process.logFile);
     const explanation = mayLackSpace ? noSpaceMessage(log, exit.signal) : null;
     // etcd-ts ends a failpoint's panic with SIGKILL, so with failpoints every exit may have a signature.
@@ -250,7 +259,16 @@ export class Supervisor {
     const planned = acceptPanic?.(reason) === true || isArmedKill || expected || isExplained;
     const crashed = !planned && !isGraceful && (await this.#isFailure(exit, reason));
     this.#crashed = crashed;
-    exited({ member, ...exit, planned, crashed, ...overdue, ...(explanation === null ? {} : { explanation }) });
+    const dump = this.#wasSentQuit && GOROUTINE_HEADER.test(log) ? { hasDump: true } : {};
+    exited({
+      member,
+      ...exit,
+      planned,
+      crashed,
+      ...overdue,
+      ...dump,
+      ...(explanation === null ? {} : { explanation }),
+    });
     if (planned || crashed || this.#exitRequested || this.#stopped) return;
     this.#restart = clock.after(RESTART_DELAY_MS, () => {
       this.#restart = null;

@@ -3,7 +3,8 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { readLogEnd } from "../host/managed-process.ts";
-import type { RunEvent } from "../model/events.ts";
+import { dumpedMembers, type RunEvent } from "../model/events.ts";
+import { DUMP_START } from "../model/goroutine-dump.ts";
 import type { Verdict } from "../model/verdict.ts";
 import { allRecordsOf } from "../stored/open-run.ts";
 import { HistoryError } from "../stored/reader.ts";
@@ -53,7 +54,9 @@ function readFrames(folder: string, events: readonly RunEvent[]): RunFacts["fram
   for (const event of events) {
     if (event.kind !== "member-exited" || event.reason === undefined || frames.has(event.reason)) continue;
     const file = logOf(folder, event.member);
-    const end = file === null ? "" : readLogEnd(file);
+    const log = file === null ? "" : readLogEnd(file);
+    // A member that was restarted after its crash may have hung later.
+    const end = dumpedMembers(events).includes(event.member) ? log.slice(0, log.lastIndexOf(DUMP_START)) : log;
     if (crashSignature(end) === event.reason) frames.set(event.reason, crashFrames(end));
   }
   return frames;

@@ -25,10 +25,13 @@ export class CommandFailure extends Error {
   readonly stderr: string;
   /** The end of its stdout. */
   readonly stdout: string;
-  constructor(message: string, stderr = "", stdout = "") {
+  /** The signal that ended it, if any. */
+  readonly signal: string | null;
+  constructor(message: string, stderr = "", stdout = "", signal: string | null = null) {
     super(message);
     this.stderr = stderr;
     this.stdout = stdout;
+    this.signal = signal;
   }
 }
 
@@ -65,7 +68,12 @@ export async function runCommand(command: readonly string[], options: CommandOpt
       throw new CommandFailure(`${command.join(" ")}: ${outcome.message}`);
     }
     const why = options.signal.aborted ? "was interrupted" : ends.aborted ? "timed out" : `exited with ${outcome}`;
-    throw new CommandFailure(`${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`, errors(), output());
+    throw new CommandFailure(
+      `${command.join(" ")} ${why}: ${lastLine(errors()) || "no output"}`,
+      errors(),
+      output(),
+      child.signalCode,
+    );
   } finally {
     ends.removeEventListener("abort", end);
   }

@@ -154,6 +154,12 @@ export class ManagedProcess {
     return exit;
   }
 
+  /** Sends SIGQUIT. A paused process is resumed so that it can handle it. */
+  quit(): void {
+    this.#signal("SIGQUIT");
+    this.#signal("SIGCONT");
+  }
+
   /** Sends SIGSTOP. The process's sockets stay open and its clocks keep running. */
   pause(): void {
     this.#signal("SIGSTOP");

@@ -106,6 +106,8 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "log-warning"; readonly text: string }
   /** The member had not exited `afterNs` after a fault's stop signal, so faultline killed it. Absent up to 0.4.0. */
   | { readonly kind: "stop-timed-out"; readonly member: string; readonly afterNs: number }
+  /** After the last observation, SIGQUIT made the member end its log with a goroutine dump. Absent up to 0.5.0. */
+  | { readonly kind: "goroutines-dumped"; readonly member: string }
   /**
    * The member refused to start after a fault that permits this (data corruption), and stays down. From then on the
    * checks exempt it, and do not expect availability from a cluster that lost its quorum this way.
@@ -308,6 +310,11 @@ export function loggedFailures(events: readonly RunEvent[]): readonly LoggedFail
     ({ signature }) =>
       !crashes.includes(signature) && !logged.some((other) => isPartOfRace(signature, other.signature)),
   );
+}
+
+/** The members whose logs end with a goroutine dump that faultline has asked for. */
+export function dumpedMembers(events: readonly RunEvent[]): readonly string[] {
+  return events.flatMap((event) => (event.kind === "goroutines-dumped" ? event.member : [])).sort();
 }
 
 /** Whether the run ended before its plan did, so that it may lack the final reads and the recovery probe. */

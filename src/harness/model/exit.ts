@@ -25,6 +25,25 @@ export type Prerequisite = "restore-program";
 export class EnvironmentError extends Error {
   /** Set if the host lacks only this, so that other plans can still run. */
   readonly missing?: Prerequisite;
+  /** What to do about it, if checking the host would not help. */
+  readonly advice: string | undefined;
+
+  constructor(message?: string, options: ErrorOptions & { readonly advice?: string } = {}) {
+    super(message, options);
+    this.advice = options.advice;
+  }
+}
+
+/** What the evidence of an error has besides its message. */
+export interface ErrorFacts {
+  readonly missing?: Prerequisite;
+  readonly advice?: string;
+}
+
+export function factsOfError(error: unknown): ErrorFacts {
+  if (!(error instanceof EnvironmentError)) return {};
+  const { missing, advice } = error;
+  return { ...(missing && { missing }), ...(advice && { advice }) };
 }
 
 /** Whether a call to the operating system failed. Every command reports that as a problem of the environment. */

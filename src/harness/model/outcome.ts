@@ -138,7 +138,7 @@ export type Evidence = Classification & {
   readonly window?: { readonly startNs: number; readonly endNs: number };
   /** For the note of the waiver `explained-by-fault`: how much was left to check. */
   readonly coverage?: AvailabilityCoverage;
-  /** For a doubt: what to do about it, as Markdown, if the run knows better than the general advice for its cause. */
+  /** For a doubt or an error of the environment: what to do about it, as Markdown, in place of the general advice. */
   readonly advice?: string;
   /** For a warning: it is to be expected in this run, so it is displayed only with the details. */
   readonly isRemark?: true;

@@ -34,6 +34,20 @@ const FRAMES_MAX = 2;
 const GO_SIGNAL = /^SIG[A-Z]+: [a-z]/;
 /** In a log of an unknown format, the message of an exit is among this many last lines, not counting stack frames. */
 const EXIT_LINES_MAX = 5;
+/** Signals that a process raises on itself. Any other comes from outside, including the OOM killer's SIGKILL. */
+const CRASH_SIGNALS: ReadonlySet<string> = new Set([
+  "SIGABRT",
+  "SIGSEGV",
+  "SIGBUS",
+  "SIGILL",
+  "SIGFPE",
+  "SIGTRAP",
+  "SIGSYS",
+]);
+
+export function isCrashSignal(signal: string | null): boolean {
+  return signal !== null && CRASH_SIGNALS.has(signal);
+}
 
 /**
  * Finds the signature of each crash. A log continues across restarts, so this tracks where the latest process's lines

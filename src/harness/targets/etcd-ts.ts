@@ -19,6 +19,7 @@ import { buildTsSource } from "./source/build-ts.ts";
 import { pinned } from "./source/pinned.ts";
 import { readSourceFile } from "./source/read-file.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
+import { throwIfCrashed } from "./start-crash.ts";
 import {
   type BuildName,
   type ContainerImage,
@@ -240,6 +241,7 @@ async function findInPackage(directory: string, context: ResolveContext): Promis
     await runCommand([process.execPath, main, "--version"], { ...context, timeoutMs: VERSION_TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof CommandFailure)) throw error;
+    await throwIfCrashed(error, root, context.environment);
     throw new TargetError(`the etcd-ts in ${root} does not start: ${errorLine(error)}; ${advice}`);
   }
   const identity = await serverIdentity(root, context);

@@ -24,6 +24,7 @@ import { pinned } from "./source/pinned.ts";
 import { readSourceFile } from "./source/read-file.ts";
 import type { SourceIdentity } from "./source/snapshot.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
+import { throwIfCrashed } from "./start-crash.ts";
 import {
   type BuildName,
   type ContainerImage,
@@ -369,6 +370,9 @@ async function readVersion(binary: string, { environment, signal }: ResolveConte
     environment: { ...environment, ...architectureOptIn(environment) },
     signal,
     timeoutMs: VERSION_TIMEOUT_MS,
+  }).catch(async (error: unknown) => {
+    await throwIfCrashed(error, binary, environment);
+    throw error;
   });
   if (output === null) return null;
   const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];

@@ -9,7 +9,8 @@ import type { Engine } from "../../../src/harness/runtimes/docker/engine/engine.
 import { LABEL, ownerOf } from "../../../src/harness/runtimes/docker/labels.ts";
 import { clientOf, LONG_TIMEOUT } from "../../harness/cluster/support.ts";
 import { begin } from "../../harness/faults/support.ts";
-import { nightlyCases } from "../../support/nightly.ts";
+import { RELEASES } from "../../support/etcd-tools.ts";
+import { nightlyCases, nightlyTest } from "../../support/nightly.ts";
 import { clustersOf, engineFor, eventually, labelled, launch, put, timeout } from "./support.ts";
 
 const served = async (cluster: Cluster, member: string): Promise<boolean> =>
@@ -221,4 +222,29 @@ test("killAll removes the cluster through a detached process", { timeout }, asyn
   const { cluster } = await launch(t, engine, { members: 1 });
   cluster.killAll();
   await eventually(async () => (await clustersOf(engine, process.pid)).length === 0);
+});
+
+nightlyTest("a frozen Go etcd is stopped with a goroutine dump", { timeout, skip: RELEASES[0].skip }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const { cluster } = await launch(
+    t,
+    engine,
+    { members: 1 },
+    { kind: "etcd", source: { kind: "binary", binary: "etcd" } },
+  );
+  const exits = new Map<string, MemberExit>();
+  cluster.onExit((exit) => exits.set(exit.member, exit));
+  await cluster.pause("n1");
+  cluster.dumpAtStop("n1");
+  await cluster.stop();
+  assert.deepEqual(exits.get("n1"), {
+    member: "n1",
+    code: 2,
+    signal: null,
+    planned: true,
+    crashed: false,
+    hasDump: true,
+  });
+  assert.match(readFileSync(cluster.logFile("n1"), "utf8"), /SIGQUIT: quit\n.*\(\*EtcdServer\)\.run/s);
 });

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { setTimeout as delay } from "node:timers/promises";
 import type { EtcdClient } from "../../../src/client/client.ts";
+import type { LaunchedTarget } from "../../../src/harness/model/plan.ts";
 import { connectEngine, type Engine } from "../../../src/harness/runtimes/docker/engine/engine.ts";
 import { pingEngine } from "../../../src/harness/runtimes/docker/engine/ping.ts";
 import { embeddedProxyImage, findMemberImage } from "../../../src/harness/runtimes/docker/images/images.ts";
@@ -44,6 +45,7 @@ export async function launch(
   t: TestContext,
   engine: Engine,
   options: Partial<Pick<DockerLaunchOptions, "members" | "resources" | "signal">> = {},
+  target: LaunchedTarget = { kind: "ts" },
 ): Promise<Launched> {
   const signal = new AbortController().signal;
   const environment = process.env;
@@ -53,7 +55,7 @@ export async function launch(
   const runDir = temporaryDirectory(t, () => cluster?.stop());
   cluster = await launchInContainers({
     engine,
-    target: await findMemberImage({ kind: "ts" }, TARGET_KINDS, imageOptions),
+    target: await findMemberImage(target, TARGET_KINDS, imageOptions),
     proxy: await embeddedProxyImage(imageOptions),
     members: 3,
     resources: { cpus: null, memoryMegabytes: null, dataMegabytes: null },

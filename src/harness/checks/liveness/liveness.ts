@@ -48,7 +48,7 @@ import { evaluateWaits, type Wait } from "./waits.ts";
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
 export const RECOVERY_ELECTIONS: number = WAIVER_LIMITS.recovery.elections;
 /** What is due may take this long plus two election timeouts, which is etcd's own request timeout. */
-const GRACE_NS = 5e9;
+export const GRACE_NS = 5e9;
 
 export interface LivenessOptions extends Allowances {
   /** The measured intervals, sorted by time. */

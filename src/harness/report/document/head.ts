@@ -137,6 +137,7 @@ export function caveatSection(head: Head): ResultSection {
 /** The general advice for an outcome: that for the causes of its doubts, or for its worst reason. None for a pass. */
 export function nextStepsOf(outcome: Outcome): readonly NextStep[] {
   const [first] = outcome.reasons;
+  if (first?.kind === "environment" && first.advice !== undefined) return [{ text: first.advice }];
   const advice = first?.kind === "crash" && isOfLogs(first) ? LOGGED : ADVICE[first?.kind ?? "pass"];
   if (advice !== undefined) return [{ text: advice }];
   const texts = causesOf(outcome).flatMap((cause) =>

@@ -4,7 +4,7 @@
 
 import { stepOf } from "../../checks/steps.ts";
 import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
-import { isBookkeeping, type LoggedFailure } from "../../model/events.ts";
+import { dumpedMembers, isBookkeeping, type LoggedFailure } from "../../model/events.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -14,7 +14,8 @@ import { openRunHistory } from "../../stored/open-run.ts";
 import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
-import { readMemberLog } from "./member-log.ts";
+import { goroutineExcerpt } from "./goroutines.ts";
+import { linesOf, readMemberLog } from "./member-log.ts";
 import { readStorageLogs, type StorageLogs } from "./storage-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
@@ -38,6 +39,8 @@ export interface PackEvidence {
   readonly operations: readonly string[];
   /** The first sanitizers' reports and matches of `failOnLog`, each below its event. Absent if there is none. */
   readonly logged?: readonly string[];
+  /** The blocked goroutines of each member that was stopped with a dump. Absent if none was. */
+  readonly goroutines?: Readonly<Record<string, string>>;
   /** Each member's log lines around the first finding, crash or outage. */
   readonly logs: Readonly<Record<string, readonly string[]>>;
 }
@@ -109,6 +112,7 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     ).map((event) => `${formatTimestamp(event.atNs)}  ${eventText(event)}`),
     operations,
     ...(logged.length > 0 && { logged: loggedTexts(logged) }),
+    ...(await readGoroutines(folder, dumpedMembers(events))),
     logs,
   };
 }
@@ -116,6 +120,15 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
 function outageTexts(outages: readonly Evidence[]): readonly string[] {
   const texts = outages.map(asShown).flatMap(({ summary, details = [] }) => [summary, ...details]);
   return texts.slice(0, LINES_MAX);
+}
+
+async function readGoroutines(folder: string, members: readonly string[]): Promise<Pick<PackEvidence, "goroutines">> {
+  const goroutines = new Map<string, string>();
+  for (const member of new Set(members)) {
+    const excerpt = await goroutineExcerpt(linesOf(logOf(folder, member)));
+    if (excerpt !== null) goroutines.set(member, excerpt);
+  }
+  return goroutines.size === 0 ? {} : { goroutines: Object.fromEntries(goroutines) };
 }
 
 function loggedTexts(events: readonly LoggedFailure[]): readonly string[] {

@@ -1,11 +1,12 @@
 /** The first screen of a run's page: the head that the terminal ends on, around the figure that proves it. */
-import { whyUnverified } from "../../model/events.ts";
+import { dumpedMembers, whyUnverified } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import { issueUrl, type KnownBug } from "../../model/known-bug.ts";
 import { isFailure, sourceName, statusOf } from "../../model/outcome.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { asShown } from "../../model/wording.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 import { statusBadge } from "../document/badge.ts";
 import { evidenceText, type HeadSource, headOf, nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
@@ -80,7 +81,7 @@ export function firstScreen(
     ...unsaid,
     ...omitted.filter(({ kind }) => kind === "warning").map((one) => html`<p class="warning">${evidenceText(one)}</p>`),
   ];
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${description}`;
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${dumpLinks(run)}${description}`;
   const header = headHtml(head, proof);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
@@ -116,6 +117,15 @@ function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly str
   if (!isRunning) return verdict.interrupted ? ["This run was interrupted, so its results are partial."] : [];
   const covered = formatDuration(samples.durationNs);
   return [`This run had not ended when the page was written. It covers the first ${covered}; reload it for more.`];
+}
+
+function dumpLinks({ events }: HeadedRun): Html | null {
+  const links = dumpedMembers(events).map(
+    (member) => html` <a href="${RUN_FILES.logs}/${encodeURIComponent(member)}.log">${member}.log</a>`,
+  );
+  return links.length === 0
+    ? null
+    : html`<p>To see where the store waited, read the goroutine dump at the end of${links}</p>`;
 }
 
 function knownBugHtml(bug: KnownBug, verdict: Verdict): Html {

@@ -97,6 +97,8 @@ function memberEventText(event: MemberEvent): string {
       return loggedText(event);
     case "stop-timed-out":
       return stopTimeoutText(event);
+    case "goroutines-dumped":
+      return `${event.member} was stopped with SIGQUIT, so its log ends with a goroutine dump`;
     case "member-added":
       return `${event.member} was added as a ${event.isLearner ? "learner" : "voter"}`;
     case "member-promoted":

@@ -130,13 +130,14 @@ function recordMembers(cluster: LaunchedCluster, folder: string, journal: Journa
     journal.record(downSinceNs === undefined ? started : { ...started, downSinceNs });
   });
   const reasons = new CrashReasons((log) => cluster.builds.initial.crashSignature(log));
-  cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation, killedAfterMs }) => {
+  cluster.onExit(({ member, code, signal, planned, crashed, cause, explanation, killedAfterMs, hasDump }) => {
     const atNs = journal.nowNs();
     exitsNs.set(member, atNs);
     const log = memberLogFile(folder, member);
     const reason = reasons.ended(log, crashed ? { code, signal } : null) ?? explanation ?? null;
     if (killedAfterMs !== undefined)
       journal.record({ atNs, kind: "stop-timed-out", member, afterNs: killedAfterMs * 1e6 });
+    if (hasDump) journal.record({ atNs, kind: "goroutines-dumped", member });
     if (planned && explanation === undefined) return;
     if (allProcessNames(cluster).includes(member)) {
       const exit = { atNs, kind: "member-exited", member, code, signal, planned, crashed } as const;

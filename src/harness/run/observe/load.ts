@@ -44,6 +44,8 @@ import { watchCatchUp } from "./catch-up.ts";
 import type { DegradationContext } from "./degradation.ts";
 import { verifyHealth } from "./health.ts";
 import { HostMeter, type HostReadings } from "./host-meter.ts";
+import { hungMembers } from "./hung-members.ts";
+import type { LogWatch } from "./logged-failures.ts";
 import { compareMetadata } from "./metadata.ts";
 import { FaultsOnDemand, type InjectedFault } from "./on-demand.ts";
 import { awaitRetransmissions, awaitStreams, recoveryMsOf, verifyRecovery } from "./recovery.ts";
@@ -60,6 +62,8 @@ export interface LoadContext {
   readonly cluster: Cluster;
   /** They are started just before the first phase. */
   readonly apps?: Applications | undefined;
+  /** Absent if the members' logs are not searched. */
+  readonly logs?: LogWatch | undefined;
   /** The network used to dial each member's `clientEndpoint`. */
   readonly network: StreamNetwork;
   /** What `network` was made with, if it speaks TLS. */
@@ -203,6 +207,12 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     driver?.close();
     context.progress.end();
   }
+}
+
+function requestDumps({ cluster, journal, logs }: LoadContext, { recorder }: LoadDriver): void {
+  const members = cluster.members.map(({ name }) => name);
+  for (const member of hungMembers(members, journal.events, recorder.lists().locks))
+    if (cluster.launched?.dumpAtStop?.(member)) logs?.expectDump(member);
 }
 
 /** Records leaders, snapshot transfers and members that have caught up, until `signal` aborts. */
@@ -356,6 +366,7 @@ async function afterLoad(
   const hadErrors = isProbed && (await verifyRecovery(context, driver, members, endedNs));
   if (isExternal(plan.target) && hadErrors) await lateWrites(plan, progress);
   await verifyHealth(context);
+  requestDumps(context, driver);
   return appRecords;
 }
 

@@ -6,9 +6,11 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import { stripVTControlCharacters } from "node:util";
 import type { RunEvent } from "../../model/events.ts";
 import { siteOf } from "../../model/failure.ts";
+import { DUMP_START } from "../../model/goroutine-dump.ts";
 import { escapeWarnings } from "../../plan/log-patterns.ts";
 import { redact } from "../../secrets/known.ts";
 import type { LogCut } from "../../stored/epochs/log-trimmer.ts";
+import { isLogEntry } from "../../targets/log-lines.ts";
 import { type SanitizerReport, SanitizerReports } from "../../targets/sanitizer-reports.ts";
 import { LogPatterns } from "./log-patterns.ts";
 
@@ -59,6 +61,11 @@ export class LogWatch {
   /** Call it when a member has started. A spare that never does has no log to miss. */
   expectLog(member: string): void {
     for (const log of this.#logs) if (log.member === member) log.isExpected = true;
+  }
+
+  /** Call it before faultline asks the member for a goroutine dump, which is then not searched. */
+  expectDump(member: string): void {
+    for (const log of this.#logs) if (log.member === member) log.expectDump();
   }
 
   /** Reads nothing while `trim` runs, and then follows the lines that it has moved. Calls must not overlap. */
@@ -128,7 +135,9 @@ export class LogWatch {
   }
 
   #search(log: FollowedLog, written: readonly string[]): void {
-    const lines = written.map((line) => (line.includes("\x1b") ? stripVTControlCharacters(line) : line));
+    const lines = log
+      .withoutDump(written)
+      .map((line) => (line.includes("\x1b") ? stripVTControlCharacters(line) : line));
     for (const line of lines) this.#addReports(log, log.reports.add(line));
     // A secret is redacted first, because it would not be recognized without its digits.
     for (const { pattern, text, line } of this.#patterns.matchesIn(lines))
@@ -178,11 +187,27 @@ class FollowedLog {
   readonly #file: string;
   readonly #decoder = new StringDecoder();
   #position = 0;
+  #dump: "none" | "expected" | "begun" = "none";
 
   constructor(member: string, file: string) {
     this.member = member;
     this.name = basename(file);
     this.#file = file;
+  }
+
+  expectDump(): void {
+    this.#dump = "expected";
+  }
+
+  /** Call it with all lines, in order. Entries that the member logs during its dump still count. */
+  withoutDump(lines: readonly string[]): readonly string[] {
+    if (this.#dump === "none") return lines;
+    return lines.flatMap((line) => {
+      if (this.#dump === "begun") return isLogEntry(line) ? line : [];
+      if (!line.endsWith(DUMP_START)) return line;
+      this.#dump = "begun";
+      return line === DUMP_START ? [] : line.slice(0, -DUMP_START.length);
+    });
   }
 
   unreadBytes(): number {

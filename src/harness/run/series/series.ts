@@ -3,7 +3,7 @@
  * on an interrupt, how many runs execute at a time, the progress label, and what becomes of a run that ends in an
  * error.
  */
-import { EXIT } from "../../model/exit.ts";
+import { EXIT, factsOfError } from "../../model/exit.ts";
 import { classified, type Evidence, evidenceOfPart, kindOfExitCode } from "../../model/outcome.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { exitCodeOfError } from "../error.ts";
@@ -180,12 +180,14 @@ export function evidenceOfRun(
 }
 
 /** Evidence that `subject` has no result: the first line of the error, with the other lines as details. */
-export function evidenceOfFailure(subject: string, { exitCode, text }: RunFailure): Evidence {
+export function evidenceOfFailure(subject: string, { exitCode, text, cause: error }: RunFailure): Evidence {
   const [cause = "", ...details] = text.split("\n");
+  const { advice } = factsOfError(error);
   return {
     subject,
     ...classified(kindOfExitCode(exitCode), "no-result"),
     summary: `${subject}: ${cause.replace(/; the end of (.*):$/, "; see $1")}`,
+    ...(advice && { advice }),
     details,
   };
 }

@@ -112,6 +112,11 @@ export abstract class MemberContainer implements ProcessHandle {
     await ignoreAlreadyDone(this.#container.stop({ t: Math.ceil(graceMs / 1000), ...withTimeout() }));
   }
 
+  async quit(): Promise<void> {
+    await this.resume();
+    await ignoreAlreadyDone(this.#container.kill({ signal: "SIGQUIT", ...withTimeout() }));
+  }
+
   /** The cgroup freezer stops all processes in the container, which then take no signal. */
   async pause(): Promise<void> {
     if (!this.#paused) await ignoreAlreadyDone(this.#container.pause(withTimeout()));

@@ -60,6 +60,10 @@ export abstract class ChildHandle implements ProcessHandle {
     await this.#process?.stop(graceMs);
   }
 
+  async quit(): Promise<void> {
+    this.#process?.quit();
+  }
+
   /** Waits until the process has stopped: on a busy host its threads run on until one of them takes the signal. */
   async pause(): Promise<void> {
     this.#process?.pause();

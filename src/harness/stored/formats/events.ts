@@ -55,6 +55,7 @@ export const EVENT: Format<StoredEvent> = format(
     event.extend({ kind: z.literal("log-unchecked"), reason: text }),
     event.extend({ kind: z.literal("log-warning"), text }),
     ofMember.extend({ kind: z.literal("stop-timed-out"), afterNs: number }),
+    ofMember.extend({ kind: z.literal("goroutines-dumped") }),
     ofMember.extend({ kind: z.literal("leader"), term: number, isProbed: z.literal(true).optional() }),
     ofMember.extend({ kind: z.literal("election"), term: number }),
     ofMember.extend({ kind: z.literal("snapshot-sent"), to: text.optional() }),

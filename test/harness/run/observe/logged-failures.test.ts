@@ -136,3 +136,12 @@ test("a path in a report of UBSan may have spaces, but a timestamp or a sentence
     ["a.c", "b c.cpp"],
   );
 });
+
+test("a goroutine dump is searched unless faultline has asked for it, and the entries around it always are", async (t) => {
+  const log = 'BUG: earlySIGQUIT: quit\nmain.BUG()\n{"level":"warn","msg":"BUG: late"}\n';
+  const [asked, unasked] = [watch(t, ["BUG[: a-z]*", "SIGQUIT"]), watch(t, ["SIGQUIT"])];
+  asked.logs.expectDump("n1");
+  for (const { file } of [asked, unasked]) writeFileSync(file, log);
+  assert.deepEqual(await asked.finish(), ["BUG: early", "BUG: late"]);
+  assert.deepEqual(await unasked.finish(), ["SIGQUIT"]);
+});
