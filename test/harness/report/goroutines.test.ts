@@ -38,6 +38,12 @@ Not shown: 1 of 5 goroutines.`,
   equal(await goroutineExcerpt(goroutine("running", "earlierPanic")), null);
 });
 
+test("the reader of a peer's stream is idle, unless it is blocked", async () => {
+  const reader = (state: string) => ["SIGQUIT: quit", ...goroutine(state, "Read", "(*messageDecoder).decode", "run")];
+  for (const state of ["IO wait", "runnable"]) match(await goroutineExcerpt(reader(state)), /^Mostly idle/);
+  match(await goroutineExcerpt(reader("semacquire")), /^Blocked/);
+});
+
 test("the excerpt of a huge dump is bounded and redacted", async () => {
   addSecrets(["dump-secret-4711"]);
   const deep = Array.from({ length: 30 }, () => "f".repeat(300));

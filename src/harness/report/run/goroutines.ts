@@ -21,7 +21,9 @@ const RUNTIME_CODE = /^(?:runtime\.|internal\/|sync\.runtime_)/;
 const BLOCKED_STATE = /^(?:sync\.(?:Mutex|RWMutex|WaitGroup)|semacquire|chan send)|\((?:nil chan|no cases)\)/;
 const WAITING_STATE = /^(?:select|chan receive|IO wait|sync\.Cond\.Wait)/;
 /** Calls that wait for a connection, a message or the end of a stream, however deep their stack is. */
-const IDLE_CALL = /\.(?:Accept|Serve|RecvMsg|decode|ServeHTTP)$|Server\)\.(?:Watch|LeaseKeepAlive)$|\/etcdmain\./;
+const IDLE_CALL = /\.(?:Accept|Serve|RecvMsg|ServeHTTP)$|Server\)\.(?:Watch|LeaseKeepAlive)$|\/etcdmain\./;
+/** These read the next message of a peer, and are woken when it stops at the same time. */
+const PEER_READ = /Decoder\)\.decode$|\.backgroundRead$/;
 /** The wrappers that start a goroutine: "run.func1", "Start.gowrap2". */
 const CLOSURE = /\.(?:func|gowrap)\d[\d.]*$|-fm$/;
 /** A major version stays with its package: "raft/v3.(*node).run". */
@@ -77,6 +79,7 @@ export async function goroutineExcerpt(log: AsyncIterable<string> | Iterable<str
 /** An idle goroutine waits for work in its own loop, and not in a function that this loop has called. */
 function activityOf({ state, frames }: Stack): Activity {
   if (BLOCKED_STATE.test(state)) return "blocked";
+  if (frames.some(({ name }) => PEER_READ.test(name))) return "idle";
   if (!WAITING_STATE.test(state)) return "busy";
   const innermost = frames.slice(0, frames.findIndex(isOfEtcd) + 1);
   if (innermost.some(({ name }) => IDLE_CALL.test(name))) return "idle";
