@@ -125,7 +125,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "host-stall",
     needs: "A stall of the host was measured, which neither the store's own work nor the plan caused.",
-    limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served within ${WAIVER_LIMITS.promptShare * 100} % of the deadline. Nor does such a host excuse a hang of the mix's single-key requests, however short, while their member serves all other writes that fast.`,
+    limit: `After a freeze or a stop, the waiver lasts for the recovery time. After any other stall, it lasts for at most ${WAIVER_LIMITS.stallBacklogFactor} times the stall's length. Errors that no delay can cause still fail the run. On a host that is only slow, so does a shape of request that fails ${WAIVER_LIMITS.hangingShare * 100} % of its requests while another is served, mostly within ${WAIVER_LIMITS.promptShare * 100} % of the deadline. Nor does such a host excuse a hang of the mix's single-key requests in a part of an interval, while their member serves all other writes that fast.`,
   },
   "assumed-timing": {
     shown: "a slow failover of a cluster whose election timeout is not stated",

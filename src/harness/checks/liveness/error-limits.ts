@@ -254,16 +254,15 @@ function isOverLimit(rate: ErrorRate, allowances: Allowances, errors = rate.erro
 }
 
 /**
- * Whether nearly all requests of a shape failed while the same members served nearly all of another promptly. A slow
- * host delays both, but may take only one of them past the deadline. `isolated` has the hangs in a part of the period.
+ * Whether nearly all requests of a shape failed while the same members served another, mostly promptly. A slow host
+ * delays both, and may take only one of them past the deadline. But a slow tail of one cannot explain why the other
+ * failed throughout. For a hang in only a part of the period, see `ErrorRate.isolated`.
  */
 function hangsAlone(rate: ErrorRate, rates: readonly ErrorRate[], stalls: Stalls): boolean {
   // A new connection needs several round trips within one deadline, so a slow host fails it before any other shape.
   if (rate.shape === "connect") return false;
   const isServed = ({ requests, errors, overload, slow }: ErrorRate): boolean =>
-    requests >= ERRORS_MIN &&
-    errors + overload <= requests * ERROR_RATE_MAX &&
-    requests - slow >= requests * WAIVER_LIMITS.hangingShare;
+    requests >= ERRORS_MIN && errors + overload <= requests * ERROR_RATE_MAX && slow < requests / 2;
   return (
     rate.errors >= rate.requests * WAIVER_LIMITS.hangingShare &&
     rates

@@ -34,7 +34,11 @@ test("a slow host does not excuse reads that hang for a part of an interval whil
   assert.equal(kindOfHungReads({ put: () => 0.39 }), "liveness");
 });
 
-test("it does if the writes of those members were slow, lost or rare at that time, or the host froze", () => {
+test("hung reads do not fail a plan that may overload the store, such as a hunt's with a short deadline", () => {
+  assert.doesNotMatch(kindOfHungReads({ put: () => 0.079, mayOverload: true }), /liveness/);
+});
+
+test("a slow host excuses hung reads if their members' writes were slow, lost or rare, and so does a freeze", () => {
   assert.equal(
     kindOfHungReads({ put: (second, member) => member !== "n1" && second > 9 && second < 16 && 0.41 }),
     "inconclusive",
@@ -46,7 +50,7 @@ test("it does if the writes of those members were slow, lost or rare at that tim
   assert.equal(kindOfHungReads({ starvation: [...BUSY, freeze] }), "inconclusive");
 });
 
-test("a slow host excuses a shape that times out for a whole interval while writes are slow too", () => {
+test("a slow host excuses a shape that times out for a whole interval only if most writes are slow too", () => {
   const keepalives = {
     workload: "leases",
     shape: "lease-keepalive",
@@ -58,6 +62,8 @@ test("a slow host excuses a shape that times out for a whole interval while writ
   const account = [{ ...keepalives, outcome: "unknown", reason: DEADLINE_REASON }] as const;
   assert.equal(kindOf({ account, starvation: BUSY, put: () => 0.079 }), "liveness");
   assert.equal(kindOf({ account, starvation: BUSY, put: () => 0.6 }), "inconclusive");
+  assert.equal(kindOf({ account, starvation: BUSY, put: (_, __, i) => i % 5 < 2 && 0.6 }), "liveness");
+  assert.equal(kindOf({ account, starvation: BUSY, put: (_, __, i) => i % 5 < 3 && 0.6 }), "inconclusive");
 });
 
 test("prompt writes count across epochs, and say nothing about a scan", () => {
