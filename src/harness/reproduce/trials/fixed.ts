@@ -1,6 +1,6 @@
 /** The statistical test behind `faultline fixed`: whether a new build no longer shows a failure of an old one. */
 
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { type Failure, failureText, followedName } from "../../model/failure.ts";
@@ -14,7 +14,7 @@ import { evaluateSeries } from "../../policy/series.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
-import { isViolationOrCrash } from "./problems.ts";
+import { isStall, isViolationOrCrash } from "./problems.ts";
 import type { TrialRunner } from "./runner.ts";
 import { RunTally, summarizeSeries } from "./tally.ts";
 import type { Trial } from "./trial.ts";
@@ -73,6 +73,8 @@ interface Conclusion {
 /** The probability that each conclusion is wrong. */
 export const ERROR_PROBABILITY = 0.01;
 const OLD_RUNS = 15;
+/** How many folders are kept of runs whose only failure a stall excused. A busy host can yield hundreds. */
+const STALLED_KEPT_MAX = 3;
 const SUBJECT = "fix";
 const NO_RUNS: Rate = { failed: 0, runs: 0 };
 
@@ -84,10 +86,12 @@ export async function verifyFix(
 ): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
   let lastFolder = "";
+  let stalled = 0;
   const runOn = (plan: Plan) => async (): Promise<Trial> => {
     const trial = await trials.run(plan);
     throwIfInterrupted(interruption, "there was a result");
     lastFolder = trial.folder;
+    if (isOnlyStalled(trial) && ++stalled > STALLED_KEPT_MAX) rmSync(trial.folder, { recursive: true, force: true });
     return trial;
   };
   const result = await testFix({
@@ -99,6 +103,10 @@ export async function verifyFix(
   });
   const report = join(lastFolder, RUN_FILES.report);
   return result.outcome.status === "FAIL" && lastFolder !== "" && existsSync(report) ? { ...result, report } : result;
+}
+
+function isOnlyStalled({ status, failures, doubts }: Trial): boolean {
+  return status !== "FAIL" && failures.length === 0 && doubts.length > 0 && doubts.every(isStall);
 }
 
 /**

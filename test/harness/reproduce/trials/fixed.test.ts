@@ -1,14 +1,18 @@
 /** The statistical test of `faultline fixed`, with scripted runs. */
 
 import assert from "node:assert/strict";
+import { mkdirSync, readdirSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { type Failure, unavailable } from "../../../../src/harness/model/failure.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { type FixedResult, testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
+import { type FixedResult, testFix, verifyFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import { changedTest } from "../../../../src/harness/reproduce/trials/same-test.ts";
 import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
 import type { Rate } from "../../../../src/harness/stats/binomial.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 import { CRASH, doubt, EXPIRY, OUTAGE, THREW, verdictOf, WRONG_TTL } from "../failures.ts";
 
 /** Runs that cycle through these results. */
@@ -53,6 +57,21 @@ test("a new build that gives up a rule passes with a warning, unless that may hi
   assert.match(JSON.stringify(unrelated.outcome.notes), /gives up the rule against revision-gaps/);
   const hidden = await after({ kind: "violation", check: "linearizable" });
   assert.deepEqual([hidden.kind, hidden.outcome.exitCode, hidden.new.runs], ["unknown", 64, 0]);
+});
+
+test("three folders are kept of the runs whose failure a stall excused, and those of all failed runs", async (t) => {
+  const out = temporaryDirectory(t);
+  const next = runs("INCONCLUSIVE", "INCONCLUSIVE", "INCONCLUSIVE", "INCONCLUSIVE", "INCONCLUSIVE", EXPIRY, EXPIRY);
+  let made = 0;
+  const run = async () => {
+    const folder = join(out, String(++made));
+    mkdirSync(folder);
+    return { ...(await next()), folder, doubts: [{ kind: "inconclusive", cause: "host-stall" }] };
+  };
+  const plan = { target: { kind: "ts" } };
+  const known = { failure: EXPIRY, oldRate: { failed: 3, runs: 20 } };
+  await verifyFix({ old: plan, new: plan }, known, { run, series: { context: new FakeContext() } });
+  assert.deepEqual(readdirSync(out).sort(), ["1", "2", "3", "6", "7"]);
 });
 
 test("any failure of the new build ends the test", async () => {
