@@ -23,7 +23,8 @@ export function baselinePlan(base: Plan, registry: Registry): Plan | null {
 /** The cluster of `base` for a second, with nothing that a hunt draws. Undefined if the baseline has started it. */
 export function plainPlan(base: Plan, registry: Registry): Plan | undefined {
   if (baselinePlan(base, registry) !== null) return undefined;
-  const phases = [{ name: FAULT_PHASE, ...IDLE, durationMs: 1000, measured: true }];
+  const loop = { kind: "open", ratePerSecond: 10, arrivals: "even" } as const;
+  const phases = [{ name: FAULT_PHASE, loop, mix: { "get-linearizable": 1 }, durationMs: 1000, measured: true }];
   return { ...base, name: "plain", phases, faults: [], thresholds: [], checks: [] };
 }
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { z } from "zod";
 import type { FaultKind } from "../../../../src/harness/faults/fault.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
-import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { parsePlan, validatePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { plainPlan } from "../../../../src/harness/reproduce/hunt/baseline.ts";
 import { TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
@@ -40,6 +40,7 @@ test("a first plan that cannot start ends the series only if a plain plan cannot
     const options = { registry: BUILT_IN, reportsDir: temporaryDirectory(t), plainPlan: plainPlan(base, BUILT_IN) };
     return new TrialRunner(series, options).run(bad);
   };
+  assert.deepEqual(validatePlan(plainPlan(good, BUILT_IN), BUILT_IN), []);
   assert.deepEqual((await runFirst(good)).doubts, [{ kind: "inconclusive", cause: "no-verdict" }]);
   await assert.rejects(runFirst(bad), /no-such-flag/);
 });
