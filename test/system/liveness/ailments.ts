@@ -8,7 +8,7 @@ import { KV, Lease, Lock, Watch } from "../../../src/proto/gen/rpc.ts";
 import { AilingServer, type Route, WRITES } from "./ailing-server.ts";
 
 interface AilingStore {
-  /** The plan that the store must fail, with the thresholds of `suite release`. */
+  /** The plan that the store must fail. A shipped one gets the thresholds of `suite release`. */
   readonly plan: string;
   /** What the verdict must say, so that a store that is broken in an unintended way proves nothing. */
   readonly cause: RegExp;

@@ -32,7 +32,9 @@ function isExposed(breakage: Breakage | Ailment, code: number | null, stdout: st
 async function work(): Promise<void> {
   for (let breakage = left.shift(); breakage !== undefined; breakage = left.shift()) {
     const flags = planOf(breakage) === "failover" ? [] : positionals;
-    const { code, stdout, stderr } = await runOnBroken(breakage, "--verbose", ...gate, ...flags);
+    // This folder's own plans are not in the suite, and may lack the metrics of its thresholds.
+    const limits = planOf(breakage).endsWith(".yaml") ? [] : gate;
+    const { code, stdout, stderr } = await runOnBroken(breakage, "--verbose", ...limits, ...flags);
     codes.set(code, (codes.get(code) ?? 0) + 1);
     console.log(
       `${nameOf(breakage)}: exit code ${code}: ${/^VERDICT .*/m.exec(stdout)?.[0] ?? stderr.trim().split("\n").at(-1)}`,
