@@ -58,8 +58,10 @@ export class RequestFacts {
         this.progressRequestedNs.set(member, atNs);
     }
     if (record.type === "event" && record.previous !== undefined) {
+      // The creation of a key, whose version is 1, has no prev_kv to lack.
       if (record.previous !== null) this.#watchersWithPrevKv.add(record.watcher);
-      else if (!this.#watchersWithPrevKv.has(record.watcher)) this.earlyWithoutPrevKvNs.add(record.atNs);
+      else if (record.version !== 1 && !this.#watchersWithPrevKv.has(record.watcher))
+        this.earlyWithoutPrevKvNs.add(record.atNs);
     }
   }
 

@@ -476,3 +476,9 @@ test("a known bug explains only the outage that it lists, even if another began 
   ]);
   assert.deepEqual(causesOf([stuck("put", 1), ...CASES[14322][1], TOKEN_REJECTED], "3.5.4"), ["etcd 14322"]);
 });
+
+test("a wrong prev_kv is not taken for a missing one because its response also creates a key", () => {
+  const [version, symptoms] = CASES["prev-kv"];
+  const creation = { record: { type: "event", version: 1, previous: null, atNs: 6e9 } };
+  assert.deepEqual(causesOf([...symptoms, creation], version), causesOf(symptoms, version));
+});
