@@ -173,9 +173,12 @@ export async function huntTarget(
     isQuiet: observer !== undefined,
     run: async (index) => {
       const next = nextPlan(seed + index * seedStep, { ...space, traffic, planIndex: index }, feedback, queue);
-      const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space, queue);
+      const startMs = series.elapsedMs;
+      const end = queue.start(next.goal, loadDurationMs(next.plan));
+      const { ran, events, pairs } = await runGenerated(next, `plan ${index + 1}`, trials, space);
       const confirmed = await diagnosed(await controls.confirm(ran, failedBaseline));
-      const record = { ...confirmed, sites: sitesOfRun(next, events, space), pairs };
+      end(series.elapsedMs - startMs);
+      const record = { ...confirmed, sites: sitesOfRun(next, events, space, feedback.stored), pairs };
       const { plan, folder, doubts } = record;
       const fresh = [...statesOf(plan, events)].filter((state) => !states.has(state));
       for (const state of fresh) states.add(state);
@@ -198,21 +201,17 @@ export async function huntTarget(
 }
 
 async function runGenerated(
-  { plan, goal, pair }: NextPlan,
+  { plan, pair }: NextPlan,
   what: string,
   trials: TrialRunner,
   space: SearchSpace,
-  queue: SweepQueue,
 ): Promise<{ readonly ran: TrialRecord; readonly events: readonly RunEvent[]; readonly pairs: RunPairs }> {
   let seen: Pick<RunRecords, "events" | "logged"> = { events: [], logged: [] };
   const label = `${what}, ${Math.max(0, Math.ceil(trials.series.leftMs / 60_000))} min left`;
-  const startMs = trials.series.elapsedMs;
-  const end = queue.start(goal, loadDurationMs(plan));
   // The run's folder may be deleted before its coverage is known, so the logs are searched at once.
   const ran = await trials.run(plan, label, (events, folder) => {
     seen = { events, logged: loggedIn(folder, events, space) };
   });
-  end(trials.series.elapsedMs - startMs);
   const met = coveredPairs({ ...seen, plan, coverage: ran.coverage ?? [] }, space);
   // A run without a verdict has no coverage, and says nothing about its pair.
   const pairs = { possible: possiblePairs(space), tried: ran.coverage === undefined ? undefined : pair, met };

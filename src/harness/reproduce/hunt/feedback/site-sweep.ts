@@ -59,11 +59,21 @@ export interface RunSites {
   /** The crashes at file sites after which the data changed. They count once the run has been found conclusive. */
   readonly crashed: SiteRecord;
   /** Absent unless the sweep asked for the plan. Another may owe its sites to flags that the sweep does not set. */
-  readonly survey?: Survey | undefined;
-  /** With `survey`: the sites and calls that the plan's crashes waited for. */
-  readonly awaited?: readonly string[] | undefined;
+  readonly survey?: (Survey & Attempt) | undefined;
   /** All activities that the hunt can induce. */
   readonly activities: readonly string[];
+}
+
+/**
+ * How one of the sweep's plans fared, by what its own shard knew. Shards repeat each other's crashes, and if those
+ * counted as misses in the merged findings, an activity would leave the queue with its sites untried.
+ */
+interface Attempt {
+  /** The sites and calls that its crashes waited for. */
+  readonly awaited: readonly string[];
+  readonly hasNewCrash: boolean;
+  /** The activity's misses if this plan turns out to cover nothing. */
+  readonly missesIfFruitless: number;
 }
 
 export interface SiteShare {
@@ -91,6 +101,7 @@ export function sitesOfRun(
   { plan, goal }: { readonly plan: Pick<Plan, "faults" | "phases">; readonly goal: Goal },
   events: readonly RunEvent[],
   space: SearchSpace,
+  { lockSites = {}, surveys = NO_SURVEYS }: Sweep = {},
 ): RunSites {
   let acted: SiteRecord = {};
   let crashed: SiteRecord = {};
@@ -117,7 +128,12 @@ export function sitesOfRun(
   const activity = sweptActivityOf(goal);
   if (activity === null) return sites;
   const awaited = plan.faults.flatMap(({ fault }) => (fault["prefer"] as readonly string[] | undefined) ?? []);
-  return { ...sites, survey: { activity, sites: [...surveyed] }, awaited };
+  const hasNewCrash = Object.entries(crashed).some(([site, kinds]) =>
+    kinds.some((kind) => !lockSites[site]?.includes(kind)),
+  );
+  const isCompletedSurvey = goal.kind === "crash" && goal.crashesAtSites === 0 && surveyed.size > 0;
+  const missesIfFruitless = (surveys.activities[activity]?.misses ?? 0) + Number(!isCompletedSurvey);
+  return { ...sites, survey: { activity, sites: [...surveyed], awaited, hasNewCrash, missesIfFruitless } };
 }
 
 /** Null unless the goal is one of the sweep's. */
@@ -162,19 +178,17 @@ function recordedKind(fault: Fault): string {
 /** The fields of the sweep that the run changes. */
 export function afterRun(sweep: Sweep, run: RunSites, isConclusive: boolean): Sweep {
   const { lockSites: earlier = {}, surveys = NO_SURVEYS } = sweep;
-  const { acted, survey, awaited = [] } = run;
+  const { acted, survey } = run;
   const crashed = isConclusive ? run.crashed : {};
   const lockSites = mergeSites(mergeSites(earlier, acted), crashed);
   const changed = Object.keys(acted).length > 0 ? { lockSites } : {};
   if (survey === undefined) return changed;
-  const hasTried = Object.entries(crashed).some(([site, kinds]) =>
-    kinds.some((kind) => !earlier[site]?.includes(kind)),
-  );
+  const { awaited, hasNewCrash, missesIfFruitless } = survey;
   const files = survey.sites.filter(isFileSite);
   // The first survey of a build begins the activity's sweep anew. A few sites are new in many surveys.
   const isNewBuild = files.filter((site) => reachOf(surveys, site, survey.activity) === 0).length > files.length / 2;
   const before = surveys.activities[survey.activity];
-  const misses = hasTried || isNewBuild ? 0 : (before?.misses ?? 0) + 1;
+  const misses = (isConclusive && hasNewCrash) || isNewBuild ? 0 : missesIfFruitless;
   // Some sites are seen once, by chance. They would hold up the activity's other sites on each of its turns.
   const goesToBack = misses > 0 && misses % MISSES_PER_TURN === 0;
   const deferred = [...new Set([...(before?.deferred ?? []), ...(goesToBack ? awaited : [])])].slice(-DEFERRED_MAX);

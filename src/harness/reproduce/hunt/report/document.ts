@@ -118,8 +118,9 @@ function sweepText({ firstTier, all, unsurveyed }: FileKills): Text {
     `${formatCount(tried)} of ${formatCount(known)} (${Math.floor((100 * tried) / known)} %)`;
   const sentences = [`Known file sites tested with a kill: ${share(all)}.`];
   if (firstTier.known > 0)
-    sentences.push(`Of those that create, rename or remove a file, with one caller each: ${share(firstTier)}.`);
-  if (unsurveyed.length > 0) sentences.push(`Activities not yet searched for sites: ${unsurveyed.length}.`);
+    sentences.push(`Sites that create, rename or remove a file, counted once for all callers: ${share(firstTier)}.`);
+  if (unsurveyed.length > 0)
+    sentences.push(`The true shares may be lower: the hunt has yet to survey ${unsurveyed.length} of its activities.`);
   return { text: sentences.join(" "), style: "soft" };
 }
 

@@ -113,7 +113,7 @@ function sweepOn(space: SearchSpace) {
     if (goal === null) break;
     const drawn = directedPlan(seed, "directed", space, goal) ?? assert.fail(goal.activity);
     const plan = { ...drawn, faults: sweptFaults(drawn, feedback.stored, space, prng) ?? drawn.faults };
-    const sites = sitesOfRun({ plan, goal }, eventsOf(plan, space), space);
+    const sites = sitesOfRun({ plan, goal }, eventsOf(plan, space), space, feedback.stored);
     for (const [site, kinds] of Object.entries(sites.crashed))
       crashes.push(...kinds.map((kind) => `${kind} at ${site}`));
     feedback.addSites(sites, true);
@@ -220,8 +220,8 @@ test("an activity's own calls come before a commit with many callers, which coul
     ],
   );
 
-  const missed = { acted: seen, crashed: {}, survey, awaited: [before, after] };
-  for (let miss = 0; miss < 2; miss++) feedback.addSites(missed, true);
+  const missed = { acted: seen, crashed: {}, survey: { ...survey, awaited: [before, after], missesIfFruitless: 2 } };
+  feedback.addSites(missed, true);
   const later = sweptFaults(plan, feedback.stored, SPACE, new Prng(1))?.find(({ fault }) => "prefer" in fault);
   assert.match(`${later?.fault["prefer"]}`, /^after fdatasync/, "sites that are out of reach give way");
 });
@@ -267,6 +267,19 @@ test("plans and shards that run side by side sweep different activities", () => 
   assert.deepEqual([next(queue).activity, next(dueQueue(1)).activity], ["start", "defragmentation"]);
 });
 
+test("neither repeated surveys nor the same crashes in eight shards count as misses", () => {
+  const merged = new HuntFeedback(BUILT_IN);
+  for (const crashesAtSites of [0, 0, 2]) {
+    const goal = { ...DEFRAGMENTING, crashesAtSites };
+    const drawn = directedPlan(1, "directed", SPACE, goal) ?? assert.fail();
+    const plan = { ...drawn, faults: sweptFaults(drawn, merged.stored, SPACE, new Prng(1)) ?? drawn.faults };
+    const sites = sitesOfRun({ plan, goal }, eventsOf(plan, SPACE), SPACE, merged.stored);
+    for (let shard = 0; shard < 8; shard++) merged.addSites(sites, true);
+    assert.equal(merged.stored.surveys?.activities["defragmentation"]?.misses, 0);
+  }
+  assert.deepEqual(dueQueue(1).nextGoal(merged.stored, SPACE, new Prng(1)), { ...DEFRAGMENTING, crashesAtSites: 3 });
+});
+
 slowTest("the first plan of a hunt is its seed's own, so that the seed repeats a finding", () => {
   for (let seed = 0; seed < 30; seed++) {
     const { plan } = nextPlan(seed, SPACE, new HuntFeedback(BUILT_IN), new SweepQueue());
@@ -298,9 +311,10 @@ test("the sweep takes the place of no availability plan", () => {
 
 test("after many surveys, the sites of another build soon take the place of the old ones", () => {
   const feedback = new HuntFeedback(BUILT_IN);
+  const plan = directedPlan(1, "directed", SPACE, DEFRAGMENTING) ?? assert.fail();
+  const { name } = plan.faults.findLast(({ fault }) => fault.kind === "delay-locks") ?? assert.fail();
   const survey = (site: string): void => {
-    const seen = { activity: "defragmentation", sites: [site] };
-    feedback.addSites({ acted: { [site]: [] }, crashed: {}, survey: seen }, true);
+    feedback.addSites(sitesOfRun({ plan, goal: DEFRAGMENTING }, [acted(name, [site])], SPACE, feedback.stored), true);
   };
   const misses = (): number | undefined => feedback.stored.surveys?.activities["defragmentation"]?.misses;
   for (let i = 0; i < 30; i++) survey("after rename backend.defrag:1");

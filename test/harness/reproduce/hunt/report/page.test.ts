@@ -161,3 +161,12 @@ test("requests that a fault excused are not counted as errors", async () => {
     /the availability of requests that a fault could affect.*Availability was not checked\s*1,646/,
   );
 });
+
+test("the share of the file sites comes with a warning while activities have no survey", () => {
+  const [killed, other] = ["after rename a.b:1 < a.c:1", "after rename a.b:1 < a.d:1"];
+  const sites = { acted: { [other]: [] }, crashed: { [killed]: ["kill-at-lock"] }, activities: ["joining"] };
+  assert.match(
+    JSON.stringify(documentOf(resultOf({ ...PASSED, sites })).proof),
+    /kill: 1 of 2 \(50 %\).*callers: 1 of 1 \(100 %\)\. The true shares may be lower: .* survey 1 of/,
+  );
+});
