@@ -31,7 +31,7 @@ Waiting inside a call:
   1 goroutine [select]:
     mvcc.send  mvcc/a.go:7
     mvcc.loop  mvcc/a.go:7
-Mostly idle, by their innermost function of etcd:
+Others, which may also be stuck, by their innermost function of etcd:
   1 [select] mvcc.loop  mvcc/a.go:7
 Not shown: 1 of 5 goroutines.`,
   );
@@ -40,8 +40,18 @@ Not shown: 1 of 5 goroutines.`,
 
 test("the reader of a peer's stream is idle, unless it is blocked", async () => {
   const reader = (state: string) => ["SIGQUIT: quit", ...goroutine(state, "Read", "(*messageDecoder).decode", "run")];
-  for (const state of ["IO wait", "runnable"]) match(await goroutineExcerpt(reader(state)), /^Mostly idle/);
+  for (const state of ["IO wait", "runnable"]) match(await goroutineExcerpt(reader(state)), /^Others/);
   match(await goroutineExcerpt(reader("semacquire")), /^Blocked/);
+});
+
+test("a loop that waits to send is quoted, unless it always does or Go is unsure", async () => {
+  const excerpt = (sends: string, name: string) => {
+    const select = `runtime.selectgo(0xc0, 0xc8, 0x1?, ${sends}, 0x1?, 0x1)`;
+    return goroutineExcerpt(["SIGQUIT: quit", ...goroutine("select", name).toSpliced(3, 0, select)]);
+  };
+  match(await excerpt("0x1", "recvLoop"), /^Waiting in a select with a send case:\n.*\n +mvcc.recvLoop/);
+  for (const sends of ["0x0", "0x1?"]) match(await excerpt(sends, "recvLoop"), /^Others/);
+  match(await excerpt("0x1", "(*filePipeline).run"), /^Others/);
 });
 
 test("the excerpt of a huge dump is bounded and redacted", async () => {

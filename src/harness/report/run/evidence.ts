@@ -16,7 +16,7 @@ import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-fi
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
 import { linesOf, readMemberLog } from "./member-log.ts";
-import { readStorageLogs, type StorageLogs } from "./storage-log.ts";
+import { readStorageLogs, type StorageLogs, withSnapshots } from "./storage-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
 export interface PackEvidence {
@@ -93,7 +93,10 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     headline: verdict.headline,
     ...(verdict.divergence && {
       divergence: {
-        summary: [divergenceTitle(verdict.divergence), ...divergenceLines(verdict.divergence)],
+        summary: [
+          divergenceTitle(verdict.divergence),
+          ...divergenceLines(await withSnapshots(folder, verdict.divergence, Date.parse(samples.startedAt))),
+        ],
         logs: await readStorageLogs(folder, verdict.divergence, Date.parse(samples.startedAt)),
       },
     }),

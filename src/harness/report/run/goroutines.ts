@@ -24,6 +24,10 @@ const WAITING_STATE = /^(?:select|chan receive|IO wait|sync\.Cond\.Wait)/;
 const IDLE_CALL = /\.(?:Accept|Serve|RecvMsg|ServeHTTP)$|Server\)\.(?:Watch|LeaseKeepAlive)$|\/etcdmain\./;
 /** These read the next message of a peer, and are woken when it stops at the same time. */
 const PEER_READ = /Decoder\)\.decode$|\.backgroundRead$/;
+/** The fourth argument of `selectgo` is its number of send cases. Go appends "?" to a value that may be wrong. */
+const SELECT_WITH_SEND = /^runtime\.selectgo\((?:[^,]+, ){3}0x[1-9a-f][0-9a-f]*, /;
+/** These loops have a send case while they are idle: for Raft's next Ready, and for the next WAL file. */
+const IDLE_SENDER = /\.\(\*(?:node|filePipeline)\)\.run$/;
 /** The wrappers that start a goroutine: "run.func1", "Start.gowrap2". */
 const CLOSURE = /\.(?:func|gowrap)\d[\d.]*$|-fm$/;
 /** A major version stays with its package: "raft/v3.(*node).run". */
@@ -32,6 +36,7 @@ const PATH_SEPARATOR = /\/(?!v\d+\.)/;
 /** The activities whose stacks are quoted, with their headings. */
 const QUOTED = {
   blocked: "Blocked on a lock or a send:",
+  sending: "Waiting in a select with a send case:",
   waiting: "Waiting inside a call:",
   busy: "At work at that instant, which may be chance:",
 } as const;
@@ -48,6 +53,7 @@ interface Frame {
 interface Stack {
   readonly state: string;
   readonly frames: readonly Frame[];
+  readonly hasSendCase: boolean;
   count: number;
 }
 
@@ -69,7 +75,7 @@ export async function goroutineExcerpt(log: AsyncIterable<string> | Iterable<str
   const listed = [...others, ...own.filter((stack) => activityOf(stack) === "idle")].slice(0, LISTED_MAX);
   const omitted = [...quoted, ...listed].reduce((rest, { count }) => rest - count, total);
   lines.push(
-    "Mostly idle, by their innermost function of etcd:",
+    "Others, which may also be stuck, by their innermost function of etcd:",
     ...listed.map(({ count, state, frames }) => `  ${count} [${state}] ${frameText(frames.find(isOfEtcd) as Frame)}`),
     `Not shown: ${omitted} of ${plural(total, "goroutine")}.`,
   );
@@ -77,11 +83,12 @@ export async function goroutineExcerpt(log: AsyncIterable<string> | Iterable<str
 }
 
 /** An idle goroutine waits for work in its own loop, and not in a function that this loop has called. */
-function activityOf({ state, frames }: Stack): Activity {
+function activityOf({ state, frames, hasSendCase }: Stack): Activity {
   if (BLOCKED_STATE.test(state)) return "blocked";
   if (frames.some(({ name }) => PEER_READ.test(name))) return "idle";
   if (!WAITING_STATE.test(state)) return "busy";
   const innermost = frames.slice(0, frames.findIndex(isOfEtcd) + 1);
+  if (hasSendCase && !innermost.some(({ name }) => IDLE_SENDER.test(name))) return "sending";
   if (innermost.some(({ name }) => IDLE_CALL.test(name))) return "idle";
   const callers = frames.slice(innermost.length).filter((frame) => isOfEtcd(frame) && !CLOSURE.test(frame.name));
   return callers.length > 0 ? "waiting" : "idle";
@@ -111,7 +118,8 @@ async function readDump(log: AsyncIterable<string> | Iterable<string>): Promise<
   let open: { readonly state: string; readonly lines: string[] } | null = null;
   const close = (): void => {
     if (open === null) return;
-    const stack = { state: open.state, frames: framesOf(open.lines), count: 1 };
+    const hasSendCase = open.lines.some((line) => SELECT_WITH_SEND.test(line));
+    const stack = { state: open.state, frames: framesOf(open.lines), hasSendCase, count: 1 };
     const key = JSON.stringify(stack);
     const same = stacks.get(key);
     if (same !== undefined) same.count++;

@@ -1,5 +1,11 @@
 /** Reads what diverged members had logged about their storage, which may be long before any response showed it. */
-import { type Divergence, showedNs, suspectsOf } from "../../model/divergence.ts";
+import {
+  type ComparedMember,
+  type Divergence,
+  type MemberEvent,
+  showedNs,
+  suspectsOf,
+} from "../../model/divergence.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import { redact } from "../../secrets/known.ts";
 import { logOf } from "../../stored/run-files.ts";
@@ -7,6 +13,8 @@ import { shapeOf } from "../document/text-shape.ts";
 import { DEBUG_LINE, readableLine, timedLines } from "./member-log.ts";
 
 const OF_STORAGE = /snapshot|backend|compact|defrag|consistent.?index|recover|restor|repair|corrupt|failed to apply/i;
+/** The messages of etcd 3.4 and of later releases. */
+const SNAPSHOT_APPLIED = /finished applying incoming snapshot|"applied snapshot"/;
 /** For all members together. */
 const LINES_MAX = 45;
 /** Of lines that differ only in numbers, this many are kept, so that periodic compactions do not hide a restart. */
@@ -37,6 +45,23 @@ export async function readStorageLogs(folder: string, divergence: Divergence, st
       );
   }
   return Object.fromEntries(logs);
+}
+
+/**
+ * Adds the last snapshot that each member had installed. The run's events have only the snapshots that a fault has
+ * watched for. Rejects on a read error.
+ */
+export async function withSnapshots(folder: string, divergence: Divergence, startedMs: number): Promise<Divergence> {
+  const members: ComparedMember[] = [];
+  for (const compared of divergence.members) {
+    let last: readonly MemberEvent[] = [];
+    for await (const { atNs, text } of timedLines(logOf(folder, compared.member), startedMs)) {
+      if (atNs < 0 || atNs > showedNs(divergence) || !SNAPSHOT_APPLIED.test(text)) continue;
+      last = [{ kind: "snapshot", name: "installing a snapshot from the leader", startNs: atNs, endNs: atNs }];
+    }
+    members.push({ ...compared, events: [...compared.events, ...last].sort((a, b) => a.startNs - b.startNs) });
+  }
+  return { ...divergence, members };
 }
 
 /** Only the message of a JSON line counts, since the fields of others list settings such as `snapshot-count`. */

@@ -1,10 +1,10 @@
 /** The comment that leads a pack. It answers the questions of etcd's template for bug reports. */
 
 import { commitText } from "../../model/build.ts";
+import type { Divergence } from "../../model/divergence.ts";
 import type { RunEvent } from "../../model/events.ts";
 import type { Failure, LivenessCause } from "../../model/failure.ts";
-import { precedingFault, precedingText } from "../../model/fault-spans.ts";
-import { clip, formatTimestamp } from "../../model/format.ts";
+import { clip } from "../../model/format.ts";
 import { failuresIn, isFailure } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { Environment } from "../../model/samples.ts";
@@ -15,7 +15,7 @@ import { knownBugText, verdictHead } from "../../report/run/verdict-head.ts";
 import { redact } from "../../secrets/known.ts";
 import { modificationsOf } from "../../targets/modifications.ts";
 
-const SECTION_LINES_MAX = 20;
+const SECTION_LINES_MAX = 30;
 const LINE_MAX_CHARACTERS = 600;
 /** A parser may take any of these for the end of the comment, and what follows for a part of the plan. */
 const LINE_BREAKING = /[\p{Cc}\u2028\u2029]/gu;
@@ -26,9 +26,17 @@ const EXPECTED_LIVENESS: Readonly<Record<LivenessCause, string>> = {
   "membership-timeout": "A membership change completes while the cluster has a quorum.",
 };
 
+const POWER_LOSS =
+  "A power loss here kills the member and stops its ext4 without a flush, which undoes unsynced writes and also the " +
+  'creations, renames and removals of files that the journal had not committed; "unsynced data lost" counts only the writes.';
+
 interface PackedRun {
   readonly plan: Plan;
   readonly verdict: Verdict;
+  /** The verdict's, with what the members' logs add. */
+  readonly divergence: Divergence | undefined;
+  /** What led up to a crash or an outage. */
+  readonly circumstances: readonly string[];
   readonly events: readonly RunEvent[];
   readonly environment: Environment;
   /** What `shrink` has measured. Empty if the plan was not shrunk. */
@@ -37,13 +45,23 @@ interface PackedRun {
 }
 
 /** Returns the comment without its hash signs and secrets. */
-export function packComment({ plan, verdict, events, environment, rates, needsTrust }: PackedRun): string {
-  const { headline, proof } = verdictHead(withoutDoubts(verdict), "see x-evidence");
+export function packComment(run: PackedRun): string {
+  const { plan, verdict, divergence, circumstances, events, environment, rates, needsTrust } = run;
+  const reported = withoutDoubts(verdict);
+  // The headline stays that of the run's other outputs.
+  const { headline } = asShown(reported);
+  const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
   const lines = [
     headline,
-    ...section("What happened", [...crashLines(events), ...proof, ...bugs, "The details are under x-evidence."]),
+    ...section("What happened", [
+      ...proof,
+      ...circumstances,
+      ...(events.some(isPowerLoss) ? [POWER_LOSS] : []),
+      ...bugs,
+      "The details are under x-evidence.",
+    ]),
     ...section("What was expected", [...expected]),
     ...section("Version", versionLines(plan, environment)),
     ...section("How to reproduce it", [
@@ -65,13 +83,8 @@ function withoutDoubts(verdict: Verdict): Verdict {
   return reasons.length === 0 ? verdict : { ...verdict, outcome: { ...verdict.outcome, reasons } };
 }
 
-/** The circumstances of the first crash. The proof of any other failure has its own. */
-function crashLines(events: readonly RunEvent[]): readonly string[] {
-  const inOrder = events.toSorted((a, b) => a.atNs - b.atNs);
-  const crash = inOrder.filter((event) => event.kind === "member-exited").find(({ crashed }) => crashed);
-  if (crash === undefined) return [];
-  const fault = precedingFault(inOrder, crash.atNs);
-  return [`${crash.member} crashed at ${formatTimestamp(crash.atNs)}${fault ? `, ${precedingText(fault)}` : ""}.`];
+function isPowerLoss(event: RunEvent): boolean {
+  return event.kind === "fault-injected" && (event.powerLoss ?? "never") !== "never";
 }
 
 function expectation(failure: Failure): string {

@@ -13,10 +13,12 @@ import { sharedPlan } from "../../plan/secrets.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
+import { withSnapshots } from "../../report/run/storage-log.ts";
 import { redact } from "../../secrets/known.ts";
 import { addSecretsOfRun } from "../../stored/quoted-secrets.ts";
 import { readEvents, readPlan, readPlanText, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { FILES_KEY, SUPPLY_KEY } from "../embedded-files.ts";
+import { readCircumstances } from "./circumstances.ts";
 import { packComment } from "./comment.ts";
 import { readCrashes } from "./crashes.ts";
 import type { ShrunkRun } from "./shrunk-run.ts";
@@ -36,13 +38,17 @@ export async function packText(original: string, { shrunk, packApps, log }: Pack
   for (const run of new Set([original, folder])) addSecretsOfRun(run);
   const { environment, startedAt } = readSamples(folder);
   const events = readEvents(folder);
-  const crashes = await readCrashes(folder, events, Date.parse(startedAt));
+  const verdict = readVerdict(folder);
+  const startedMs = Date.parse(startedAt);
+  const crashes = await readCrashes(folder, events, startedMs);
   const evidence = await readEvidence(folder, crashes);
   const stored = readPlan(folder);
   const runsCommands = stored.apps?.some(({ command }) => command !== undefined) === true;
   const comment = packComment({
     plan: stored,
-    verdict: readVerdict(folder),
+    verdict,
+    divergence: verdict.divergence && (await withSnapshots(folder, verdict.divergence, startedMs)),
+    circumstances: await readCircumstances(folder, verdict, events, startedMs),
     events,
     environment,
     rates,
