@@ -64,7 +64,9 @@ async function promoteAndRemove(session: ChangeSession): Promise<void> {
   assert(spare !== undefined, "the fault has asked for spares");
   const membership = new Membership(context);
   await membership.startSpare(spare, true);
-  // If the learner published its name only after its promotion, that would store the promotion too.
+  // If the learner published its name after its promotion, that would store the promotion too. It may publish again
+  // although the voters list the name already, because a snapshot hides the first entry from it. It serves after that.
+  await session.awaitLearner(spare.name);
   for (const voter of lastingMemberNames(cluster)) await membership.awaitAgreement(voter, spare.name);
   await membership.promote(spare.name);
   await waitUntilServing(spare.name, context);

@@ -6,12 +6,16 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { namedPrng } from "../../../base/named-prng.ts";
+import { isTransient } from "../../../client/errors.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { lastingMemberNames } from "../../cluster/cluster.ts";
+import { GrpcError } from "../../../grpc/status.ts";
+import { clientOf } from "../../cluster/client.ts";
+import { lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import { type AdminCall, AdminSender } from "../admin/sender.ts";
+import { type AdminCall, AdminSender, BRIEFLY, UNUSED_KEY } from "../admin/sender.ts";
 import type { FaultContext } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { compareHashes } from "../members/hashes.ts";
@@ -86,6 +90,24 @@ export class ChangeSession {
       if (revision <= 1) return null;
       return await this.#maintenance.compact(await this.#operator.leader(), revision).catch(nullIfTaskFailure);
     });
+  }
+
+  /** Resolves when a learner responds to clients. It accepts no login, so a denied read counts too. */
+  async awaitLearner(learner: string): Promise<void> {
+    const { cluster } = this.context;
+    const { directClientEndpoint = "" } = memberOf(cluster, learner) ?? {};
+    // A fork of the fault's generator would change which members a seed restarts.
+    const client = clientOf([directClientEndpoint], { tls: cluster.tls, prng: namedPrng(0, learner), pinned: true });
+    try {
+      await this.#until(`the learner ${learner} did not respond`, () =>
+        client.kv.range({ key: UNUSED_KEY, serializable: true }, BRIEFLY).then(
+          () => true,
+          (error: unknown) => error instanceof GrpcError && !isTransient(error),
+        ),
+      );
+    } finally {
+      client.close();
+    }
   }
 
   /** Restarts two followers after a call of `method`, and records the comparison. Rejects unless that is complete. */
