@@ -42,6 +42,8 @@ export interface Divergence {
 }
 
 const EVENTS_LISTED_MAX = 4;
+/** Members that one fault restarts together start within this time, in an order that means nothing. */
+const TOGETHER_NS = 0.25e9;
 
 export function oddMembers({ members }: Divergence): readonly ComparedMember[] {
   return members.filter(({ isOdd }) => isOdd);
@@ -89,10 +91,25 @@ export function divergenceLines(divergence: Divergence): readonly string[] {
   return [
     `${check}: ${text}`,
     ...alike.flatMap((members) => eventLines(members, when, listed)),
+    ...majorityCaveat(divergence),
     ...(conflict === undefined
       ? []
       : [`These responses conflict (${conflict.class}):`, ...conflict.responses.map((one) => `  ${one}`)]),
   ];
+}
+
+/** Members that lose the same data in their restarts outvote the one that has kept it. */
+function majorityCaveat(divergence: Divergence): readonly string[] {
+  const odd = oddMembers(divergence);
+  const others = divergence.members.filter(({ isOdd }) => !isOdd);
+  if (odd.length === 0 || others.length <= odd.length) return [];
+  const oddNs = Math.max(...odd.map(lastRebuildNs));
+  if (others.some((other) => lastRebuildNs(other) <= oddNs + TOGETHER_NS)) return [];
+  return [`The majority may be wrong: ${namesOf(others)} had rebuilt their state more recently than ${namesOf(odd)}.`];
+}
+
+function lastRebuildNs({ events }: ComparedMember): number {
+  return events.findLast(({ kind }) => kind === "restart" || kind === "snapshot" || kind === "join")?.startNs ?? 0;
 }
 
 /** `members` all have the same events. */

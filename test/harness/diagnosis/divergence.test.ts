@@ -61,6 +61,18 @@ test("the only member that kept an acknowledged change is not the odd one", () =
   assert.equal(title, "n2 and n3 diverged from n1");
 });
 
+test("a majority is doubted if all of it has restarted since the odd member did", () => {
+  const textAfter = (...members: string[]) => {
+    const kills = members.flatMap((member, i) => kill(3 + i, member));
+    return divergenceLines(diagnosisOf(kills, revisions([9, 5, 5])).divergence).join("\n");
+  };
+  assert.match(textAfter("n2", "n3"), /majority may be wrong: n2 and n3 .* than n1/);
+  assert.match(textAfter("n1", "n2", "n3"), /majority may be wrong/);
+  for (const members of [[], ["n2"], ["n2", "n1", "n3"]]) assert.doesNotMatch(textAfter(...members), /majority/);
+  const together = diagnosisOf(kill(3, "n1"), kill(3.01, "n2"), kill(3.02, "n3"), revisions([9, 5, 5]));
+  assert.doesNotMatch(divergenceLines(together.divergence).join(), /majority/);
+});
+
 test("a blamed request from before ten kills keeps the stored cause, but the finding is about the killed member", () => {
   const kills = Array.from({ length: 10 }, (_, i) => kill(5 + i, "n3", `kill-${i + 1}`)).flat();
   const blamed = found(2, "linearizable/duplicate revision", step(20, { member: "n3" }));

@@ -47,7 +47,6 @@ function eventSpans({ events }: ComparedMember): readonly PlotSpan[] {
     key: keyOf(kind),
     label: name,
     ...(detail !== undefined && { detail: clip(detail, LINE_MAX_CHARACTERS) }),
-    ...(kind !== "fault" && { badge: kind.charAt(0).toUpperCase() }),
   }));
 }
 
