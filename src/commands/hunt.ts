@@ -22,7 +22,7 @@ import { HuntPage } from "../harness/reproduce/hunt/report/page.ts";
 import type { CauseGroup } from "../harness/reproduce/hunt/triage/groups.ts";
 import { stockText } from "../harness/reproduce/shrink/stock.ts";
 import { dropsPackets } from "../harness/run/launch/private-network.ts";
-import { uploadedPack } from "../harness/run/pack/file.ts";
+import { uploadedPackOf } from "../harness/run/pack/file.ts";
 import { randomSeed } from "../harness/run/plan-file.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { TARGET_FORMS } from "../harness/targets/catalogue.ts";
@@ -168,7 +168,8 @@ function reproductionOf(
 function nextCommands({ first, shrunk, match }: CauseGroup, target: string, plugins: readonly string[]): Labelled[] {
   const run = (...args: readonly string[]): string => shellLine("faultline", ["run", ...args, ...plugins]);
   const shipped = (match?.plans ?? []).map((plan): Labelled => ["shipped plan", run(plan, "--target", target)]);
-  const pack = uploadedPack(first.folder);
+  // The run may have been shrunk for another of its causes, and its pack then shows only that one.
+  const pack = uploadedPackOf(first.folder, shrunk === null ? "original" : "shrunk");
   if (shrunk === null) return pack === null ? shipped : [["pack", run(pack)], ...shipped];
   return [["smallest plan", run(pack ?? join(first.folder, RUN_FILES.shrunkPlan))], ...shipped];
 }

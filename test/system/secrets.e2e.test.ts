@@ -28,7 +28,8 @@ const SETTINGS = Object.entries(variablesOf("set")).map(([name, value]) => [`app
 const SET = SETTINGS.flatMap((setting) => ["--set", setting.join("=")]);
 const OUTPUTS = ["--junit", "junit.xml", "--markdown", "result.md", "--github"];
 /** All other files belong to a run folder's own record. */
-const SHARED_FILE = /\.(html|xml|md|csv|svg)$|^(history|night)\.jsonl$|^(vary|comparison|findings|hunt)\.json$/;
+const SHARED_FILE =
+  /\.(html|xml|md|csv|svg)$|^(history|night)\.jsonl$|^(vary|comparison|findings|hunt)\.json$|^pack\.yaml$/;
 
 const APP = `
 const values = [...Object.values(process.env), ...process.argv].flatMap((text) => text.match(/Zq[9]x[^@]*/) ?? []);
@@ -118,6 +119,10 @@ test("the run folder keeps the evidence and the plan, and no passed value that n
   assert.deepEqual(JSON.parse(read(join(run, "plan.json"))).apps[0].command, COMMAND);
   for (const path of filesIn(run, /\.(jsonl?|yaml|gz|log)$/))
     assert.ok(!read(path).includes(VARIABLES.UNPRINTED), path);
+});
+
+test("the failed run leaves a redacted pack", () => {
+  assert.match(read(join(run, "pack.yaml")), /ordinary output _REDACTED_/);
 });
 
 test("the data that the failed run keeps is sparse", () => {

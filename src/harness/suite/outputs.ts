@@ -7,7 +7,7 @@ import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.t
 import { buildText } from "../model/build.ts";
 import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
-import { type Evidence, evidenceOf } from "../model/outcome.ts";
+import { type Evidence, evidenceOf, failuresIn } from "../model/outcome.ts";
 import { type PairedChange, runSubject, type SuiteRun } from "../model/suite-run.ts";
 import { DASHBOARD_FILE } from "../report/dashboard/write.ts";
 import { nextStepsOf } from "../report/document/head.ts";
@@ -26,7 +26,7 @@ import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { suiteCaveats } from "../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../report/text/target-names.ts";
-import { uploadedPack } from "../run/pack/file.ts";
+import { uploadedPack, uploadedPacksIn } from "../run/pack/file.ts";
 import { RunFileError } from "../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../stored/suite-history.ts";
 import { acceptingSteps, deviationSteps } from "./accepting.ts";
@@ -127,7 +127,7 @@ function stepsAfter(
   if (openLimits.some((limit) => openLimitSubject(limit) === subject))
     return [{ text: "If it is fixed, run the suite again: the regression closes when its limit passes." }];
   const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
-  const { report, previous, comparison } =
+  const { part, report, previous, comparison } =
     runs.find((run) => runSubject(run) === subject && run.outcome === wanted) ?? {};
   // Each of the two runs has passed, so neither report alone shows what is wrong.
   const previousReport = previous?.runs.at(-1)?.report;
@@ -140,9 +140,18 @@ function stepsAfter(
   if (comparison !== undefined && outcome.reasons[0]?.cause === "too-few-samples") return [...open, MORE_PAIRS];
   const isLimit =
     outcome.reasons[0]?.kind === "regression" && openLimits.some(({ run }) => runSubject(run) === subject);
-  const pack = report ? uploadedPack(dirname(join(reportsDir, report))) : null;
-  if (pack !== null) return [...open, { text: `Download its pack, which \`run\` and \`shrink\` take: \`${pack}\`` }];
+  // A run with a known failure has a pack too, which would not explain a missed threshold or a doubt.
+  const isPacked = failuresIn(outcome.reasons.slice(0, 1)).length > 0;
+  const download = report && isPacked ? downloadStep(dirname(join(reportsDir, report)), part === "hunts") : null;
+  if (download !== null) return [...open, download];
   return isLimit ? open : [...open, ...nextStepsOf(outcome)];
+}
+
+/** `folder` has an entry's report. The runs of a hunt are beside it. */
+function downloadStep(folder: string, isHunt: boolean): NextStep | null {
+  const path = isHunt ? uploadedPacksIn(dirname(folder)) : uploadedPack(folder);
+  const what = isHunt ? "the packs that it names" : "its pack";
+  return path === null ? null : { text: `Download ${what}, which \`run\` and \`shrink\` take: \`${path}\`` };
 }
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { packRun } from "../../../src/harness/reproduce/pack/pack.ts";
-import { keepShrunkRun } from "../../../src/harness/run/pack/shrunk-run.ts";
-import { findPlan } from "../../../src/harness/run/plan-file.ts";
+import { uploadedPackOf, writePack } from "../../../src/harness/run/pack/file.ts";
+import { keepShrunkRun, readShrunkRun } from "../../../src/harness/run/pack/shrunk-run.ts";
+import { findPlan, loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
 import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
@@ -67,7 +68,7 @@ test("a store's text cannot leave the leading comment", async (t) => {
 test("the run of the shrunk plan is packed, unless it is a link", async (t) => {
   const [run, shrunk] = [storedRun(t), storedRun(t)];
   writeVerdict(shrunk, { ...readVerdict(shrunk), headline: "of the shrunk plan" });
-  keepShrunkRun(run, shrunk);
+  keepShrunkRun(run, shrunk, assert.fail);
   assert.match(await pack(run), /of the shrunk plan/);
   rmSync(join(run, "shrunk-run"), { recursive: true });
   symlinkSync(shrunk, join(run, "shrunk-run"));
@@ -78,4 +79,37 @@ test("a run folder from a CI job's artifact stands for its pack", (t) => {
   const [downloaded, whole] = [temporaryDirectory(t), storedRun(t)];
   for (const folder of [downloaded, whole]) writeFileSync(join(folder, "pack.yaml"), "");
   assert.deepEqual([downloaded, whole].map(findPlan), [join(downloaded, "pack.yaml"), join(whole, "plan.json")]);
+});
+
+test("a pack with many long stacks can still be run", async (t) => {
+  const run = storedRun(t);
+  const lines = ["main.innermost()", ...Array(2000).fill("main.f()")];
+  const logged = { kind: "failure-logged", atNs: 1e9, member: "n1", lines };
+  for (const signature of "abcdefghij")
+    appendFileSync(join(run, "events.jsonl"), `${JSON.stringify({ ...logged, signature })}\n`);
+  const text = await pack(run);
+  writeFileSync(join(run, "bug.yaml"), text);
+  await loadPlanFile(join(run, "bug.yaml"));
+  assert.equal(text.match(/main\.innermost/g)?.length, 10);
+});
+
+test("a pack or a shrunk run that cannot be written is only logged, and no earlier shrunk run stays", async (t) => {
+  const run = storedRun(t);
+  const lines: string[] = [];
+  keepShrunkRun(run, storedRun(t), assert.fail);
+  mkdirSync(join(run, "pack.yaml"));
+  await writePack(run, (line) => lines.push(line));
+  keepShrunkRun(run, join(run, "absent"), (line) => lines.push(line));
+  assert.match(lines.join("\n"), /^cannot write \S+pack\.yaml: .*\ncannot write \S+shrunk-run, /);
+  assert.equal(readShrunkRun(run), null);
+});
+
+test("the pack of a shrunk run is not offered for the original plan's other failures", (t) => {
+  process.env["CI"] = "true";
+  const run = storedRun(t);
+  const file = join(run, "pack.yaml");
+  writeFileSync(file, "");
+  assert.deepEqual([uploadedPackOf(run, "original"), uploadedPackOf(run, "shrunk")], [file, null]);
+  keepShrunkRun(run, storedRun(t), assert.fail);
+  assert.deepEqual([uploadedPackOf(run, "original"), uploadedPackOf(run, "shrunk")], [null, file]);
 });

@@ -1,10 +1,11 @@
 /** A suite run's JUnit, GitHub and Markdown outputs, with text from a store that would be markup in each of them. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { runSubject } from "../../../src/harness/model/suite-run.ts";
 import { annotationsOf } from "../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../src/harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
@@ -76,4 +77,22 @@ test("many warnings of one entry neither hide a failure nor repeat their command
     "</details>",
     "lone doubt",
   ]);
+});
+
+test("in CI, the advice names the pack of a run and those of a hunt, unless a threshold has failed", async (t) => {
+  process.env["CI"] = "true";
+  const fake = fakeSuiteRunner(t);
+  const suiteRun = await fake.run(await suiteOf(SUITE), (run) => RESULTS[run] ?? {});
+  mkdirSync(join(fake.reports, "out/run"), { recursive: true });
+  writeFileSync(join(fake.reports, "out/run/pack.yaml"), "");
+  const adviceFor = (entry: object, reason: object): string => {
+    const runs = suiteRun.runs.filter((run) => run.outcome === "failed").map((run) => ({ ...run, ...entry }));
+    const reasons = [{ subject: runSubject(runs[0]), summary: "failed", ...reason }];
+    const { next } = suiteRunResult({ ...suiteRun, runs, outcome: { ...suiteRun.outcome, reasons } }, fake.reports);
+    return next.map(({ text }) => text).join("\n");
+  };
+  const crash = { kind: "crash", failures: [{ kind: "crash", site: "a" }] };
+  assert.match(adviceFor({ report: "out/run/report.html" }, crash), /out\/run\/pack\.yaml/);
+  assert.match(adviceFor({ report: "out/hunt/report.html", part: "hunts" }, crash), /out\/\*\/pack\.yaml/);
+  assert.doesNotMatch(adviceFor({ report: "out/run/report.html" }, { kind: "threshold" }), /pack\.yaml/);
 });

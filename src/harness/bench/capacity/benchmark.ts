@@ -9,6 +9,7 @@ import { onSamePath } from "../../model/proxies.ts";
 import type { ResultDocument } from "../../report/document/result.ts";
 import { writeReport } from "../../report/run/write.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
+import { writePack } from "../../run/pack/file.ts";
 import { saveResult } from "../../run/series/save-result.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
@@ -95,7 +96,10 @@ export async function benchmarkCapacity(
     page: CAPACITY_PAGE,
     json: ["capacity.json", result],
     linked: async () => {
-      for (const name of kept) await writeReport(join(folder, name));
+      for (const name of kept) {
+        await writeReport(join(folder, name));
+        await writePack(join(folder, name), (text) => context.progress.log(text));
+      }
     },
   });
 }

@@ -134,7 +134,7 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
     if (shrunk === null) return null;
     const result = { ...shrunk, ...(stock === null ? {} : { stock }), ...texts };
     saveShrunkPlan(source, shrunkText(result, failure, registry));
-    keepShrunkRun(source, kept.failedRunOf(shrunk.plan));
+    keepShrunkRun(source, kept.failedRunOf(shrunk.plan), log);
     await writePack(source, log);
     return result;
   } finally {

@@ -1,6 +1,6 @@
-/** The pack that a failed run leaves beside its report. CI jobs upload only these two, which hold no secrets. */
+/** The pack that a failed run leaves beside its report. CI jobs upload only these two, which are redacted. */
 
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { failuresIn } from "../../model/outcome.ts";
@@ -31,4 +31,18 @@ export function uploadedPack(folder: string): string | null {
   const isInCi = CI_VARIABLES.some((name) => !["", "false", "0"].includes(process.env[name] ?? ""));
   const path = join(folder, RUN_FILES.pack);
   return isInCi && folder !== "" && existsSync(path) ? path : null;
+}
+
+/** Like `uploadedPack`, but null unless the pack has that one of the run's plans. */
+export function uploadedPackOf(folder: string, plan: "original" | "shrunk"): string | null {
+  const pack = uploadedPack(folder);
+  if (pack === null) return null;
+  const packed = readShrunkRun(folder) === null ? "original" : "shrunk";
+  return packed === plan ? pack : null;
+}
+
+/** A pattern for the uploaded packs of the runs in `parent`. Null if there is none. */
+export function uploadedPacksIn(parent: string): string | null {
+  const hasPack = existsSync(parent) && readdirSync(parent).some((name) => uploadedPack(join(parent, name)) !== null);
+  return hasPack ? join(parent, "*", RUN_FILES.pack) : null;
 }

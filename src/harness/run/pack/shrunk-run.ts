@@ -6,6 +6,7 @@
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { parseDocument } from "yaml";
+import { isSystemError } from "../../model/exit.ts";
 import { findConfined } from "../../stored/confined-path.ts";
 import { RUN_FILES, readShrunkPlanText } from "../../stored/run-files.ts";
 
@@ -18,14 +19,26 @@ export interface ShrunkRun {
   readonly rates: readonly string[];
 }
 
-/** Copies the run in `from` into the folder `original`, in place of an earlier one. Throws system errors. */
-export function keepShrunkRun(original: string, from: string): void {
+/**
+ * Copies the run in `from` into the folder `original`, in place of an earlier one. A system error is only logged, so
+ * that it cannot cost the result of a search or a hunt.
+ */
+export function keepShrunkRun(original: string, from: string, log: (text: string) => void): void {
   const kept = join(original, RUN_FILES.shrunkRun);
   const partial = `${kept}.tmp`;
-  rmSync(partial, { recursive: true, force: true });
-  cpSync(from, partial, { recursive: true, filter: (path) => !NOT_COPIED.includes(relative(from, path)) });
-  rmSync(kept, { recursive: true, force: true });
-  renameSync(partial, kept);
+  try {
+    // The earlier run goes first, because it must never be packed with the new plan's failure rates.
+    for (const path of [kept, partial]) rmSync(path, { recursive: true, force: true });
+    try {
+      cpSync(from, partial, { recursive: true, filter: (path) => !NOT_COPIED.includes(relative(from, path)) });
+      renameSync(partial, kept);
+    } finally {
+      rmSync(partial, { recursive: true, force: true });
+    }
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    log(`cannot write ${kept}, so the pack has the original plan: ${error.message}`);
+  }
 }
 
 /** Null if the run was not shrunk, or by a release up to 0.5.0. */

@@ -11,6 +11,7 @@ import { refuseUntrustedFlags } from "../../plan/member-flags.ts";
 import { planText } from "../../plan/plan.ts";
 import { sharedPlan } from "../../plan/secrets.ts";
 import { formatTarget } from "../../plan/target.ts";
+import { PLAN_MAX_BYTES } from "../../plan/text.ts";
 import { BUILT_IN } from "../../registry.ts";
 import { readEvidence } from "../../report/run/evidence.ts";
 import { withSnapshots } from "../../report/run/storage-log.ts";
@@ -21,6 +22,7 @@ import { FILES_KEY, SUPPLY_KEY } from "../embedded-files.ts";
 import { readCircumstances } from "./circumstances.ts";
 import { packComment } from "./comment.ts";
 import { readCrashes } from "./crashes.ts";
+import { renderWithin } from "./fit.ts";
 import type { ShrunkRun } from "./shrunk-run.ts";
 
 interface PackOptions {
@@ -73,13 +75,15 @@ export async function packText(original: string, { shrunk, packApps, log }: Pack
   ];
   for (const path of included) log(`included ${path}`);
   for (const needed of supply) log(`the recipient must supply ${needed}`);
-  const extras = {
-    ...(supply.length > 0 && { [SUPPLY_KEY]: supply }),
-    ...(included.length > 0 && { "x-included": included }),
-    "x-evidence": redact(evidence),
-    ...(included.length > 0 && { [FILES_KEY]: packed?.files }),
-  };
-  return `${shared.text}\n${stringify(extras, { lineWidth: 0 })}`;
+  return renderWithin(PLAN_MAX_BYTES, redact(evidence), (fitted) => {
+    const extras = {
+      ...(supply.length > 0 && { [SUPPLY_KEY]: supply }),
+      ...(included.length > 0 && { "x-included": included }),
+      "x-evidence": fitted,
+      ...(included.length > 0 && { [FILES_KEY]: packed?.files }),
+    };
+    return `${shared.text}\n${stringify(extras, { lineWidth: 0 })}`;
+  });
 }
 
 /** Plugins and targets do not count, because they have a narrower consent. */
