@@ -113,3 +113,28 @@ test("the pack of a shrunk run is not offered for the original plan's other fail
   keepShrunkRun(run, storedRun(t), assert.fail);
   assert.deepEqual([uploadedPackOf(run, "original"), uploadedPackOf(run, "shrunk")], [null, file]);
 });
+
+test("the original run is packed if the shrunk one has lost a file", async (t) => {
+  const run = storedRun(t);
+  const original = await pack(run);
+  keepShrunkRun(run, storedRun(t), assert.fail);
+  rmSync(join(run, "shrunk-run/events.jsonl"));
+  const lines: string[] = [];
+  assert.equal(await packRun(run, false, (line) => lines.push(line)), original);
+  assert.match(lines.join(), /shrunk-run cannot be read/);
+});
+
+test("a member that is silent in an outage is quoted with its last lines, up to its dump", async (t) => {
+  const run = storedRun(t);
+  const verdict = readVerdict(run);
+  const outage = {
+    subject: "liveness",
+    kind: "liveness",
+    summary: "down",
+    window: { startNs: 1e9, endNs: 2e9 },
+  } as const;
+  writeVerdict(run, { ...verdict, outcome: { ...verdict.outcome, reasons: [outage] } });
+  mkdirSync(join(run, "logs"), { recursive: true });
+  writeFileSync(join(run, "logs/n1.log"), [ENTRY, "SIGQUIT: quit", "PC=0x1"].join("\n"));
+  assert.deepEqual(parse(await pack(run))["x-evidence"].logs.n1.slice(1), ["info  ordinary"]);
+});

@@ -6,6 +6,7 @@ import { stepOf } from "../../checks/steps.ts";
 import { divergenceLines, divergenceTitle, showedNs } from "../../model/divergence.ts";
 import { dumpedMembers, isBookkeeping, type LoggedFailure } from "../../model/events.ts";
 import { clip, formatTimestamp, plural } from "../../model/format.ts";
+import { DUMP_START } from "../../model/goroutine-dump.ts";
 import type { OperationRecord } from "../../model/history.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { asShown } from "../../model/wording.ts";
@@ -15,7 +16,7 @@ import { hasNoDeliveries } from "../../stored/reader.ts";
 import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-files.ts";
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
-import { linesOf, readMemberLog } from "./member-log.ts";
+import { linesOf, readLastLines, readMemberLog } from "./member-log.ts";
 import { readStorageLogs, type StorageLogs, withSnapshots } from "./storage-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
@@ -84,6 +85,11 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
     const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);
     if (lines.length > 0) logs[member] = nearest(lines, atNs, LINES_MAX).map(({ text }) => text);
+    else if (outages.length > 0) {
+      // A member that hangs logs nothing, so its last lines say how far it got.
+      const last = beforeDump(await readLastLines(file, Date.parse(samples.startedAt), atNs)).slice(-LINES_MAX);
+      if (last.length > 0) logs[member] = ["No line is dated near the outage. These are the last ones:", ...last];
+    }
   }
   return {
     run: verdict.run,
@@ -118,6 +124,11 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     ...(await readGoroutines(folder, dumpedMembers(events))),
     logs,
   };
+}
+
+function beforeDump(lines: readonly string[]): readonly string[] {
+  const start = lines.findIndex((line) => line.endsWith(DUMP_START));
+  return start < 0 ? lines : lines.slice(0, start);
 }
 
 function outageTexts(outages: readonly Evidence[]): readonly string[] {

@@ -3,8 +3,11 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { packApps } from "../../apps/reproduce/files.ts";
+import { isSystemError } from "../../model/exit.ts";
 import { readShrunkRun } from "../../run/pack/shrunk-run.ts";
 import { packText } from "../../run/pack/text.ts";
+import { redact } from "../../secrets/known.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 
 /**
@@ -18,8 +21,18 @@ export async function packRun(
   { original = false }: { readonly original?: boolean } = {},
 ): Promise<string> {
   const shrunk = original ? null : readShrunkRun(folder);
-  if (shrunk !== null) log("packing a failed run of the shrunk plan; --original packs the run itself");
-  else if (!original && existsSync(join(folder, RUN_FILES.shrunkPlan)))
+  const options = { log, ...(trust && { packApps }) };
+  if (shrunk !== null) {
+    try {
+      const text = await packText(folder, { ...options, shrunk });
+      log("packed a failed run of the shrunk plan; --original packs the run itself");
+      return text;
+    } catch (error) {
+      // To stay within its limits, a suite may have deleted the history of only one of the two runs.
+      if (!(error instanceof RunFileError || isSystemError(error))) throw error;
+      log(`packing the original plan, because ${RUN_FILES.shrunkRun} cannot be read: ${redact(error.message)}`);
+    }
+  } else if (!original && existsSync(join(folder, RUN_FILES.shrunkPlan)))
     log(`packing the original plan, because the folder has no run of ${RUN_FILES.shrunkPlan}`);
-  return await packText(folder, { shrunk, log, ...(trust && { packApps }) });
+  return await packText(folder, { ...options, shrunk: null });
 }

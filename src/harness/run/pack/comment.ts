@@ -48,8 +48,8 @@ interface PackedRun {
 export function packComment(run: PackedRun): string {
   const { plan, verdict, divergence, circumstances, events, environment, rates, needsTrust } = run;
   const reported = withoutDoubts(verdict);
-  // The headline stays that of the run's other outputs.
-  const { headline } = asShown(reported);
+  // The headline stays that of the run's other outputs. Only the stored one says that a run is inconclusive.
+  const { headline } = verdict.outcome.status === "INCONCLUSIVE" ? verdict : asShown(reported);
   const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
