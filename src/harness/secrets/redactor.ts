@@ -117,12 +117,15 @@ function isPlainWord(secret: string): boolean {
 function spellingsOf(secret: string): readonly string[] {
   const bytes = Buffer.from(secret);
   const inJson = (text: string): string => JSON.stringify(text).slice(1, -1);
+  // Headlines and reasons collapse the white space of what they quote.
+  const collapsed = secret.replaceAll(/\s+/g, " ").trim();
   const quoted = [secret, inJson(secret), secret.replaceAll("'", "''")];
   const pieces = [...secret.split(/\p{Cc}/u).map((line) => line.trim()), bytes.toString("base64").replace(/=+$/, "")];
   return [
     ...quoted.flatMap((text) => [text, inJson(text), text.replaceAll("'", "'\\''")]),
     secret.trim(),
-    ...remnantInSite(secret),
+    collapsed,
+    ...[secret, collapsed].flatMap(remnantInSite),
     escapeHtml(secret),
     encodeURIComponent(bytes.toString()),
     secret.replace(/(%[\da-f]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString()),

@@ -170,3 +170,8 @@ test("a user's name at the end of a long command is not taken for the beginning 
   assert.deepEqual(redactor.quotedIn(`${command} team:teamad`), ["teamad"]);
   assert.deepEqual(redactor.quotedIn(`${command} teamadmin123`), ["teamadmin123"]);
 });
+
+test("a secret is replaced in a text whose white space was collapsed", () => {
+  for (const secret of ["Zebra  Quokka", "Zebra\tQuokka"])
+    assert.equal(redactorOf({ env: { MY_TOKEN: secret } }).text("panic: Zebra Quokka"), `panic: ${REDACTED}`);
+});
