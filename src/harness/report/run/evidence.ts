@@ -64,8 +64,10 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
   const { header, records } = await openRunHistory(folder, hasNoDeliveries);
   const operations: string[] = [];
   for await (const record of records) {
-    if (record.type === "operation" && involved.has(record.id)) operations.push(operationText(record));
-    if (operations.length >= Math.min(involved.size, OPERATIONS_MAX)) break;
+    // A crash or an outage quotes no operation. Otherwise all is read, because damage shows only at a file's end.
+    if (involved.size === 0) break;
+    if (record.type === "operation" && involved.has(record.id) && operations.length < OPERATIONS_MAX)
+      operations.push(operationText(record));
   }
   const events = readEvents(folder);
   const crashes = events.filter((event) => event.kind === "member-exited" && event.crashed);
