@@ -45,6 +45,11 @@ export const WAIVER_LIMITS = {
    * forwards a keepalive to a silent leader, and waits for it for a whole request timeout after the election.
    */
   recovery: { elections: RECOVERY_ELECTIONS as number, whileAway: { seconds: 5, elections: 4 } },
+  /**
+   * A restart takes the same time whatever the election timeout. It lasts until the member has caught up and the load
+   * has redialled (`load/link.ts`), but at most `seconds`.
+   */
+  restart: { seconds: 5, redialSeconds: 1 },
   /** A delay explains nothing if this many round trips fit into both the deadline and the election timeout. */
   harmlessRoundTrips: 10,
   /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
@@ -144,7 +149,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "pass",
     needs:
       "A recorded fault [explains](checks.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
-    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts. A fault that excuses any single error still leaves [the floor](checks.md#the-floor).`,
+    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts. A restart may take ${WAIVER_LIMITS.restart.seconds} s in any case. A fault that excuses any single error still leaves [the floor](checks.md#the-floor).`,
   },
   "planned-errors": {
     shown: "errors that the plan provokes or allows",

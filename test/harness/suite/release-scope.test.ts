@@ -118,7 +118,6 @@ test("every plan of a catalogued bug is in the gate, or has a reason", () => {
   assertScope(all, (plan) => entries.some(({ argument }) => argument === `bugs/${plan}`), {
     "it names another build, or a line of one": ["etcd-19557", "etcd-prev-kv"],
     "its trigger, a snapshot, did not come on etcd-ts": ["etcd-18055"],
-    "it has not passed on etcd-ts, whose clients reconnected too late": ["etcd-14685"],
   });
 });
 

@@ -93,6 +93,8 @@ class Timeline {
   readonly #delayed = new SpansByKey<string>();
   readonly #excusing = new SpansByKey<string>();
   readonly #awayLeaders = new SpansByKey<string>();
+  /** For each restarted member that has not caught up yet, the time that it may take. */
+  readonly #restarts = new Map<string, Span>();
   /** The recovery after the latest change. The next change replaces what is left of it. */
   #recovery: Span | null = null;
   /**
@@ -127,6 +129,7 @@ class Timeline {
     if (event.kind === "phase-started") this.#phaseStarts.set(event.phase, event.atNs);
     else if (event.kind === "leader" || event.kind === "election") this.#newTerm(event);
     else if (event.kind === "fault-unproven" && !state.faults.has(event.fault)) this.#failedInjection(event);
+    this.#recordRestarts(event, isChange);
     this.#recordCalls(event);
     this.#recordState(event.atNs);
     this.#recordExcusing(event.atNs);
@@ -134,7 +137,8 @@ class Timeline {
   }
 
   disruptions(): Disruptions {
-    const exempt = new SpanSet([...this.#cluster.spansOf("exempt"), ...(this.#recovery ? [this.#recovery] : [])]);
+    const unfinished = [...this.#restarts.values(), ...(this.#recovery ? [this.#recovery] : [])];
+    const exempt = new SpanSet([...this.#cluster.spansOf("exempt"), ...unfinished]);
     const explained = SpansByKey.union(this.#explained, this.#explainedByCalls);
     const delayed = SpansByKey.union(this.#delayed);
     const slow = [...explained.values(), ...delayed.values()].flatMap(({ spans }) => spans);
@@ -194,6 +198,24 @@ class Timeline {
     });
     const names = excusing.map(([name]) => name);
     this.#excusing.setAll(names, atNs);
+  }
+
+  /** With a short election timeout, a restart can outlast the recovery time. */
+  #recordRestarts(event: RunEvent, isChange: boolean): void {
+    const { seconds, redialSeconds } = WAIVER_LIMITS.restart;
+    if (event.kind === "member-started" && isChange) {
+      this.#endRestart(event.member, event.atNs);
+      this.#restarts.set(event.member, { startNs: event.atNs, endNs: event.atNs + seconds * 1e9 });
+    } else if (event.kind === "caught-up") {
+      for (const member of event.members) this.#endRestart(member, event.atNs + redialSeconds * 1e9);
+    }
+  }
+
+  #endRestart(member: string, endNs: number): void {
+    const allowed = this.#restarts.get(member);
+    if (allowed === undefined) return;
+    this.#restarts.delete(member);
+    this.#cluster.add("exempt", { ...allowed, endNs: Math.min(allowed.endNs, endNs) });
   }
 
   #recordCalls(event: RunEvent): void {

@@ -97,6 +97,21 @@ test("a member's restart is a change, even if its fault heals only later", () =>
   assert.equal(periods([...fault(N1_AWAY, 5, 90), started]), "5-15 85-100");
 });
 
+test("with a short election timeout, a restart lasts until the load has redialled, but at most 5 s", () => {
+  const started = { atNs: 6 * S, kind: "member-started", member: "n1", pid: 1 };
+  const restart = [started, ...fault(N1_AWAY, 5, 6)];
+  const exempt = (...events) => periods([...restart, ...events], { recoverySeconds: 2 });
+  assert.equal(exempt(caughtUp("n1", 6.5)), "5-8");
+  assert.equal(exempt(caughtUp("n1", 9)), "5-10");
+  assert.equal(exempt(caughtUp("n1", 20)), "5-11");
+  assert.equal(exempt(), "5-11");
+  assert.equal(periods([{ ...started, atNs: 0 }]), "", "the first start is no restart");
+
+  const run = { events: [...restart, caughtUp("n1", 9)], electionTimeoutMs: 100 };
+  assert.equal(kindOf({ ...run, put: onMember("n1", 5, 10) }), "pass");
+  assert.equal(kindOf({ ...run, put: onMember("n1", 5, 15) }), "liveness");
+});
+
 test("drops are excused only while a member is away", () => {
   const dropsAt = (second) => {
     const dropped = { workload: "mix", shape: "put", member: "n2", outcome: "not-sent", heldUpBy: "store" };
