@@ -102,7 +102,10 @@ export interface TestCluster extends AsyncDisposable {
   readonly folder: string;
   /** The leader's name, waiting up to 5 s for an election. Rejects with `RunError` if there is none. */
   leader(): Promise<string>;
-  /** Injects any fault that a plan can name. Rejects with `PlanError` if it is invalid, or `RunError` if it fails. */
+  /**
+   * Injects any fault but `reconfigure` and `restore`. Rejects with `PlanError` if it is invalid, or `RunError` if it
+   * fails.
+   */
   inject(fault: FaultRequest): Promise<FaultHandle>;
   /** Cuts "leader", "follower" or a named member off from its peers. Its clients still reach it. */
   partition(member: string): Promise<FaultHandle>;
@@ -133,8 +136,8 @@ const LAUNCH_FIELDS: z.ZodRawShape = {
 };
 
 /**
- * Launches a cluster, and resolves when every member serves. The caller must `stop` it. Rejects with `PlanError` for
- * invalid options, and with `RunError` if it cannot be launched.
+ * Launches a cluster, and resolves when every member serves. The caller must `stop` it, or the members are killed when
+ * the program ends. Rejects with `PlanError` for invalid options, and with `RunError` if it cannot be launched.
  */
 export async function launchCluster(options: LaunchOptions = {}): Promise<TestCluster> {
   validateOptions("launchCluster", options, LAUNCH_FIELDS);

@@ -144,7 +144,7 @@ export async function loadPlan(source: PlanSource, options: LoadPlanOptions = {}
 /**
  * Runs a plan: launches its cluster, applies load and faults, checks the history and writes a run folder. It resolves
  * for every outcome, so test `status`. Rejects with `PlanError` for invalid input, and with `RunError` if the run
- * cannot start or cannot be written.
+ * cannot start or cannot be written. Options cannot override the settings of a plan from `loadPlan`.
  */
 export async function run(source: PlanSource | LoadedPlan, options: RunOptions = {}): Promise<RunResult> {
   const isLoaded = typeof source === "object" && loadedPlans.has(source);

@@ -21,7 +21,7 @@ import type { FaultSpec } from "../plan/faults.ts";
 import type { FlagNumbers } from "./members/requirements.ts";
 import type { RoundTrips } from "./network/round-trips.ts";
 
-/** A kind of fault that plans can name. Faults apply only to clusters that faultline launched. */
+/** A kind of fault that plans can name. Without `targetCommands`, it needs a cluster that faultline launched. */
 export interface FaultKind<Settings = unknown> extends FaultSpec<Settings> {
   /** The fault compacts the store without a history record, so a "compacted" error is not a violation. */
   readonly compacts?: true | ((fault: Fault) => boolean);
@@ -96,7 +96,7 @@ export interface FaultContext {
   readonly topology?: Topology | undefined;
   /** Absent if the plan has none. */
   readonly apps?: Applications | undefined;
-  /** The proxies on every peer link and in front of every member's client port. */
+  /** The proxies on every peer link and client port. `peerProxy` and `clientProxy` give their names. */
   readonly toxiproxy: ToxiproxyClient;
   /** @internal The plan's choice of proxy. With faults, only "toxiproxy" is not the embedded one. */
   readonly proxy?: ProxyChoice | undefined;

@@ -29,6 +29,7 @@ export interface RunRecords {
   readonly watchEvents: readonly WatchEventRecord[];
   readonly watchers: readonly WatcherRecord[];
   readonly leases: readonly LeaseRecord[];
+  /** Phases, faults, leader changes and crashes. */
   readonly events: readonly RunEvent[];
   /** Whether the file breaks off, so that it may lack requests that were in flight. Default: no. */
   readonly isTruncated?: boolean;

@@ -38,7 +38,10 @@ export interface LoadMember {
 
 /** A workload that runs alongside the phases' operation mix. A plan enables it with a top-level key of its name. */
 export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings> {
-  /** Capabilities that the target must have; otherwise the plan is refused before the run. Default: none. */
+  /**
+   * Capabilities that the target must have; otherwise the plan is refused before the run. A workload that uses more of
+   * the API than kube-apiserver does must list "etcd-api". Default: none.
+   */
   readonly requires?: readonly Capability[];
   /** @internal What these settings require in addition. */
   requiresWith?(settings: Settings): readonly Capability[];
@@ -118,7 +121,7 @@ export interface WorkloadContext {
   readonly onEvent: (event: RunEvent) => void;
 }
 
-/** An opened workload. */
+/** An opened workload. It needs at least one of `during`, `finish`, `cleanUp` and `close`. */
 export interface Workload {
   /** Runs during the phase with this index, until `ended` aborts. Resolves when its last request has ended. */
   during?(phase: number, ended: AbortSignal): Promise<void>;

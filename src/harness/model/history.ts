@@ -440,7 +440,7 @@ export interface CustomRecord {
 
 /**
  * Adds a `CustomRecord` to the history that ends now and starts at `startNs` (default: now). `data` is copied as JSON.
- * Throws if it is not JSON or larger than 64 KiB.
+ * Throws if it is not JSON or larger than 64 KiB. It counts towards the run's limit on custom entries.
  */
 export type RecordCustom = (name: string, data: unknown, startNs?: number) => void;
 

@@ -15,7 +15,7 @@ export const durationOrZero: z.ZodType<number, string> = z
     return z.NEVER;
   });
 
-/** A duration from 1ms to a week. */
+/** A duration from 1ms to a week. It parses a text such as "50ms" to milliseconds. */
 export const duration: z.ZodType<number, string> = durationOrZero.refine((ms) => ms > 0, {
   message: "must be at least 1ms",
 });

@@ -58,7 +58,11 @@ export interface FaultSpec<Settings = unknown> {
   readonly settings: z.ZodType<Settings>;
   /** How `faultline hunt` uses the fault. Default: with any settings that the schema allows. */
   readonly ranges?: FaultRanges<Settings>;
-  /** A plan is refused on a target that lacks one of these, and no nemesis or hunt draws the fault. Default: none. */
+  /**
+   * What the affected members must have: "api" (etcd's API), "etcd-profile" (all of it), "leader", "peers" or
+   * "etcd-server" (etcd's flags and files). A plan is refused on a target that lacks one of these, and no nemesis or
+   * hunt draws the fault. Default: none.
+   */
   readonly clusterNeeds?: readonly (typeof CLUSTER_NEEDS)[number][];
   /** @internal The requests that the fault sends. It is refused on a store that lacks one of them. Default: none. */
   requiresWith?(settings: Settings): readonly ApiRow[];

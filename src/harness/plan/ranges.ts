@@ -12,7 +12,7 @@ export interface Ranges<Settings = unknown> {
    * validation or the target rejects are drawn again. Default: any settings that the schema allows.
    */
   settings?(draw: Draw): object | null;
-  /** How often plans take this kind, relative to the others; 0 is never. Default: 1. */
+  /** How often plans take this kind, relative to the others; 0 is never, and `kill` has 5. Default: 1. */
   readonly weight?: number;
   /** The activities and states that the kind brings about. Hunts aim crashes and pairs at them. Default: none. */
   readonly activities?: readonly Activity<Settings>[];
@@ -77,7 +77,10 @@ export interface Hold<Settings = unknown> {
 export type MemberPool = "voters" | "spares";
 
 export interface FaultRanges<Settings = unknown> extends Ranges<Settings> {
-  /** The range of one injection's duration, or "phase" for one injection that runs in the background. */
+  /**
+   * The range of one injection's duration, or "phase" for one injection that runs in the background. A plan that aims
+   * at an activity chooses the duration itself. Default: 100 to 5,000.
+   */
   readonly durationMs?: readonly [low: number, high: number] | "phase";
   /** The most injections in a row. Default: 8. */
   readonly repeats?: number;

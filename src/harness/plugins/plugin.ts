@@ -14,9 +14,21 @@ import { PluginError } from "./error.ts";
 import { guardCheck, guardFault, guardTarget, guardWorkload } from "./guard.ts";
 import { type KindType, RESERVED_NAMES } from "./reserved-names.ts";
 
-/** The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones. */
+/**
+ * The default export of a plugin module. Its kinds implement the same interfaces as the built-in ones.
+ *
+ * A kind's `name` has at most 30 lower-case letters, digits and dashes. It must not be reserved
+ * (docs/reference/compatibility.md) or taken by another plugin.
+ *
+ * - A plugin that cannot be loaded is a usage error, with exit code 64.
+ * - A failure of a target's `resolve` or a workload's `open` is an environment error, with exit code 69.
+ * - The run is INCONCLUSIVE if another method throws, returns an invalid value, takes more than 60 s, or never yields
+ *   to the event loop.
+ * - If a promise that the plugin did not await rejects, the command ends with its stack trace.
+ */
 export interface Plugin {
   readonly targets?: readonly TargetKind[];
+  /** Hunts draw these too, but a `nemesis` injects one only if its `kinds` names it. */
   readonly faults?: readonly FaultKind[];
   readonly workloads?: readonly WorkloadKind[];
   readonly checks?: readonly CheckKind[];

@@ -14,7 +14,7 @@ const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*([%x])\s*$/;
 /** Noise alone can exceed a smaller factor in a few pairs in a row, so that needs the statistical test. */
 const FACTOR = { min: 2, max: LIMIT_MAX.factor } as const;
 /**
- * The default limits, as in docs/guide/benchmarks.md. The noisier a metric is from pair to pair, the wider its limit.
+ * The default limits, as in docs/reference/benchmarks.md. The noisier a metric is between pairs, the wider its limit.
  */
 const DEFAULT_PERCENT = { cpu: 5, p50: 20, p99: 50, capacity: -20, memory: 20 } as const;
 
