@@ -208,7 +208,10 @@ export class MemberProbe {
     };
   }
 
-  /** Some releases reserve Status for root. Any user can read the same facts from a header and from `/debug/vars`. */
+  /**
+   * Go etcd 3.4.42 to 3.4.45, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11 reserve Status for root. Any user can read the same
+   * facts from a header and from `/debug/vars`.
+   */
   async #statusWithoutRoot(): Promise<MemberStatus | null> {
     const [header, { lead, applied }] = await Promise.all([this.#localHeader(), this.#raftStatus(STATUS_TIMEOUT_MS)]);
     if (header === null) return null;
