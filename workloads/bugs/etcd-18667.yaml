@@ -1,5 +1,8 @@
 # etcd issue 18667: a transaction that reads a compacted revision fails on the member that received it, but the other
 # members apply its put.
+#
+# Only the member that responds executes a transaction's reads, so a forbidden read has the same effect.
+# `faultline run permissions --target etcd@3.6.17` shows that.
 name: etcd-18667
 description: Transactions put a key and read it at a past revision during compactions; the members must not diverge.
 target: etcd

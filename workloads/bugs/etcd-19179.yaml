@@ -1,4 +1,6 @@
 # etcd issue 19179: a member killed during a compaction drops the tombstone at the compaction revision when it resumes.
+#
+# In 3.4.23 and 3.5.4, issue 18089 hides this bug, because it drops the same event without a crash.
 name: etcd-19179
 description: A member is killed repeatedly during slow compactions; a watch from the compaction revision must receive that revision's event.
 target: etcd@3.5.16

@@ -1,5 +1,5 @@
 # etcd pull request 21873: the periodic corruption check reads the server's database handle without its lock, while a
-# snapshot replaces it. The build with the race detector needs a C compiler.
+# snapshot replaces it. The build with the race detector needs a C compiler. 3.7.5 still has the race.
 name: etcd-21873
 description: A follower with the periodic corruption check catches up from a snapshot; it must report no data race.
 target: etcd@3.7.5+race
