@@ -4,6 +4,7 @@
 name: nightly
 description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
 budget: 30m
+# The release stays the same, because another one would start new baselines.
 targets: [ts, etcd, etcd@3.7.3]
 # A pinned build that runs first and last. A change in its CPU cost shows that the host's speed changed.
 reference: etcd@3.7.3
