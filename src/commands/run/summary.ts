@@ -10,6 +10,7 @@ import { isBroken } from "../../harness/report/run/caveats.ts";
 import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
+import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
 import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
 import { peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -34,8 +35,10 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
     ...failoverFacts(samples),
-    // Beside any other outcome, allowed staleness and met thresholds could be taken for its cause.
-    ...(verdict.outcome.status === "PASS" ? [...sideStalenessFacts(samples, verdict), ...thresholdFacts(verdict)] : []),
+    // Beside any other outcome, allowed staleness, growth and met thresholds could be taken for its cause.
+    ...(verdict.outcome.status === "PASS"
+      ? [...sideStalenessFacts(samples, verdict), ...growthFacts(samples), ...thresholdFacts(verdict)]
+      : []),
     ...droppedFacts(samples),
   ];
   // The table says nothing about an application, and little about a load outside the operation mix.
@@ -104,6 +107,11 @@ function faultFacts(samples: Samples): readonly Fact[] {
     ...(recoveryNs === undefined ? [] : [`recovered ${formatDuration(recoveryNs)} after the last heal`]),
   ];
   return [["faults", parts.join("; ")]];
+}
+
+function growthFacts(samples: Samples): readonly Fact[] {
+  const texts = steepestGrowthTexts(samples);
+  return texts.length === 0 ? [] : [["growth", texts.join("; ")]];
 }
 
 /** In a run that has passed, a threshold that was not met has been waived. */

@@ -34,6 +34,8 @@ export interface SamplesSettings {
   readonly placesOf?: (member: string) => readonly string[];
   /** The members that serve clients at the start. Without them, no fault has sides. */
   readonly members?: readonly string[];
+  /** The number of the plan's own watchers, whose ids precede those of workloads. Default: 0. */
+  readonly watcherCount?: number;
   /** The members whose first watcher is owed every event, in the order of the watchers' numbers. Default: none. */
   readonly watchedMembers?: readonly string[];
   /** Whether to measure the interval `healthy`. Default: false. */

@@ -4,12 +4,13 @@ import type { Operations } from "../history/operations.ts";
 import type { WatchEvents } from "../history/watch-events.ts";
 import type { AccountEntry } from "../model/account.ts";
 import type { RunEvent } from "../model/events.ts";
-import type { LeaseRecord } from "../model/history.ts";
+import type { LeaseRecord, WatcherRecord } from "../model/history.ts";
 import type { Samples } from "../model/samples.ts";
 import type { Timing } from "../model/timings.ts";
 import { RecentPuts } from "./puts.ts";
 import { type Disturbances, RunTallies, type SamplesSettings } from "./run-tallies.ts";
 import { type RunFacts, summarizeRun } from "./summaries.ts";
+import { WatchLag } from "./watch-lag.ts";
 
 /**
  * How long a segment waits before it is counted. A fault is reported only once it is fully injected, and a watch event
@@ -22,6 +23,8 @@ interface MeasuredSegment extends Disturbances {
   /** Finished operations. None may have ended before an operation of an earlier segment started. */
   readonly operations: Operations;
   readonly watchEvents: WatchEvents;
+  /** Without them, the timeline has no `behindNs`. */
+  readonly watchers?: readonly WatcherRecord[] | undefined;
   /** The account of requests. Absent in runs of earlier versions. */
   readonly entries?: readonly AccountEntry[] | undefined;
   /** Without them, keepalives are not measured. */
@@ -34,13 +37,15 @@ interface MeasuredSegment extends Disturbances {
   readonly untilNs: number;
 }
 
-export type SamplesInput = SamplesSettings & RunFacts & Pick<MeasuredSegment, "entries" | "leases" | "timings">;
+export type SamplesInput = SamplesSettings &
+  RunFacts &
+  Pick<MeasuredSegment, "watchers" | "entries" | "leases" | "timings">;
 
 /** Summarizes the measured phases of a whole history. */
 export function samplesOf(input: SamplesInput, operations: Operations, watchEvents: WatchEvents): Samples {
   const accumulator = new SamplesAccumulator(input);
-  const { entries, leases, timings, events, durationNs } = input;
-  accumulator.add({ operations, watchEvents, entries, leases, timings, events, untilNs: durationNs });
+  const { watchers, entries, leases, timings, events, durationNs } = input;
+  accumulator.add({ operations, watchEvents, watchers, entries, leases, timings, events, untilNs: durationNs });
   return accumulator.samples(input);
 }
 
@@ -48,16 +53,19 @@ export function samplesOf(input: SamplesInput, operations: Operations, watchEven
 export class SamplesAccumulator {
   readonly #tallies: RunTallies;
   readonly #puts: RecentPuts;
+  readonly #watchLag: WatchLag;
   readonly #held: MeasuredSegment[] = [];
   #countedNs = 0;
 
   constructor(settings: SamplesSettings) {
     this.#tallies = new RunTallies(settings);
     this.#puts = new RecentPuts(settings.phases, settings.granularityNs);
+    this.#watchLag = new WatchLag(settings, this.#tallies.timeline);
   }
 
   add(segment: MeasuredSegment): void {
     this.#puts.add(segment.operations, segment.untilNs);
+    this.#watchLag.addPuts(segment.operations);
     this.#held.push(segment);
     const due = this.#held.findIndex(({ untilNs }) => untilNs > segment.untilNs - HELD_NS);
     if (due === 0) return;
@@ -81,9 +89,11 @@ export class SamplesAccumulator {
   }
 
   #count(segments: readonly MeasuredSegment[]): void {
-    for (const { operations, watchEvents, entries, leases = [], timings = [], untilNs } of segments) {
+    for (const segment of segments) {
+      const { operations, watchEvents, entries, leases = [], timings = [], untilNs } = segment;
       this.#tallies.addOperations(operations);
       this.#tallies.addWatchEvents(watchEvents, this.#puts);
+      this.#watchLag.replay(segment);
       this.#tallies.addKeepalives(leases);
       for (const timing of timings) this.#tallies.addTiming(timing);
       if (entries !== undefined) this.#tallies.addEntries(entries);

@@ -19,7 +19,7 @@ export interface Legend {
   readonly members: readonly string[];
   /** A reason that is not listed counts towards the last. */
   readonly reasons: readonly string[];
-  /** The members whose watchers received an event. */
+  /** The members whose watchers received an event, or waited for one. */
   readonly watched: readonly string[];
 }
 
@@ -94,6 +94,7 @@ export class BucketTallies {
   readonly #rows = new Map<number, number>();
   readonly #watch = new Map<string, Tally>();
   readonly #watchLags = new Map<string, Tally>();
+  readonly #behindNs = new Map<string, number>();
 
   /** Counts a request that was scheduled in the bucket. An error counts under `reason`. */
   scheduled(request: MeasuredRequest, reason: string): void {
@@ -125,6 +126,11 @@ export class BucketTallies {
     tallyOf(this.#watchLags, member).latency.recordSince(acknowledgedNs, timesNs);
   }
 
+  /** Records the age that a put reached in the bucket while a watcher lacked it. */
+  wasBehind(member: string, ageNs: number): void {
+    if (ageNs > (this.#behindNs.get(member) ?? -1)) this.#behindNs.set(member, ageNs);
+  }
+
   merge(other: BucketTallies): void {
     this.#scheduled.merge(other.#scheduled);
     this.#completed.merge(other.#completed);
@@ -132,6 +138,7 @@ export class BucketTallies {
     for (const [row, count] of other.#rows) increase(this.#rows, row, count);
     for (const [member, tally] of other.#watch) tallyOf(this.#watch, member).merge(tally);
     for (const [member, tally] of other.#watchLags) tallyOf(this.#watchLags, member).merge(tally);
+    for (const [member, ageNs] of other.#behindNs) this.wasBehind(member, ageNs);
   }
 
   summary(phase: Phase, legend: Legend): Omit<TimeBucket, "startNs" | "endNs"> {
@@ -140,7 +147,9 @@ export class BucketTallies {
     const length = Math.max(-1, ...rows) + 1 - latencyRow;
     const watch = legend.watched.map((member) => {
       const { ok, p50Ns, p99Ns } = summaryOf(this.#watch.get(member));
-      return [member, { ok, p50Ns, p99Ns, lagP99Ns: summaryOf(this.#watchLags.get(member)).p99Ns }];
+      const lagP99Ns = summaryOf(this.#watchLags.get(member)).p99Ns;
+      const behindNs = this.#behindNs.get(member);
+      return [member, { ok, p50Ns, p99Ns, lagP99Ns, ...(behindNs !== undefined && { behindNs }) }];
     });
     return {
       phase: phase.name,

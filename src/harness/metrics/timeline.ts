@@ -2,7 +2,7 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { TimeBucket, Timeline } from "../model/samples.ts";
 import { BUCKETS_MAX, Buckets, bucketWidthNs } from "./buckets.ts";
-import { isWithin, lengthOf, type TimedPhase } from "./intervals.ts";
+import { isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
 import type { MeasuredPut } from "./puts.ts";
 import type { MeasuredRequest } from "./tally.ts";
 import { BucketTallies, type Legend } from "./time-bucket.ts";
@@ -58,6 +58,24 @@ export class TimelineTallies {
     const bucket = this.#nearest(put.phase, put.intendedNs);
     bucket?.delivered(member, put.fromNs, timesNs);
     if (put.acknowledgedNs !== null) bucket?.lagged(member, put.acknowledgedNs, timesNs);
+  }
+
+  /** Adds a time in which the oldest put that a watcher lacked was that of `acknowledgedNs`, which may lie ahead. */
+  addWait(member: string, { startNs, endNs }: Span, acknowledgedNs: number): void {
+    for (let i = partitionPoint(this.#phases, (timed) => timed.endNs <= startNs); i < this.#phases.length; i++) {
+      const timed = this.#phases[i] as DividedPhase;
+      if (timed.startNs >= endNs) return;
+      if (timed.phase.loop.kind !== "open") continue;
+      const { widthNs } = timed.buckets;
+      const untilNs = Math.min(endNs, timed.endNs);
+      if (acknowledgedNs < untilNs) this.#watched.add(member);
+      const first = Math.floor(Math.max(0, startNs - timed.startNs) / widthNs);
+      for (let index = first; timed.startNs + index * widthNs < untilNs; index++) {
+        const ageNs = Math.min(untilNs, timed.startNs + (index + 1) * widthNs) - acknowledgedNs;
+        // The edge of a bucket could be rounded into its neighbour.
+        timed.buckets.at((index + 0.5) * widthNs).wasBehind(member, Math.max(0, Math.round(ageNs)));
+      }
+    }
   }
 
   /** `measured` are the covered phases, or their beginning. */

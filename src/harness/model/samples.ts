@@ -288,6 +288,11 @@ export interface TimeBucket {
 interface WatchBucket extends Omit<BucketSummary, "errors"> {
   /** The p99 from a put's acknowledgement to its event; null without an acknowledged put. Absent up to 0.4.0. */
   readonly lagP99Ns?: number | null;
+  /**
+   * The highest age, during the slice, of an acknowledged open-loop put that one of the watchers still lacked. Absent
+   * in closed loops, while the member has none of the plan's watchers, and up to 0.5.0.
+   */
+  readonly behindNs?: number;
 }
 
 /** Counts by class, by member and by reason, which are arranged as in `TimeBucket`. */

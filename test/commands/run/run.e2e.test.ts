@@ -89,6 +89,7 @@ thresholds:
     assert.match(stdout, /3 of 3 thresholds met/);
     const page = readFileSync(join(run, "report.html"), "utf8");
     assert.ok(page.includes("Watch lag"));
+    assert.ok(page.includes("The age of the oldest acknowledged put"));
     for (const output of [page, readFileSync(markdown, "utf8")])
       for (const text of [`during faults, hit: ${member}`, "during faults, the others", "max stale"])
         assert.ok(output.includes(text), text);

@@ -16,6 +16,7 @@ import { environmentRemarks } from "../text/environment.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
 import { runCaveats } from "./caveats.ts";
+import { passedLists } from "./passed.ts";
 import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
 /** A longer headline is set smaller, so that it leaves room for the figure. */
@@ -81,7 +82,8 @@ export function firstScreen(
     ...unsaid,
     ...omitted.filter(({ kind }) => kind === "warning").map((one) => html`<p class="warning">${evidenceText(one)}</p>`),
   ];
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${dumpLinks(run)}${description}`;
+  const passed = passedLists(samples, verdict);
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${passed}${dumpLinks(run)}${description}`;
   const header = headHtml(head, proof);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,

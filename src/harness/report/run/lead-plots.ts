@@ -43,15 +43,19 @@ export function decisiveOnSide(verdict: Verdict): string | null {
   return isSide(place) && !what.startsWith("watch") && !isWorkloadSubject(what) ? what : null;
 }
 
-/** The one of `plots` for the decisive threshold; undefined if none draws its metric. */
+/** The one of `plots` that has the decisive threshold's limit, or else a related quantity; undefined if none has. */
 export function missedPlot(verdict: Verdict, plots: readonly Plot[]): Plot | undefined {
   const missed = decisiveThreshold(verdict);
   if (missed === undefined) return undefined;
-  const find = (id: string | undefined): Plot | undefined =>
-    plots.find((plot) => plot.id === id && keysOf(plot).length > 0);
+  const drawn = plots.filter((plot) => keysOf(plot).length > 0);
+  const limited = drawn.find(
+    (plot) => plot.kind === "lines" && plot.limits?.some(({ label }) => label === missed.text),
+  );
+  if (limited !== undefined) return limited;
+  const find = (id: string | undefined): Plot | undefined => drawn.find((plot) => plot.id === id);
   const id = plotIdOf(standardName(missed.figure));
-  // Runs of releases up to 0.4.0 have no chart of the lag.
-  return find(id) ?? (id === "watch-lag" ? find("watch-latency") : undefined);
+  // Runs of 0.5.0 have only the p99 of the lag, and earlier ones have no chart of it.
+  return find(id) ?? (id === "watch-lag" ? (find("watch-lag-p99") ?? find("watch-latency")) : undefined);
 }
 
 /** Whether the run is a soak test, whose question is what grew. */

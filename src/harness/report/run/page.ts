@@ -22,10 +22,11 @@ import { intervalsTable } from "./intervals.ts";
 import { decisiveOnSide, limitsGrowth, missedPlot, summaryPlots } from "./lead-plots.ts";
 import type { LeaseEvidence } from "./lease-evidence.ts";
 import { leaseSection } from "./lease-section.ts";
+import { limitDrawer } from "./limit-lines.ts";
 import { conditionsTable, overview, readModes, tileRow } from "./overview.ts";
 import { faultPanels, PANEL_STYLE } from "./panels/panels.ts";
 import { periodsOf } from "./periods.ts";
-import { memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
+import { errorRatePlots, memberPlots, requestPlots, watchPlots } from "./request-plots.ts";
 import { roundTrips } from "./round-trips.ts";
 import { RUN_STYLE } from "./run-style.ts";
 import { account, environment, events, staleness, thresholds } from "./sections.ts";
@@ -59,8 +60,9 @@ export function page(run: RunFiles): string {
   const requests = requestPlots(run);
   const watches = watchPlots(run.charted);
   const serverCharts = run.server === null ? [] : serverPlots(run.server);
-  const plots = [...requests.main, ...requests.latency, watches.latency, watches.lag, watches.rate, ...serverCharts];
-  const missed = missedPlot(verdict, plots);
+  const plots = [...requests.main, ...requests.latency, ...Object.values(watches), ...serverCharts];
+  const withLimits = limitDrawer(run);
+  const missed = missedPlot(verdict, [...plots, ...requests.closed, ...errorRatePlots(run.charted)].map(withLimits));
   const { status } = verdict.outcome;
   const isGoingWell = status === "PASS" || (run.isRunning === true && status !== "FAIL");
   const tiles = tileRow(samples, scope);
@@ -72,7 +74,10 @@ export function page(run: RunFiles): string {
   const onSide = decisiveOnSide(verdict);
   const sides = onSide === null ? null : faultPanels(run, axis, onSide);
   const answer =
-    lead ?? (isGoingWell ? { figure: summaryOf(run, axis, plots) ?? chart, tiles } : answerOf(run, sides ?? chart));
+    lead ??
+    (isGoingWell
+      ? { figure: summaryOf(run, axis, plots.map(withLimits)) ?? chart, tiles }
+      : answerOf(run, sides ?? chart));
   const { header, rest, caveats } = firstScreen(run, answer);
   const unlessFirst = (figure: Html | null): Html | null => (figure === answer.figure ? null : figure);
   // Without periods, the overview has this table.
@@ -80,7 +85,7 @@ export function page(run: RunFiles): string {
   // Releases up to 0.4.0 did not record the lag over time.
   const [watchChart, ...foldedWatchCharts] =
     keysOf(watches.lag).length > 0 ? [watches.lag, watches.latency] : [watches.latency];
-  const requestCharts = [...requests.main, watchChart].filter((plot) => plot !== missed || chart !== answer.figure);
+  const requestCharts = [...requests.main, watchChart].filter(({ id }) => id !== missed?.id || chart !== answer.figure);
   const isSettled = hasNoCaveat(verdict);
   const checks = { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) };
   const shown: readonly Section[] = [
@@ -92,13 +97,13 @@ export function page(run: RunFiles): string {
     ...(isSettled ? [] : [checks]),
     { id: "performance", title: "Performance", body: joined(tiles === answer.tiles ? null : tiles, metrics) },
     { id: "caveats", title: "Caveats", body: caveats },
-    { id: "time", title: "Requests", body: plotGroup(axis, requestCharts) },
+    { id: "time", title: "Requests", body: plotGroup(axis, requestCharts.map(withLimits)) },
     { id: "growth", title: "Growth", body: growthSection(samples) },
     { id: "faults", title: "Faults", body: joined(faultEffects(run), roundTrips(run.events)) },
   ];
   const memberCharts = plotGroup(axis, [...memberPlots(run.charted), watches.rate]);
   const latencyCharts = joined(
-    plotGroup(axis, [...requests.latency, ...foldedWatchCharts]),
+    plotGroup(axis, [...requests.latency, ...foldedWatchCharts].map(withLimits)),
     distributionPlots(samples),
   );
   const output = joined(applicationSituations(verdict), applicationOutput(run.appRecords ?? [], verdict));
@@ -108,7 +113,7 @@ export function page(run: RunFiles): string {
     fold("applications", "Applications", "what was tested, and what they printed and did", output),
     fold("members", "By member", "throughput, errors, latency and watch events", memberCharts),
     fold("distribution", "Latency", "medians, heat map and distribution", latencyCharts),
-    fold("capacity", "Closed loop", "the highest throughput", plotGroup(axis, requests.closed)),
+    fold("capacity", "Closed loop", "the highest throughput", plotGroup(axis, requests.closed.map(withLimits))),
     fold("staleness", "Read modes", "linearizable beside serializable reads", joined(modes, staleness(verdict))),
     fold("server", "Server", "each member's CPU, disk and memory", serverSection(run, run.server, axis)),
     fold("profiles", "CPU profiles", "the top functions of each phase", profilesSection(run.profiles)),

@@ -1,10 +1,9 @@
 /** The time charts of the clients' requests: by request type, by error and by member. */
 
+import { sum } from "../../../base/sum.ts";
 import { reasonText } from "../../checks/steps.ts";
-import { measuredIntervals } from "../../metrics/intervals.ts";
 import { formatDuration } from "../../model/format.ts";
-import { splitMetricName, standardName } from "../../model/metric.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import {
   type BucketSummary,
   LATENCY_ROWS_PER_DECADE,
@@ -13,29 +12,21 @@ import {
   type Timeline,
 } from "../../model/samples.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
-import type { Verdict } from "../../model/verdict.ts";
-import { type LegendKey, type LimitLine, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
-
-/** The limit of an interval that recurs more often is drawn once, over the whole run. */
-const LIMIT_LINES_MAX = 20;
-
-interface PlottedRun extends StoredRun {
-  readonly verdict: Verdict;
-}
+import { type LegendKey, type Plot, type PlotSeries, seriesColour } from "../plot/model.ts";
 
 /** One line of a chart, and where to find its requests in a bucket. */
 interface ChartLine extends LegendKey {
   readonly summaryIn: (bucket: TimeBucket) => BucketSummary | undefined;
 }
 
-const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map((name) => ({
-  label: OPERATIONS[name].label,
-  colour: `var(--${name})`,
-  summaryIn: ({ classes }) => classes[name],
-}));
+const CLASS_SOURCES: readonly ChartLine[] = OPERATION_CLASSES.map(classLine);
+
+function classLine(name: OperationClass): ChartLine {
+  return { label: OPERATIONS[name].label, colour: `var(--${name})`, summaryIn: ({ classes }) => classes[name] };
+}
 
 /** Throughput, errors and latency by request type. */
-export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "latency", readonly Plot[]> {
+export function requestPlots(run: StoredRun): Record<"main" | "closed" | "latency", readonly Plot[]> {
   const { buckets } = run.charted;
   const throughput = (loop: TimeBucket["loop"]): readonly PlotSeries[] =>
     seriesOf(inLoop(byCompletion(buckets), loop), CLASS_SOURCES, ({ ok }, seconds) => ok / seconds);
@@ -49,7 +40,6 @@ export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "laten
     unit: "ns",
     log: true,
     series: seriesOf(buckets, CLASS_SOURCES, (summary) => summary[`${measure}Ns`]),
-    limits: missedLimits(run, measure),
   });
   // A closed loop can be a hundred times faster, and would flatten the open loop on a shared scale.
   const hasOpenLoop = inLoop(buckets, "open").length > 0;
@@ -81,6 +71,27 @@ export function requestPlots(run: PlottedRun): Record<"main" | "closed" | "laten
   return { main, closed: hasOpenLoop ? [closedLoop] : [], latency: [median, heatMap(buckets)] };
 }
 
+/** A chart for each subject of a threshold on errors, with the share of its requests that did not succeed. */
+export function errorRatePlots({ buckets }: Timeline): readonly Plot[] {
+  const total: ChartLine = {
+    label: "all requests",
+    colour: "var(--soft)",
+    summaryIn: ({ classes }) => {
+      const totalOf = (field: keyof RequestCounts): number => sum(Object.values(classes).map((one) => one[field]));
+      return { ok: totalOf("ok"), errors: totalOf("errors"), p50Ns: null, p99Ns: null };
+    },
+  };
+  const lines = [["request", total] as const, ...OPERATION_CLASSES.map((name) => [name, classLine(name)] as const)];
+  return lines.map(([subject, line]) => ({
+    id: `error-rate-${subject}`,
+    title: "Error rate",
+    caption: "Of the requests that were sent, at their scheduled start.",
+    kind: "lines",
+    unit: "share",
+    series: seriesOf(buckets, [line], errorShareOf),
+  }));
+}
+
 /** Throughput, errors and latency with a line for each member. Empty unless the timeline has several. */
 export function memberPlots({ members, buckets }: Timeline): readonly Plot[] {
   if (members.length < 2) return [];
@@ -94,9 +105,7 @@ export function memberPlots({ members, buckets }: Timeline): readonly Plot[] {
     };
   });
   const loop = buckets.some((bucket) => bucket.loop === "open") ? "open" : "closed";
-  const errors = seriesOf(byCompletion(buckets), sources, (one) =>
-    sentOf(one) === 0 ? null : one.errors / sentOf(one),
-  );
+  const errors = seriesOf(byCompletion(buckets), sources, errorShareOf);
   return [
     {
       id: "member-throughput",
@@ -126,8 +135,25 @@ export function memberPlots({ members, buckets }: Timeline): readonly Plot[] {
   ];
 }
 
+/** Runs of 0.5.0 have only the lag by the time of the put, which falls while a member is cut off. */
+export function lagFieldOf(buckets: readonly TimeBucket[]): "behindNs" | "lagP99Ns" {
+  const hasAges = buckets.some(({ watch = {} }) => Object.values(watch).some(({ behindNs }) => behindNs !== undefined));
+  return hasAges ? "behindNs" : "lagP99Ns";
+}
+
+const LAG_CHARTS = {
+  behindNs: {
+    id: "watch-lag",
+    caption: "The age of the oldest acknowledged put that a watcher on each member had not yet received.",
+  },
+  lagP99Ns: {
+    id: "watch-lag-p99",
+    caption: "The p99 from a put's acknowledgement until each member's watchers had its event, at the time of the put.",
+  },
+} as const;
+
 /** The lag, the latency and the rate of watch events, with a line for each member that has watchers. */
-export function watchPlots({ buckets }: Timeline): Record<"lag" | "latency" | "rate", Plot> {
+export function watchPlots({ buckets }: Timeline): Record<"lag" | "lagP99" | "latency" | "median" | "rate", Plot> {
   const members = Object.keys(buckets[0]?.watch ?? {}).sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
   const sources = members.map(
     (label, i): ChartLine => ({
@@ -136,39 +162,36 @@ export function watchPlots({ buckets }: Timeline): Record<"lag" | "latency" | "r
       summaryIn: ({ watch }) => watch?.[label] && { ...watch[label], errors: 0 },
     }),
   );
-  const lagSources = sources.map(
-    (source): ChartLine => ({
-      ...source,
-      summaryIn: ({ watch }) => {
-        const p99Ns = watch?.[source.label]?.lagP99Ns;
-        return p99Ns === undefined ? undefined : { ok: 0, errors: 0, p50Ns: null, p99Ns };
-      },
-    }),
-  );
   const open = inLoop(buckets, "open");
-  return {
+  const lag = (field: keyof typeof LAG_CHARTS): Plot => {
+    const lagSources = sources.map(
+      (source): ChartLine => ({
+        ...source,
+        summaryIn: ({ watch }) => {
+          const lagNs = watch?.[source.label]?.[field];
+          return lagNs === undefined ? undefined : { ok: 0, errors: 0, p50Ns: null, p99Ns: lagNs };
+        },
+      }),
+    );
+    const series = seriesOf(open, lagSources, ({ p99Ns }) => p99Ns);
     // The scale is linear, because an event that overtakes its put's response has a lag of 0.
-    lag: {
-      id: "watch-lag",
-      title: "Watch lag",
-      caption:
-        "How far each member's watchers were behind: the p99 from a put's acknowledgement until they had its event.",
-      kind: "lines",
-      unit: "ns",
-      height: 120,
-      series: seriesOf(open, lagSources, ({ p99Ns }) => p99Ns),
-    },
-    latency: {
-      id: "watch-latency",
-      title: "Watch delivery",
-      caption:
-        "The p99 from a put's start until a watcher has its event, by the watcher's member. A put that hangs at one member raises every line.",
-      kind: "lines",
-      unit: "ns",
-      log: true,
-      height: 120,
-      series: seriesOf(open, sources, ({ p99Ns }) => p99Ns),
-    },
+    return { ...LAG_CHARTS[field], title: "Watch lag", kind: "lines", unit: "ns", height: 120, series };
+  };
+  const latency = (measure: "p50" | "p99"): Plot => ({
+    id: measure === "p99" ? "watch-latency" : "watch-latency-p50",
+    title: "Watch delivery",
+    caption: `The ${measure} from a put's start until a watcher has its event, by the watcher's member. A put that hangs at one member raises every line.`,
+    kind: "lines",
+    unit: "ns",
+    log: true,
+    height: 120,
+    series: seriesOf(open, sources, (summary) => summary[`${measure}Ns`]),
+  });
+  return {
+    lag: lag(lagFieldOf(buckets)),
+    lagP99: lag("lagP99Ns"),
+    latency: latency("p99"),
+    median: latency("p50"),
     rate: {
       id: "watch-events",
       title: "Watch events by member",
@@ -206,6 +229,10 @@ export function memberColour(name: string, index: number): string {
 
 function sentOf(summary: BucketSummary | undefined): number {
   return summary === undefined ? 0 : summary.ok + summary.errors;
+}
+
+function errorShareOf(summary: BucketSummary): number | null {
+  return sentOf(summary) === 0 ? null : summary.errors / sentOf(summary);
 }
 
 function inLoop(buckets: readonly TimeBucket[], loop: TimeBucket["loop"]): readonly TimeBucket[] {
@@ -278,19 +305,4 @@ function heatMap(buckets: readonly TimeBucket[]): Plot {
       errors: errors.reduce((a, b) => a + b, 0),
     })),
   };
-}
-
-/** The limits of the missed thresholds on this percentile of requests, each over the intervals that it applies to. */
-function missedLimits({ plan, events, samples, verdict }: PlottedRun, measure: string): readonly LimitLine[] {
-  const intervals = measuredIntervals(plan.phases, events, samples.durationNs);
-  return (verdict.thresholds ?? []).flatMap(({ verdict: result, figure, text, limit }) => {
-    const name = splitMetricName(standardName(figure));
-    if (result !== "missed" || name?.measure !== measure || name.place !== undefined) return [];
-    if (name.what !== "request" && !Object.hasOwn(OPERATIONS, name.what)) return [];
-    const whole = intervals.slice(0, 1).map(({ startNs }) => ({ startNs, endNs: intervals.at(-1)?.endNs ?? startNs }));
-    const own = intervals.filter((interval) => interval.name === name.where);
-    // `run` and `healthy` are not among the intervals.
-    const spans = own.length === 0 || own.length > LIMIT_LINES_MAX ? whole : own;
-    return spans.map(({ startNs, endNs }) => ({ from: startNs, to: endNs, label: text, value: limit }));
-  });
 }

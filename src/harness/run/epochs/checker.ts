@@ -92,9 +92,20 @@ export class EpochChecker {
     const findingNs = earliestFindingNs(result, this.#merged, facts);
     this.#carry = result.carry;
     this.#merged = mergeEpochs(this.#merged, result);
-    const { operations, watchEvents, entries, leases, events, untilNs } = segment;
+    const { operations, watchEvents, watchers, entries, leases, events, untilNs } = segment;
     const { disrupted, stalled } = measurements;
-    this.#accumulator.add({ operations, watchEvents, entries, leases, timings, events, untilNs, disrupted, stalled });
+    this.#accumulator.add({
+      operations,
+      watchEvents,
+      watchers,
+      entries,
+      leases,
+      timings,
+      events,
+      untilNs,
+      disrupted,
+      stalled,
+    });
     const samples = samplesWith(measurements, (run) =>
       facts.isLast ? this.#accumulator.samples(run) : this.#accumulator.interim(run),
     );

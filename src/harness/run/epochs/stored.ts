@@ -75,7 +75,7 @@ export async function checkRunInEpochs(
   const samples =
     killed === null || existsSync(join(folder, RUN_FILES.samples))
       ? readSamples(folder)
-      : partialSamples(plan, killed, { operations: new Operations(), watchEvents: new WatchEvents() });
+      : partialSamples(plan, killed, { operations: new Operations(), watchEvents: new WatchEvents(), watchers: [] });
   const chain = new EpochChain(folder);
   const check = (facts: EpochFacts) => chain.check(epochInputOf(plan, registry, facts, events));
   const replayed = await replay(folder, repeats, check, onProgress).finally(() => chain.close());

@@ -21,7 +21,7 @@ export function readKilled(folder: string): UnfinishedRun {
 export function partialSamples(
   plan: Plan,
   { header, events }: UnfinishedRun,
-  { operations, watchEvents }: Pick<RunHistory, "operations" | "watchEvents">,
+  { operations, watchEvents, watchers }: Pick<RunHistory, "operations" | "watchEvents" | "watchers">,
 ): Samples {
   const { run, command, startedAt, environment } = header;
   const recordedNs = operations.length === 0 ? 0 : operations.startNs.get(operations.length - 1);
@@ -32,6 +32,8 @@ export function partialSamples(
     durationNs: recordedNs,
     environment: withEnvironmentQualifiers(environment, [{ kind: "killed" }]),
     phases: plan.phases,
+    watcherCount: plan.clients.watchersPerMember * plan.members,
+    watchers,
     events: events.filter(({ atNs }) => atNs <= recordedNs),
     unsent: 0,
     cpu: [],

@@ -97,6 +97,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     phases: plan.phases,
     keysPerRange: keysPerRange(plan.keys),
     members: plannedMembers(plan),
+    watcherCount: plan.clients.watchersPerMember * plan.members,
     watchedMembers: hasCompleteWatchers(plan) ? plannedMembers(plan) : [],
     placesOf: (member) => placesOf(plan, member),
     hasHealthyInterval: hasHealthyInterval(plan),
@@ -148,11 +149,11 @@ export function samplesWith(measurements: Measurements, summarize: (facts: RunFa
 /** Computes the metrics of a run that has just ended, from its whole history. */
 export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const { plan, load, journal } = recorded;
-  const { operations, watchEvents, account, leases, timings } = load.driver.recorder;
+  const { operations, watchEvents, watchers, account, leases, timings } = load.driver.recorder;
   const { events } = journal;
   const samples = samplesWith(measurementsOf(run, recorded), (facts) =>
     samplesOf(
-      { ...facts, ...samplesSettingsOf(plan), entries: account.entries, leases, timings },
+      { ...facts, ...samplesSettingsOf(plan), watchers, entries: account.entries, leases, timings },
       operations,
       watchEvents,
     ),

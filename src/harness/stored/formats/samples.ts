@@ -122,7 +122,9 @@ const bucket = span.extend({
   latencies: numbers,
   latencyRow: number,
   completed: completions.optional(),
-  watch: z.record(text, z.object({ ok: number, ...percentiles, lagP99Ns: number.nullish() })).optional(),
+  watch: z
+    .record(text, z.object({ ok: number, ...percentiles, lagP99Ns: number.nullish(), behindNs: number.optional() }))
+    .optional(),
 });
 
 const comparison = z.object({

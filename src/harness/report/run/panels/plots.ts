@@ -4,7 +4,7 @@ import { sum } from "../../../../base/sum.ts";
 import type { OperationClass } from "../../../model/operations.ts";
 import type { Successes, TimeBucket, Timeline } from "../../../model/samples.ts";
 import type { LinePlot, PlotSeries } from "../../plot/model.ts";
-import { rounded } from "../request-plots.ts";
+import { lagFieldOf, rounded } from "../request-plots.ts";
 import type { MemberGroup } from "./groups.ts";
 
 /** More points than this in a narrow chart would show only the randomness of arrivals. */
@@ -41,18 +41,20 @@ export function classPlots(
 /** The rate of events and the watchers' lag. */
 export function deliveryPlots({ buckets }: Timeline, groups: readonly MemberGroup[]): readonly LinePlot[] {
   const watched = among(Object.keys(buckets[0]?.watch ?? {}), groups);
-  const valuesOf = (field: "ok" | "lagP99Ns", slice: Slice, members: readonly string[]): readonly number[] =>
+  const lagField = lagFieldOf(buckets);
+  const lagTitle = lagField === "behindNs" ? "age of oldest undelivered put" : "highest p99 lag";
+  const valuesOf = (field: "ok" | typeof lagField, slice: Slice, members: readonly string[]): readonly number[] =>
     slice.buckets.flatMap(({ watch }) => members.flatMap((member) => watch?.[member]?.[field] ?? []));
   const rates = linesOf(buckets, watched, (slice, members) =>
     rateOf(sum(valuesOf("ok", slice, members)), slice, members),
   );
   const lags = linesOf(buckets, watched, (slice, members) => {
-    const lagsNs = valuesOf("lagP99Ns", slice, members);
+    const lagsNs = valuesOf(lagField, slice, members);
     return lagsNs.length === 0 ? null : Math.max(...lagsNs);
   });
   return [
     ratePlot("delivery-rate", "events per member", rates),
-    { ...SMALL, id: "delivery-lag", title: "highest p99 lag", unit: "ns", series: lags },
+    { ...SMALL, id: "delivery-lag", title: lagTitle, unit: "ns", series: lags },
   ];
 }
 
