@@ -18,6 +18,7 @@ const LATE_LINE = LATE_PLAN.split("\n").indexOf("    duration: 9s") + 1;
 test("an unknown flag, command or seed gives a one-line error and exit code 64", async () => {
   for (const [args, line] of [
     [["run", place.plan, "--sed", "7"], /^faultline: unknown option '--sed'/],
+    [["run", place.plan, "--docker"], /^faultline: unknown option '--docker' \(Did you mean --runtime docker\?\)/],
     [["rum"], /^faultline: unknown command 'rum'/],
     [["run", place.plan, "--seed", "many"], /^faultline: .*--seed.*a seed must be a non-negative integer/],
     [["run", place.plan, "--target", "etcd@3"], /^faultline: .*--target.*"etcd@3" is not a target; write ts, ts=DIR, /],
