@@ -22,7 +22,7 @@ const WAIVABLE_CAUSES = DOUBT_CAUSES.filter((cause): cause is WaivableCause =>
 );
 
 export interface Waiver {
-  /** What it forgives, as the phrase that follows "Waived:" in a result. */
+  /** What it forgives, as the phrase that follows "Waived:" or "Undecided:" in a result. */
   readonly shown: string;
   /** Set if a result names what was waived by its summary, because its subject says too little. */
   readonly isQuoted?: true;
@@ -282,7 +282,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
     needs:
       "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check. Or `compare` or `bisect --limit` ran only one phase of a plan, which left a check nothing to examine.",
-    limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs. In a pair of runs, every fault must be verified, and the store must have served the load.`,
+    limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs, or in a single one. In a pair of runs, every fault must be verified, and the store must have served the load.`,
   },
   "failed-control": {
     shown: "a verify command that fails without faults too",

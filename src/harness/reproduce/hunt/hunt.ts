@@ -94,8 +94,8 @@ export class HuntTally {
   readonly #runs = new RunTally();
   readonly #feedback: HuntFeedback;
   readonly #log: (text: string) => void;
-  /** For each check: the number of runs in which it had nothing to check, minus the number that is allowed. */
-  readonly #idleness = new Map<string, number>();
+  /** For each check: how many runs had it, and in how many of them it had nothing to check. */
+  readonly #uses = new Map<string, CheckUse>();
   #coverage: readonly Coverage[] = [];
   #pairs: readonly Pair[] = [];
   #activities: readonly string[] = [];
@@ -109,7 +109,7 @@ export class HuntTally {
 
   get result(): HuntResult {
     const kinds = [...this.#kinds.values()].sort((a, b) => Number(b.isNew) - Number(a.isNew));
-    const idle = [...this.#idleness].flatMap(([check, excess]) => (excess > 0 ? [check] : []));
+    const idle = [...this.#uses].flatMap(([check, use]) => (isMostlyIdle(use) ? [check] : []));
     const { sweeps, fileSweeps } = this.#feedback;
     const fileKills = fileKillsOf(this.#feedback.stored, this.#activities);
     const unmet = this.#pairs.filter((pair) => !this.#feedback.isCovered(pair));
@@ -147,8 +147,8 @@ export class HuntTally {
     for (const text of one.unproven) this.#log(`${name}: ${text}`);
     if (one.idle.length > 0) this.#log(`${name}: nothing to check for ${one.idle.join(", ")}`);
     for (const check of checks) {
-      const excess = Number(one.idle.includes(check)) - WAIVER_LIMITS.partialShare;
-      this.#idleness.set(check, (this.#idleness.get(check) ?? 0) + excess);
+      const { runs = 0, idle = 0 } = this.#uses.get(check) ?? {};
+      this.#uses.set(check, { runs: runs + 1, idle: idle + Number(one.idle.includes(check)) });
     }
     this.#feedback.add(one.plan, ofPlan);
     if (one.pairs !== undefined) {
@@ -199,6 +199,19 @@ export class HuntTally {
     this.#kinds.set(problemKey(failure), kind);
     return kind;
   }
+}
+
+interface CheckUse {
+  readonly runs: number;
+  readonly idle: number;
+}
+
+/**
+ * One run gives no share. A short hunt draws some checks once and others never, and learns as little about either, so
+ * the plan that drew one must not outweigh those that passed. A hunt of that plan alone has no run that passed.
+ */
+function isMostlyIdle({ runs, idle }: CheckUse): boolean {
+  return runs > 1 && idle > runs * WAIVER_LIMITS.partialShare;
 }
 
 /** The run's own waived failures. Its groups also have the symptoms of other runs. */

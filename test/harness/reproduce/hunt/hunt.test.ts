@@ -370,3 +370,12 @@ test("a failure without a group still fails the hunt, and a group of doubts is n
   assert.deepEqual(reasonsOf(await outcomeOf([{ evidence: [{ ...OUTAGE, kind: "threshold" }] }])), ["threshold"]);
   assert.deepEqual(reasonsOf(await outcomeOf(Array(10).fill({ doubts: [UNDECIDED] }))), ["too-few-runs"]);
 });
+
+test("the only plan that drew a check does not decide a hunt, unless no other passed", async () => {
+  const weak = { plan: { ...plan, checks: ["lease"] }, idle: ["lease"], evidence: [doubt("nothing-to-check")] };
+  const { status, waived } = await outcomeOf([weak]);
+  assert.deepEqual([status, waived], ["PASS", [{ by: "partial-run", count: 1 }]]);
+  assert.deepEqual(reasonsOf(await outcomeOf([weak, weak])), ["nothing-to-check"]);
+  const alone = outcomeOfHunt(await runHunt(1000, [weak]), { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
+  assert.deepEqual(reasonsOf(alone), ["too-few-runs"]);
+});
