@@ -15,6 +15,7 @@ import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts
 import { resultPage } from "../../../src/harness/report/document/page.ts";
 import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
 import { policyLines } from "../../../src/harness/report/text/policy.ts";
+import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { parseStored } from "../../../src/harness/stored/formats/format.ts";
 import { OUTCOME } from "../../../src/harness/stored/formats/shared.ts";
 import { generatedHistory } from "../report/dashboard/generated.ts";
@@ -30,7 +31,7 @@ const verdict = verdictOf({
 const { outcome } = verdict;
 const WAIVED = [
   "Waived: a known defect of Go etcd: Deviation own: a late expiry (140 in all)",
-  "Waived: unavailability while the host stalled: liveness",
+  "Undecided: unavailability while the host stalled: liveness",
 ];
 
 test("the terminal, the pages and Markdown name the causes and count the waivers", async () => {
@@ -74,4 +75,26 @@ test("the note on what faults explain does not turn a skipped test case into a p
   const junitWith = (...evidence) => junitOf("own", decideOutcome([], evidence));
   assert.match(junitWith(warning, note), /<skipped/);
   assert.doesNotMatch(junitWith(warning, note, { ...warning, kind: "pass" }), /<skipped/);
+});
+
+test("thresholds that a stall left undecided are not called waived, and name the stall once", () => {
+  const missed = {
+    comparison: "<",
+    limit: 1e6,
+    verdict: "missed",
+    value: 9e6,
+    unit: "ns",
+    samples: 99,
+    onlyInStalls: true,
+  };
+  const liveness = ["puts", "reads"].map((what) =>
+    waive("stalled-host", { ...OUTAGE, summary: `The host stalled, and ${what} hung` }),
+  );
+  const results = ["put.run.max", "put.run.p50"].map((figure) => ({ ...missed, figure, text: `${figure} < 1ms` }));
+  for (const facts of [{}, { crashed: ["n1"] }, { checks: [THREW] }, { liveness }])
+    for (const some of [results.slice(1), results]) {
+      const text = terminalText(checkDocument(gate(verdictOf(facts), some), null));
+      assert.equal(text.match(/host\s+stalled/g)?.length, 1, text);
+      assert.doesNotMatch(text, /Waived/);
+    }
 });

@@ -84,7 +84,7 @@ test("a stall that leaves a threshold undecided is the reason, and no caveat", (
   const verdict = gate(PASSED, [{ ...MISSED, onlyInStalls: true }]);
   const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", qualifiers: [STALLED] }]) });
   assert.equal(head.sentence, `${HEADLINE}, but the host stalled`);
-  assert.match(head.proof.join(), /too few samples outside its stalls/);
+  assert.match(head.proof.join(), /too few samples outside the stalls/);
   assert.doesNotMatch(head.caveat, /stall/);
 });
 

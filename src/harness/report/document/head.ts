@@ -109,12 +109,18 @@ export function headOf(document: HeadSource): Head {
     ...(warnings.length > WARNINGS_MAX ? [plural(warnings.length - WARNINGS_MAX, "more warning")] : []),
   ];
   const blocks = [...(proof ?? []), more.length === 0 ? null : `The details have ${more.join(" and ")}.`];
+  const shownReasons = shown.map((one, i) => reasonOf(one, i === 0 ? sentence : ""));
+  const above = [
+    sentence,
+    ...shownReasons.flatMap(({ text }) => text ?? []),
+    ...blocks.filter((block) => typeof block === "string"),
+  ].join("\n");
   return {
     status: outcome.status === "PASS" ? success : outcome.status,
     sentence,
-    reasons: shown.map((one, i) => reasonOf(one, i === 0 ? sentence : "")),
+    reasons: shownReasons,
     proof: sectionsFor("terminal", [{ blocks }]).flatMap((section) => section.blocks),
-    waivers: policyLines(outcome, document.explainsDoubts),
+    waivers: policyLines(outcome, document.explainsDoubts, above),
     caveat: caveatLine(caveats.filter((caveat) => !isCauseOf(outcome, caveat))),
     caveatDetails: caveatDetails(caveats),
     warnings: warnings.slice(0, WARNINGS_MAX).map(evidenceText),

@@ -5,6 +5,7 @@ import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
 import { type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { asShown } from "../../model/wording.ts";
 import { compareVersions } from "../../policy/known-issues.ts";
@@ -58,7 +59,10 @@ function proofOf(verdict: Verdict, more: string): readonly string[] {
   const hasOnlyDoubts = verdict.outcome.reasons.every(({ kind }) => kind === "inconclusive");
   const { divergence } = verdict;
   const proofs: (readonly string[])[] = divergence === undefined ? [] : [divergenceLines(divergence).map(fitted)];
+  const firstStall = reasons.find(({ cause }) => cause === "host-stall");
   const proven = reasons
+    // Each outage that a stall excused would describe that stall again.
+    .filter((reason) => reason.waived?.by !== "stalled-host" || reason === firstStall)
     .filter(({ kind }) => hasOnlyDoubts || isFailure(kind))
     // Once members have diverged, the other checks may blame the responses of a healthy one.
     .filter(({ kind }) => divergence === undefined || kind !== "violation");
@@ -81,13 +85,22 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
   const check = verdict.checks.find((one) => one.check === sourceName(reason, "check"));
   if (check !== undefined) return checkLines(check);
   const threshold = verdict.thresholds?.find(({ text }) => text === sourceName(reason, "threshold"));
-  if (threshold !== undefined) return [thresholdSentence(threshold)];
+  if (threshold !== undefined) return thresholdLines(threshold, reason);
   if (isOfLogs(reason)) return loggedLines(reason, verdict);
   const more = kind === "crash" ? (verdict.crashReasons ?? []).slice(1) : details;
   return [
     ...(verdict.headline.includes(summary) ? [] : [summary]),
     ...more.slice(0, 1).map((line) => (reason.cause === "fault-unverified" ? line : `Also: ${line}`)),
   ];
+}
+
+/** Leaves a stall to the headline or to the line "Undecided", which say it once for all thresholds. */
+function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): readonly string[] {
+  if (waived?.by !== "stalled-metric") return [thresholdSentence(threshold)];
+  const { reason: _stall, ...measured } = threshold;
+  if (measured.value === null) return [];
+  const reason = "too few samples outside the stalls miss the limit";
+  return [thresholdSentence(measured.onlyInStalls ? { ...measured, reason } : measured)];
 }
 
 /** The start of the first report. Further ones get only their summaries. */

@@ -4,7 +4,7 @@ import { addCoverage, type ExcusingFaults, shownCoverage } from "../../model/cov
 import { DOUBTS, type DoubtCause } from "../../model/doubts.ts";
 import { clip, formatCount, plural } from "../../model/format.ts";
 import { ABOUT_RUN, type Evidence, evidenceOf, type Outcome } from "../../model/outcome.ts";
-import { qualifiedText } from "../../model/released.ts";
+import { PHRASES, qualifiedText } from "../../model/released.ts";
 import { asShown } from "../../model/wording.ts";
 import { WAIVERS, type Waiver } from "../../policy/waivers.ts";
 import { redact } from "../../secrets/known.ts";
@@ -17,12 +17,17 @@ const EFFECTS_OF_EARLY_END: readonly DoubtCause[] = ["missing-data", "nothing-to
 /** The characters for what a waiver names. A hunt has many waivers, which must leave the screen to its findings. */
 const NAMES_ROOM = { alone: 160, amongOthers: 75 } as const;
 
-/** A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 in all)". */
-export function waivedLines(outcome: Outcome): readonly string[] {
+/**
+ * A line for each waiver, such as "Waived: a known bug of this etcd release: etcd 15220 (3 in all)". One that only
+ * turns a failure into a doubt still blocks, and is called "Undecided". The lines do not repeat a stall that the text
+ * `above` them mentions.
+ */
+export function waivedLines(outcome: Outcome, above = ""): readonly string[] {
   // What faults explain is shown as a share.
   const counted = (outcome.waived ?? []).filter(({ by }) => by !== "explained-by-fault");
   const room = counted.length === 1 ? NAMES_ROOM.alone : NAMES_ROOM.amongOthers;
-  return counted.map(({ by, count }) => {
+  const lines: string[] = [];
+  for (const { by, count } of counted) {
     const waiver = WAIVERS[by];
     const evidence = evidenceOf(outcome).filter(({ waived }) => waived?.by === by);
     const names = [...new Set(evidence.map((one) => firstClauses(waivedName(one, waiver), room)))];
@@ -31,8 +36,17 @@ export function waivedLines(outcome: Outcome): readonly string[] {
       ...(count > names.length ? [`${formatCount(count)} in all`] : []),
     ];
     const end = remarks.length === 0 ? "" : ` (${remarks.join(", ")})`;
-    return `Waived: ${waiver.shown}: ${namesText(names, room)}${end}`;
-  });
+    const label = Object.hasOwn(DOUBTS, waiver.becomes) ? "Undecided" : "Waived";
+    const listed = namesText(names, room) + end;
+    const isRepeated = waiver.becomes === "host-stall" && [above, ...lines].some(mentionsStall);
+    if (!isRepeated) lines.push(`${label}: ${waiver.shown}: ${listed}`);
+    else if (!above.includes(listed)) lines.push(`${label}: ${listed}`);
+  }
+  return lines;
+}
+
+function mentionsStall(shown: string): boolean {
+  return shown.toLowerCase().includes(PHRASES.hostStalled.shown.toLowerCase());
 }
 
 /** The subject, unless that would not tell the waived result from the headline's. */
@@ -60,10 +74,12 @@ function namesText(names: readonly string[], room: number): string {
 }
 
 /** A line each for the causes of an INCONCLUSIVE outcome, the waivers, and what faults have left to check, if any. */
-export function policyLines(outcome: Outcome, areDoubtsExplained = false): readonly string[] {
-  return [causesText(outcome, areDoubtsExplained), ...waivedLines(outcome), availabilityText(outcome)].filter(
-    (line) => line !== null,
-  );
+export function policyLines(outcome: Outcome, areDoubtsExplained = false, above = ""): readonly string[] {
+  return [
+    causesText(outcome, areDoubtsExplained, above),
+    ...waivedLines(outcome, above),
+    availabilityText(outcome),
+  ].filter((line) => line !== null);
 }
 
 /** The evidence that gets a line of its own. `policyLines` sums up the rest. */
@@ -103,11 +119,13 @@ export function causesOf({ reasons }: Outcome): readonly DoubtCause[] {
   return causes.filter((cause) => !effects.includes(cause)).slice(0, CAUSES_MAX);
 }
 
-function causesText(outcome: Outcome, isExplained: boolean): string | null {
+function causesText(outcome: Outcome, isExplained: boolean, above: string): string | null {
   const causes = causesOf(outcome);
   if (causes.length === 0) return null;
   // If a waiver has made the doubt, its line gives the cause.
-  const unsaid = causes.filter((cause) => !outcome.reasons.some((one) => one.cause === cause && one.waived));
+  const unsaid = causes
+    .filter((cause) => !outcome.reasons.some((one) => one.cause === cause && one.waived))
+    .filter((cause) => cause !== "host-stall" || !mentionsStall(above));
   const meanings = isExplained ? [] : unsaid.map((cause) => DOUBTS[cause].meaning.replaceAll("`", ""));
   return ["This is neither a pass nor a failure.", ...meanings].join(" ");
 }

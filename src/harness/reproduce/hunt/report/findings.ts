@@ -161,7 +161,8 @@ function shrunkNotes({ after, stoppedBy }: ShrunkPlan): string {
 function waiverTable(outcome: Outcome): Block {
   const rows = evidenceOf(redact(outcome)).flatMap((evidence) => {
     const { waived, coverage } = evidence;
-    if (waived === undefined) return [];
+    // A doubt still blocks, and is among the reasons.
+    if (waived === undefined || evidence.kind === "inconclusive") return [];
     const text = coverage === undefined ? shownSummary(evidence) : shownCoverage(coverage);
     return [[WAIVERS[waived.by].shown, clip(text, TEXT_MAX_LENGTH), formatCount(waived.count ?? 1)]];
   });
