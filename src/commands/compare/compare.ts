@@ -7,6 +7,7 @@ import type { NamedTarget } from "../../harness/bench/compare/options.ts";
 import { DEFAULT_SAFETY_PLAN, loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
+import { typoWarnings } from "../../harness/metrics/threshold-typos.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
@@ -100,6 +101,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   await enterPrivateNetwork(loaded, { reportsDir: options.out });
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
+    for (const warning of typoWarnings(request.thresholds, request.plan)) context.progress.log(`warning: ${warning}`);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
     return await saveComparison(comparison, options.out, bisect);
   });

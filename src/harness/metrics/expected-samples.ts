@@ -1,7 +1,7 @@
 /** Estimates from a plan alone how many samples a metric will have. In doubt, the estimate is high. */
 
 import { sum } from "../../base/sum.ts";
-import { HEALTHY, type MetricName, WHOLE_RUN } from "../model/metric.ts";
+import { HEALTHY, type MetricName, OPEN_LOOP, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { isSide } from "../model/sides.ts";
@@ -9,6 +9,7 @@ import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { coversRelists, intervalsByName } from "./known.ts";
+import { hasOpenLoopInterval } from "./open-loop.ts";
 import { SpanSet } from "./span-set.ts";
 import { listsPerStorm, workloadRate } from "./workload-rates.ts";
 
@@ -34,7 +35,8 @@ export function expectedIntervals(
     );
     return intervals.flatMap((interval) => disrupted.gapsIn(interval).map((gap) => ({ ...interval, ...gap })));
   }
-  return where === WHOLE_RUN || faults.length === plan.faults.length ? intervals : null;
+  const spansFaults = where === WHOLE_RUN || (where === OPEN_LOOP && hasOpenLoopInterval(plan));
+  return spansFaults || faults.length === plan.faults.length ? intervals : null;
 }
 
 /** The requests or watch events of a latency metric in these intervals. Infinite if a closed loop sends any. */

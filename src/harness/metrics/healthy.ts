@@ -2,15 +2,14 @@
 import { partitionPoint } from "../../base/partition-point.ts";
 import { HEALTHY } from "../model/metric.ts";
 import { isIdle, type Plan } from "../model/plan.ts";
-import { type Interval, slugOf, type TimedPhase } from "./intervals.ts";
+import type { Interval, TimedPhase } from "./intervals.ts";
+import { hasBuiltInInterval } from "./open-loop.ts";
 import type { Division } from "./periods.ts";
 import type { SpanSet } from "./span-set.ts";
 
 /** Whether a plan's metrics have the interval. A measured phase or a fault of that name keeps it for itself. */
-export function hasHealthyInterval({ phases, faults }: Pick<Plan, "phases" | "faults">): boolean {
-  const measured = phases.filter((phase) => phase.measured);
-  const names = [...measured.map(({ name }) => slugOf(name)), ...faults.map(({ name }) => name)];
-  return !names.includes(HEALTHY) && measured.some(({ loop }) => loop.kind === "open");
+export function hasHealthyInterval(plan: Pick<Plan, "phases" | "faults">): boolean {
+  return hasBuiltInInterval(HEALTHY, plan);
 }
 
 /** The parts of the interval, which all share one tally. */

@@ -9,6 +9,7 @@ import {
   HEALTHY,
   joinMetricName,
   type MetricUnit,
+  OPEN_LOOP,
   percentileOf,
   RELIST,
   splitMetricName,
@@ -22,6 +23,7 @@ import { WORKLOAD_SUBJECTS } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
 import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
+import { hasOpenLoopInterval } from "./open-loop.ts";
 import { placesOf, plannedMembers } from "./places.ts";
 import { possibleSchedules, type Schedule } from "./possible-schedules.ts";
 import { workloadRate } from "./workload-rates.ts";
@@ -35,7 +37,7 @@ export type MeasuredPlan = Pick<Plan, "phases" | "faults" | "apps" | "topology">
 
 /** The standard names of the plan's metrics over all members, with their units: the list to show to users. */
 export function planMetrics(plan: Pick<Plan, "phases" | "faults" | "apps">): ReadonlyMap<string, MetricUnit> {
-  // Without faults, `healthy` only repeats the open-loop phases.
+  // Without faults, `healthy` only repeats the open-loop phases. So does `open-loop` if there are no others.
   return metricsIn(plannedScopes(plan, plan.faults.length > 0, possibleSchedules(plan)), isPlanned);
 }
 
@@ -54,26 +56,27 @@ function metricsIn(scopes: readonly PlannedScope[], isIncluded: typeof isPlanned
 /** The intervals behind each name. `healthy` and `relist` get all open-loop ones, since only a run shows their time. */
 export function intervalsByName(
   plan: Pick<Plan, "phases" | "faults">,
-  withHealthy: boolean,
+  withPooled: boolean,
 ): ReadonlyMap<string, readonly Interval[]> {
   const intervals = plannedIntervals(plan);
   const byName = new Map<string, readonly Interval[]>(groupBy(intervals, ({ name }) => name));
   const open = intervals.filter(({ phase }) => phase.loop.kind === "open");
-  if (withHealthy && hasHealthyInterval(plan)) byName.set(HEALTHY, open);
+  if (withPooled && hasHealthyInterval(plan)) byName.set(HEALTHY, open);
+  if ((withPooled || open.length < intervals.length) && hasOpenLoopInterval(plan)) byName.set(OPEN_LOOP, open);
   if (mayRelist(plan)) byName.set(RELIST, open);
   return byName.set(WHOLE_RUN, intervals);
 }
 
 function plannedScopes(
   plan: Pick<Plan, "phases" | "faults" | "apps">,
-  withHealthy: boolean,
+  withPooled: boolean,
   otherSchedules: readonly Schedule[],
 ): readonly PlannedScope[] {
   const phasesByName = new Map<string, Set<Phase>>();
   const faulted = new Set<string>();
   // The plan's own times, at which every trigger fires at once, give names that released plans may use.
   for (const faults of [plan.faults, ...otherSchedules]) {
-    for (const [where, intervals] of intervalsByName({ ...plan, faults }, withHealthy)) {
+    for (const [where, intervals] of intervalsByName({ ...plan, faults }, withPooled)) {
       const phases = phasesByName.get(where) ?? new Set<Phase>();
       for (const { phase } of intervals) phases.add(phase);
       phasesByName.set(where, phases);
@@ -123,7 +126,7 @@ function workloadSubjectsIn(
 
 /** Whether a metric counts the lists that follow cancelled watches. */
 export function coversRelists({ what, where }: Pick<PlannedScope, "what" | "where">, plan: object): boolean {
-  return what === "list" && mayRelist(plan) && (where === RELIST || where === WHOLE_RUN);
+  return what === "list" && mayRelist(plan) && [RELIST, OPEN_LOOP, WHOLE_RUN].includes(where);
 }
 
 /** The members and sites that the plan's metrics can name. */

@@ -22,8 +22,9 @@ export function shareOf(part: number, whole: number): Reading {
 
 export function readThroughput({ population, run, where, interval }: Scope): Reading | undefined {
   if (population === undefined) return undefined;
-  const { stretches = [], healthy, environment } = run;
-  const own = stretches.filter(({ name, loop }) => (interval === healthy ? loop === "open" : name === where));
+  const { stretches = [], healthy, openLoop, environment } = run;
+  const spansOpenLoops = interval === healthy || interval === openLoop;
+  const own = stretches.filter(({ name, loop }) => (spansOpenLoops ? loop === "open" : name === where));
   const saturations = saturationsOf(environment).filter(
     ({ phase }) => where === WHOLE_RUN || own.some((one) => one.phase === phase),
   );

@@ -1,6 +1,6 @@
 /** Arranges a run's samples by subject, place and interval, which is how the table of measures reads them. */
 import { sum } from "../../base/sum.ts";
-import { HEALTHY, type MetricName, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
+import { HEALTHY, type MetricName, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   type IntervalSummary,
@@ -55,9 +55,11 @@ const PROCESSES = (["member", "cluster", "harness"] as const).map((subject) => (
 /** Every scope of a run, interval by interval. Without a verdict, there is none for the staleness of reads. */
 export function scopesOf(run: Samples, verdict: Staleness = { staleness: [] }): Scope[] {
   const { staleness, stretchStaleness = [], sideStaleness = [] } = verdict;
+  const openNames = (run.stretches ?? []).flatMap(({ name, loop }) => (loop === "open" ? name : []));
   const scopesIn = (where: string, interval: IntervalSummary | undefined, others: SubjectData[] = []): Scope[] => {
-    const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => window === where);
-    const sideReads = sideStaleness.filter(({ window }) => where === WHOLE_RUN || window === where);
+    const windows = where === OPEN_LOOP && run.openLoop !== undefined ? openNames : [where];
+    const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => windows.includes(window));
+    const sideReads = sideStaleness.filter(({ window }) => where === WHOLE_RUN || windows.includes(window));
     const subjects = [
       ...(interval === undefined ? [...outagesOfRun(run), requestsIn({})] : subjectsIn(interval)),
       ...readersOf(reads, run),
@@ -69,6 +71,7 @@ export function scopesOf(run: Samples, verdict: Staleness = { staleness: [] }): 
   return [
     ...(run.stretches ?? []).flatMap((interval) => scopesIn(interval.name, interval)),
     ...(run.healthy === undefined ? [] : scopesIn(HEALTHY, run.healthy)),
+    ...(run.openLoop === undefined ? [] : scopesIn(OPEN_LOOP, run.openLoop)),
     ...scopesIn(WHOLE_RUN, run.total, applications),
   ];
 }

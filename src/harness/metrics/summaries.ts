@@ -121,6 +121,7 @@ class Summarizer {
       stretches: this.#summaries(),
       total: this.#summarize(intervals, { byPlace: true }),
       ...this.#healthy(),
+      ...this.#openLoop(),
       ...overview,
       timeline,
       ...(growth.length === 0 ? {} : { growth }),
@@ -188,6 +189,12 @@ class Summarizer {
         return outage === null ? [] : [{ fault, ...outage }];
       }),
     };
+  }
+
+  #openLoop(): Pick<Samples, "openLoop"> {
+    const intervals = this.#periods.intervals.filter(({ phase }) => phase.loop.kind === "open");
+    if (this.#tallies.settings.hasOpenLoopInterval !== true || intervals.length === 0) return {};
+    return { openLoop: this.#summarize(intervals, { byPlace: true }) };
   }
 
   /** No reading is taken when a recovery ends, so the members' CPU and memory come from their periodic samples too. */

@@ -11,6 +11,7 @@ import {
   type Metric,
   type MetricName,
   type MetricUnit,
+  OPEN_LOOP,
   percentileOf,
   SLOPE_UNITS,
   type SlopeUnit,
@@ -270,21 +271,24 @@ function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStall
 /** Says if the threshold's interval has less time than its name suggests. */
 function coverageOf(
   { figure, samples }: ThresholdResult,
-  { stretches = [], healthy, total }: Samples,
+  { stretches = [], healthy, openLoop, total }: Samples,
 ): Pick<ThresholdResult, "partial" | "reason"> {
   const parts = splitMetricName(figure);
   const own = stretches.find(({ name }) => name === parts?.where);
   if (parts?.where === HEALTHY && own === undefined && healthy === undefined)
     return { reason: "no open-loop time was measured outside faults and their recovery" };
-  const interval = parts?.where === WHOLE_RUN ? total : own;
+  const named = parts?.where === OPEN_LOOP ? (openLoop ?? own) : own;
+  const interval = parts?.where === WHOLE_RUN ? total : named;
   if (isSide(parts?.place) && samples === 0 && interval !== undefined && interval.sides === undefined)
     return { reason: "there were no sides, because the faults hit all members or none" };
   const ofPhase = stretches.filter(({ phase }) => phase === own?.phase);
   if (parts === null || own === undefined || own !== ofPhase[0] || own.faults.length > 0 || ofPhase.length === 1)
     return {};
+  const hasClosedLoop = stretches.some(({ loop }) => loop === "closed");
+  const widest = own.loop === "open" && openLoop !== undefined && hasClosedLoop ? OPEN_LOOP : WHOLE_RUN;
   const instead = joinMetricName({
     ...parts,
-    where: own.loop === "open" && (healthy?.durationNs ?? 0) > own.durationNs ? HEALTHY : WHOLE_RUN,
+    where: own.loop === "open" && (healthy?.durationNs ?? 0) > own.durationNs ? HEALTHY : widest,
   });
   return { partial: { coveredNs: own.durationNs, phaseNs: sum(ofPhase.map(({ durationNs }) => durationNs)), instead } };
 }

@@ -7,8 +7,8 @@ export interface Metric {
    * SUBJECT.INTERVAL.MEASURE, such as `put.steady.p99`. The subject is an operation class, `request` (all classes),
    * `watch` (from a put's start to its event), `watch-lag` (from its acknowledgement), a `WorkloadSubject` such as
    * `list`, `member` or `cluster`. The interval is a phase until its first fault, a fault, `after-` a fault
-   * (`NamedIntervalSummary.name`), `healthy` or `run`. Requests to one member, site or side have its name after the
-   * subject, as in `put@n3.steady.p99`.
+   * (`NamedIntervalSummary.name`), `healthy`, `open-loop` or `run`. Requests to one member, site or side have its name
+   * after the subject, as in `put@n3.steady.p99`.
    */
   readonly name: string;
   readonly value: number;
@@ -39,6 +39,9 @@ export function isSlopeUnit(unit: string): unit is SlopeUnit {
 
 /** The middle part of the names of metrics that cover all measured phases, as in `put.run.p99`. */
 export const WHOLE_RUN = "run";
+
+/** The middle part of the names of metrics that cover all measured open-loop time, with or without faults. */
+export const OPEN_LOOP = "open-loop";
 
 /** The middle part of the names of metrics that cover all measured open-loop time outside faults and their recovery. */
 export const HEALTHY = "healthy";

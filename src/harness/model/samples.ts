@@ -420,6 +420,8 @@ export interface Samples {
   readonly total?: IntervalSummary;
   /** The measured open-loop time outside faults and their recovery. Absent if there is none, or the name is taken. */
   readonly healthy?: IntervalSummary;
+  /** All measured open-loop time. Absent if there is none, if the name `open-loop` is taken, and up to 0.5.0. */
+  readonly openLoop?: IntervalSummary;
   /** Absent if no phase was measured, and in runs of earlier versions. */
   readonly overview?: Overview;
   /** Absent in runs of earlier versions. */

@@ -1,14 +1,28 @@
-/** Finds the thresholds that a plan's run will be unable to decide, and the metrics that it cannot supply. */
+/** Finds the thresholds that mislead or that a plan's run cannot decide, and the metrics that it cannot supply. */
 
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
-import { measureOf } from "../metrics/measures.ts";
+import { intervalsByName } from "../metrics/known.ts";
+import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { hasOpenLoopInterval } from "../metrics/open-loop.ts";
 import { samplesNeeded } from "../metrics/percentiles.ts";
+import { directionWarnings, typoWarnings } from "../metrics/threshold-typos.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
-import { HEALTHY, joinMetricName, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../model/metric.ts";
+import {
+  HEALTHY,
+  joinMetricName,
+  type MetricName,
+  OPEN_LOOP,
+  splitMetricName,
+  standardName,
+  WHOLE_RUN,
+} from "../model/metric.ts";
 import { type Plan, RATE_MAX, roleOf } from "../model/plan.ts";
 import { hasStatusLeader } from "../model/roles.ts";
+import { isSide } from "../model/sides.ts";
+import type { BaselineThreshold } from "../model/suite-run.ts";
+import type { Threshold } from "../model/threshold.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
 import { openDurationMs, peakRate, scaled } from "../plan/scale.ts";
 import type { Registry } from "../registry.ts";
@@ -20,6 +34,8 @@ const SAMPLES_MARGIN = 1.3;
 const SUGGESTED_MAX_SECONDS = 3600;
 /** The measures that can stand in for a percentile, from the most demanding one down. */
 const FALLBACKS = ["p99", "p95", "p90", "p50", "max"];
+/** The measures in which many fast requests hide a few bad ones. */
+const DILUTED = [MEASURES.errors, MEASURES.throughput, MEASURES.mean, MEASURES.percentile];
 
 /** Why a run will have no value of a metric. */
 interface Lack {
@@ -33,12 +49,44 @@ type SettingText = (name: "duration" | "rate", value: string) => string;
 
 /** One line for each such threshold, with a remedy. */
 export function thresholdWarnings(plan: Plan, registry: Registry): readonly string[] {
-  return readThresholds(plan).thresholds.flatMap(({ text, figure }) => {
+  const { thresholds } = readThresholds(plan);
+  const undecided = thresholds.flatMap(({ text, figure }) => {
     const lack = lackOf(figure, plan, registry, (name, value) => `--${name} ${value}`);
     return lack === null
       ? []
       : `${text} is ${lack.isCertain ? "always" : "likely to be"} INCONCLUSIVE, because ${lack.reason}`;
   });
+  const pooled = thresholds
+    .filter((threshold) => !allowsAllOrNoErrors(threshold))
+    .flatMap((threshold) => poolingWarning(threshold, plan) ?? []);
+  return [...typoWarnings(thresholds, plan), ...pooled, ...undecided];
+}
+
+/** One line for each misleading threshold among those that a suite holds against its history. */
+export function baselineWarnings(thresholds: readonly BaselineThreshold[], plan: Plan): readonly string[] {
+  const bounds = thresholds.map(({ text, metric, comparison }) => ({ text, figure: metric, comparison }));
+  return [...directionWarnings(bounds), ...bounds.flatMap((bound) => poolingWarning(bound, plan) ?? [])];
+}
+
+/** No number of further successes changes the result of such a threshold. */
+function allowsAllOrNoErrors({ figure, limit }: Threshold): boolean {
+  return measureOf(figure) === MEASURES.errors && (limit === 0 || limit >= 1);
+}
+
+/** A closed loop sends as many requests as the host allows, and they outweigh those of an open loop. */
+function poolingWarning({ text, figure }: Pick<Threshold, "text" | "figure">, plan: Plan): string | null {
+  const metric = splitMetricName(figure);
+  if (metric?.where !== WHOLE_RUN || !DILUTED.some((row) => row === measureOf(figure))) return null;
+  // Watches are measured only in open loops, and workloads keep their own pace.
+  if (metric.what.startsWith("watch") || isWorkloadSubject(metric.what)) return null;
+  const phases = (intervalsByName(plan, false).get(WHOLE_RUN) ?? [])
+    .filter(({ faults }) => faults.length > 0 || !isSide(metric.place))
+    .filter((interval) => expectedSamples(metric, [interval], plan) > 0)
+    .map(({ phase }) => phase);
+  const closed = phases.find(({ loop }) => loop.kind === "closed");
+  if (closed === undefined || !phases.some(({ loop }) => loop.kind === "open")) return null;
+  const instead = hasOpenLoopInterval(plan) ? `use ${joinMetricName({ ...metric, where: OPEN_LOOP })}, or ` : "";
+  return `${text} also counts the closed-loop phase ${closed.name}, whose share of the requests grows with the host's speed: ${instead}name a phase or a fault`;
 }
 
 /** One line for each such metric among those that a suite's entry tracks, with a remedy. */
@@ -63,7 +111,7 @@ function lackOf(figure: string, plan: Plan, registry: Registry, setting: Setting
   if (intervals === null) return null;
   if (intervals.length === 0 && metric.where === HEALTHY) {
     const recovery = formatRoughDuration(disruptions.recoveryNs);
-    const instead = joinMetricName({ ...metric, where: WHOLE_RUN });
+    const instead = joinMetricName({ ...metric, where: hasOpenLoopInterval(plan) ? OPEN_LOOP : WHOLE_RUN });
     return {
       isCertain: true,
       reason: `the faults and ${recovery} of recovery after each leave no healthy time: start them later, or use ${instead}`,

@@ -13,7 +13,7 @@ import { recipientsAmong, trackedMetrics } from "./thresholds.ts";
 export function withSuiteMetrics(entries: readonly SuitePlan[], ofSuite: readonly string[]): readonly SuitePlan[] {
   const eligible = entries.filter(({ part }) => part === "plans");
   const recipients = ofSuite.map((name) =>
-    recipientsAmong(eligible, (entry, listMetrics) => plansOf(entry).some((plan) => listMetrics(plan).has(name))),
+    recipientsAmong(eligible, name, (entry, listMetrics) => plansOf(entry).some((plan) => listMetrics(plan).has(name))),
   );
   return entries.map((entry) => {
     const added = ofSuite.filter((_, index) => recipients[index]?.includes(entry));

@@ -34,7 +34,9 @@ export function serviceLevelsOf(run: Samples, plan: Pick<Plan, "clients" | "keys
   const { stretches = [] } = run;
   const firstFaultNs = Math.min(...stretches.flatMap(({ faults, startNs }) => (faults.length > 0 ? [startNs] : [])));
   const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
-  const scopes = scopesOf(run);
+  // The interval `open-loop` pools the time with and without faults, which have different margins.
+  const { openLoop: _pooled, ...named } = run;
+  const scopes = scopesOf(named);
   const inherited = inheritedOutages(scopes, stretches);
   // The margins for an unlucky election assume an open loop, which the workloads are not.
   const hasMargins = ({ subject, where }: Scope): boolean => subject !== "workload" || !faulted.has(where);

@@ -3,6 +3,7 @@
  */
 import { nearest } from "../../base/nearest.ts";
 import { knownMetrics, scheduledMetrics } from "../metrics/known.ts";
+import { namesOwnOpenLoop } from "../metrics/open-loop.ts";
 import { parseThreshold, refersToBaseline } from "../metrics/thresholds.ts";
 import type { BaselineThreshold } from "../model/suite-run.ts";
 import { type Part, type PlanSettings, plansOf, type Suite, type SuitePlan } from "./suite.ts";
@@ -30,7 +31,7 @@ export function withThresholds(
     return message === null ? [] : [{ index, message }];
   });
   const recipients = texts.map((text) =>
-    recipientsAmong(eligible, (entry, listMetrics) => thresholdError(text, [entry], listMetrics) === null),
+    recipientsAmong(eligible, text, (entry, listMetrics) => thresholdError(text, [entry], listMetrics) === null),
   );
   const entries = suite.entries.map((entry) => {
     if (!eligible.includes(entry)) return entry;
@@ -46,10 +47,14 @@ export function withThresholds(
  */
 export function recipientsAmong(
   entries: readonly SuitePlan[],
+  text: string,
   hasMetric: (entry: SuitePlan, listMetrics: typeof knownMetrics) => boolean,
 ): readonly SuitePlan[] {
   const onSchedule = entries.filter((entry) => hasMetric(entry, scheduledMetrics));
-  return onSchedule.length > 0 ? onSchedule : entries.filter((entry) => hasMetric(entry, knownMetrics));
+  const all = onSchedule.length > 0 ? onSchedule : entries.filter((entry) => hasMetric(entry, knownMetrics));
+  // A phase or a fault named `open-loop` overrides that interval in the whole suite.
+  const overriding = all.filter(({ plan }) => namesOwnOpenLoop(text, plan));
+  return overriding.length > 0 ? overriding : all;
 }
 
 /** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */

@@ -13,13 +13,13 @@ import { withTarget } from "../plan/overrides.ts";
 import { readTarget } from "../plan/target.ts";
 import { whyImpossible } from "../run/launch/possible.ts";
 import { planWarnings } from "../run/plan-warnings.ts";
-import { trackedMetricWarnings } from "../run/threshold-warnings.ts";
+import { baselineWarnings, trackedMetricWarnings } from "../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../targets/missing.ts";
 import { failoverWarnings } from "./failover.ts";
 import { mostlySkipped } from "./outcome.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "./schedule.ts";
 import { isRequired, type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "./suite.ts";
-import { trackedMetrics } from "./thresholds.ts";
+import { baselineThresholds, trackedMetrics } from "./thresholds.ts";
 import { unknownClassWarnings } from "./validate.ts";
 
 /** The parts that run their plans as written. A hunt and a comparison derive their own. */
@@ -78,6 +78,7 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
   const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
   const warningsOf = (plan: Plan): readonly string[] => [
     ...planWarnings(plan, registry),
+    ...baselineWarnings(baselineThresholds(entry), plan),
     ...trackedMetricWarnings(trackedMetrics(entry), plan, registry),
   ];
   const ofTargets = (AS_WRITTEN.includes(part) ? targets : []).flatMap((text) => {

@@ -61,6 +61,7 @@ test("each term is an election, and a fault explains those until ten election ti
     "cluster.kill-n1.elections": 2,
     "cluster.after-kill-n1.elections": 3,
     "cluster.healthy.elections": 2,
+    "cluster.open-loop.elections": 6,
     "cluster.run.elections": 6,
     "cluster.run.elections-without-fault": 3,
   });

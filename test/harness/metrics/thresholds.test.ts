@@ -85,7 +85,7 @@ test("an unknown interval or subject gets the plan's own as suggestions", () => 
   const hintOf = (name: string) => String(parseThreshold(`${name} < 5s`, known)).split("; ")[1];
   assert.equal(hintOf("put.partition.outage"), "did you mean put.partition-leader.outage?");
   assert.equal(hintOf("put.after-partition.p97"), "did you mean put.after-partition-leader.p97?");
-  const intervals = "steady, partition-leader, after-partition-leader, healthy, run";
+  const intervals = "steady, partition-leader, after-partition-leader, healthy, open-loop, run";
   assert.equal(hintOf("put.failover.p99"), `the intervals that have it are ${intervals}`);
   assert.equal(hintOf("put.warm-up.average"), `the intervals of put are ${intervals}`);
   assert.match(hintOf("insertion.steady.p99"), /^the subjects are .*\bput\b/);

@@ -65,7 +65,7 @@ test("nothing is claimed of a closed loop, or of an interval that a condition en
 test("a fault and its recovery leave no healthy time, but maintenance does", async () => {
   const healthy = "thresholds=put.healthy.errors < 1%";
   assert.equal(await said(healthy), "");
-  assert.match(await said(healthy, "faults.0.at=0s"), /leave no healthy time: .* use put\.run\.errors$/);
+  assert.match(await said(healthy, "faults.0.at=0s"), /leave no healthy time: .* use put\.open-loop\.errors$/);
   assert.equal(await said(healthy, "faults.0.at=0s", "phases.steady.duration=20s"), "");
   assert.equal(await said(healthy, "faults=[{ compact: {}, phase: steady }]"), "");
 });
@@ -132,4 +132,15 @@ test("a build that cannot change the size of its WAL segments says so", async ()
   const on = (target: string): Promise<string> => said("env.FAULTLINE_WAL_SEGMENT_BYTES=4096", `target=${target}`);
   assert.match(await on("etcd@3.7.5"), /^this target ignores FAULTLINE_WAL_SEGMENT_BYTES: only ts and instrumented/);
   assert.deepEqual([await on("etcd@3.4.23+instrumented"), await on("ts")], ["", ""]);
+});
+
+test("a reversed comparison and a limit in minutes get a warning, unless they may be meant", async () => {
+  const on = (...texts: string[]) => said(`thresholds=${JSON.stringify(texts)}`);
+  assert.match(await on("put.run.p50 > 100ms"), /did you mean put.run.p50 < 100ms\?$/);
+  assert.match(await on("put.run.rate <= 10/s"), /did you mean put.run.rate >= 10\/s\?$/);
+  for (const metric of ["put.run.p50", "watch.run.max", "put.run.outage", "request.run.cpu"])
+    assert.match(await on(`${metric} < 100m`), /in minutes: did you mean 100ms\?$/);
+  assert.match(await on("put.run.p50 < 100s"), /check its unit$/);
+  assert.equal(await on("put.run.p50 > 10ms", "put.run.p50 < 20ms", "put.run.outage < 2m", "put.run.max < 10s"), "");
+  assert.equal(await on("cluster.run.elections > 0", "put@hit.run.errors > 50%", "put.run.throughput > 1/s"), "");
 });

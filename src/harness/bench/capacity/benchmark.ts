@@ -111,5 +111,6 @@ function announce({ subjects, phase, stepMs, budgetMs }: Prepared, { progress }:
     `${searches} of phase "${phase}" in steps of ${formatDuration(stepMs * 1e6)}, within ${Math.round(budgetMs / 1000)} s`,
   );
   progress.log(`thresholds: ${design.thresholds.join("; ")}`);
+  for (const warning of design.warnings) progress.log(`warning: ${warning}`);
   if (design.leftOut.length > 0) progress.log(`left out of the plan: ${design.leftOut.join("; ")}`);
 }

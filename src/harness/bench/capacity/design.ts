@@ -1,7 +1,9 @@
 /** Derives the steps of a search from a plan: which phase and thresholds apply, and how long a step takes. */
 
 import { knownMetrics } from "../../metrics/known.ts";
+import { thresholdsForPart } from "../../metrics/open-loop.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
+import { typoWarnings } from "../../metrics/threshold-typos.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import { maxValueBytes } from "../../model/data-set.ts";
 import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
@@ -53,8 +55,10 @@ export function choosePhase(plan: Plan, name: string | undefined, given: readonl
   const candidates = open.filter((phase) => name === undefined || phase.name === name);
   if (candidates.length === 0)
     throw new PlanError(`--phase: expected a measured open-loop phase: ${open.map((one) => one.name).join(", ")}`);
-  const count = (phase: Phase, thresholds: readonly string[]): number =>
-    readThresholds({ ...isolated({ plan, phase }), thresholds }).thresholds.length;
+  const count = (phase: Phase, thresholds: readonly string[]): number => {
+    const part = isolated({ plan, phase });
+    return readThresholds({ ...part, thresholds: thresholdsForPart(thresholds, plan, part) }).thresholds.length;
+  };
   const own = plan.thresholds ?? [];
   return candidates.toSorted((a, b) => count(b, given) - count(a, given) || count(b, own) - count(a, own))[0] as Phase;
 }
@@ -85,6 +89,8 @@ export class Design {
   readonly thresholds: readonly string[];
   /** The plan's faults and thresholds for which a step has no place. */
   readonly leftOut: readonly string[];
+  /** Names the thresholds that are probably mistyped. */
+  readonly warnings: readonly string[];
   readonly range: RateRange;
   readonly #load: Load;
   readonly #kinds: PlanKinds;
@@ -97,10 +103,11 @@ export class Design {
     const part = isolated(load);
     const known = knownMetrics(part);
     const own = plan.thresholds ?? [];
-    const usable = [...own, ...given].flatMap((text, index) => {
+    const kept = thresholdsForPart(own, plan, part);
+    const usable = [...kept, ...given].flatMap((text, index) => {
       const threshold = parseThreshold(text, known);
       if (typeof threshold !== "string") return threshold;
-      if (index < own.length) return [];
+      if (index < kept.length) return [];
       throw new PlanError(
         `a step runs only the phase "${phase.name}", without faults that last for a part of it: ${threshold}`,
       );
@@ -111,6 +118,7 @@ export class Design {
     const coversErrors = limits.some(({ figure }) => /^request\..+\.errors$/.test(standardName(figure)));
     const added = [...(limits.length === 0 ? [DEFAULT_THRESHOLD] : []), ...(coversErrors ? [] : [ERROR_THRESHOLD])];
     this.thresholds = [...new Set([...usable.map(({ text }) => text), ...added])];
+    this.warnings = typoWarnings(usable, plan);
     this.leftOut = [
       ...plan.faults.flatMap((fault) =>
         fault.phase !== phase.name || part.faults.includes(fault) ? [] : `fault ${fault.name}`,

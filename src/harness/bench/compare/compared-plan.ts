@@ -1,10 +1,11 @@
 /** Reduces the user's plan to what two builds are compared on, and says what that leaves out. */
 import { isDeepStrictEqual } from "node:util";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
+import { hasOpenLoopInterval, thresholdsForPart } from "../../metrics/open-loop.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
 import { phaseGroups } from "../../model/alternation.ts";
 import { PRELOAD_PHASE } from "../../model/history.ts";
-import { WHOLE_RUN } from "../../model/metric.ts";
+import { OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { coversPhase, type KeySpace, type Phase, type Plan, type PlannedFault } from "../../model/plan.ts";
 import { checkErrors, defaultChecks } from "../../plan/checks.ts";
@@ -46,7 +47,7 @@ export function comparedPlan(whole: Plan, chosen: Phase, registry: Registry, kee
       kind: "warning",
       summary: "--keep-faults has no effect: the plan has no faults",
     });
-  return { plan: { ...part, checks, thresholds: errorAllowances(part, phase) }, phase, dropped };
+  return { plan: { ...part, checks, thresholds: errorAllowances(part, whole, phase) }, phase, dropped };
 }
 
 /** Any other fault would hit the two builds at different points of their work. */
@@ -79,9 +80,11 @@ function checksOf(part: Plan, whole: Plan, registry: Registry): Plan["checks"] {
  * The phase's thresholds on error rates, extended to the whole run. The liveness check then allows those errors in
  * every phase that is derived from this one.
  */
-function errorAllowances(part: Plan, phase: Phase): readonly string[] {
+function errorAllowances(part: Plan, whole: Plan, phase: Phase): readonly string[] {
   const scope = metricScopeOf(phase, part.faults);
-  const texts = (part.thresholds ?? []).map((text) => text.replace(`.${scope}.`, `.${WHOLE_RUN}.`));
+  const texts = thresholdsForPart(part.thresholds ?? [], whole, part)
+    .map((text) => (hasOpenLoopInterval(part) ? text.replace(`.${OPEN_LOOP}.`, `.${scope}.`) : text))
+    .map((text) => text.replace(`.${scope}.`, `.${WHOLE_RUN}.`));
   const { thresholds } = readThresholds({ ...part, thresholds: texts });
   return thresholds.filter(({ figure }) => measureOf(figure) === MEASURES.errors).map(({ text }) => text);
 }

@@ -4,6 +4,7 @@ import { planMetrics, unitOf } from "../../metrics/known.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
+import { OPEN_LOOP } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { metricFields } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
@@ -32,7 +33,12 @@ export function evaluatePairedThresholds(
   // The compared phase is the only open loop, and keeps its name under a kept delay.
   const window = metricScopeOf(phase);
   const stretchStaleness = staleness.map((reads) => ({ ...reads, window }));
-  return evaluateRunThresholds(thresholds, samples, { staleness, stretchStaleness });
+  const openLoop = samples.stretches?.find(({ name }) => name === window);
+  return evaluateRunThresholds(
+    thresholds,
+    { ...samples, ...(openLoop && { openLoop }) },
+    { staleness, stretchStaleness },
+  );
 }
 
 /**
@@ -51,7 +57,9 @@ export function readPairedThresholds(
   const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
   const measured = comparedMetrics(plan, { ...phase, durationMs }, planMetrics);
   const undecidable = thresholds
-    .filter(({ figure }) => unitOf(figure, measured) === undefined)
+    .filter(
+      ({ figure }) => unitOf(figure.replace(`.${OPEN_LOOP}.`, `.${metricScopeOf(phase)}.`), measured) === undefined,
+    )
     .map(({ figure }) => ({ message: `a comparison does not measure ${figure}; put this threshold on a run` }));
   return { thresholds, errors: [...errors, ...undecidable] };
 }

@@ -1,7 +1,7 @@
 /** Finds the share of errors that a plan allows for a shape of request in an interval. */
 import { type Interval, slugOf } from "../../metrics/intervals.ts";
 import { MIX } from "../../model/account.ts";
-import { HEALTHY, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import type { ErrorRate } from "./error-rates.ts";
 
@@ -12,6 +12,8 @@ export interface Allowances {
   readonly thresholds: readonly Threshold[];
   /** Whether `healthy` in a threshold is the built-in interval, and not a phase or a fault. Default: false. */
   readonly hasHealthyInterval?: boolean;
+  /** The same for `open-loop`. */
+  readonly hasOpenLoopInterval?: boolean;
   /** For each fault that only changes clocks, by its name: the rate of the monotonic clock. Default: none. */
   readonly clockRates?: ReadonlyMap<string, number>;
 }
@@ -38,9 +40,11 @@ export function limitOf(
  * The names under which a threshold can allow errors in the interval. A load or a fault that is allowed to cause errors
  * goes on causing them during a further fault.
  */
-function coveringNames({ name, phase, faults }: Interval, { hasHealthyInterval, clockRates }: Allowances): string[] {
+function coveringNames({ name, phase, faults }: Interval, allowances: Allowances): string[] {
+  const { hasHealthyInterval, hasOpenLoopInterval, clockRates } = allowances;
   const names = [name, WHOLE_RUN];
   if (hasHealthyInterval === true && phase.loop.kind === "open") names.push(HEALTHY);
+  if (hasOpenLoopInterval === true && phase.loop.kind === "open") names.push(OPEN_LOOP);
   // A jump of the wall clock inherits no limit, because stored runs were checked during one and keep their verdicts.
   if (faults.some((fault) => clockRates?.get(fault) !== 1)) names.push(slugOf(phase.name), ...faults);
   return names;

@@ -48,8 +48,8 @@ interface ComparedRow {
 /** Every displayed metric of either run, grouped by interval. */
 export function comparedRows(pair: RunPair): readonly ComparedRow[] {
   const [a, b] = pair.map(({ samples, verdict, plan }) => {
-    // The requests of `healthy` are already in the rows of the other intervals.
-    const { healthy: _repeated, ...named } = samples;
+    // The requests of `healthy` and `open-loop` are already in the rows of the other intervals.
+    const { healthy: _healthy, openLoop: _openLoop, ...named } = samples;
     const metrics = withTimeouts(metricsOf(named, verdict), named, plan);
     return new Map(metrics.map((metric) => [metric.name, metric]));
   });

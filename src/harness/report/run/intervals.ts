@@ -1,7 +1,7 @@
 /** The report's tables of metrics per interval. */
 
 import { formatCount, formatDuration, formatMicros, formatRate, formatShare } from "../../model/format.ts";
-import { HEALTHY, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import {
   type ClassSummary,
@@ -101,10 +101,11 @@ ${folded(rows, 6, "intervals", table)}`;
 }
 
 /** The intervals that the first screen covers, together; none if that is a single interval. */
-function sumRow({ overview, stretches = [] }: Samples): readonly IntervalRow[] {
+function sumRow({ overview, openLoop, stretches = [] }: Samples): readonly IntervalRow[] {
   const parts = stretches.filter(({ loop }) => loop === overview?.loop);
   if (overview === undefined || parts.length < 2) return [];
-  const name = parts.length === stretches.length ? WHOLE_RUN : "all open-loop intervals";
+  const openName = openLoop === undefined ? "all open-loop intervals" : OPEN_LOOP;
+  const name = parts.length === stretches.length ? WHOLE_RUN : openName;
   return [{ ...overview, name, sides: [] }];
 }
 

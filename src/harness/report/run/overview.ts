@@ -10,6 +10,7 @@ import {
   NO_VALUE,
   plural,
 } from "../../model/format.ts";
+import { OPEN_LOOP, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ConditionSummary, Scope, ScopeSummary } from "../../model/stored-run.ts";
@@ -146,6 +147,13 @@ function tile(label: string, value: string, note: string): Html {
   return html`<div class="tile"><span>${label}</span><b>${value}</b><span>${note}</span></div>`;
 }
 
+/** Names the metric that has the tile's value, if the run has one. */
+function errorRateLabel({ openLoop, total, stretches = [] }: Samples): string {
+  if (openLoop !== undefined) return `Error rate (request.${OPEN_LOOP}.errors)`;
+  const isWholeRun = total?.requests !== undefined && new Set(stretches.map(({ loop }) => loop)).size === 1;
+  return isWholeRun ? `Error rate (request.${WHOLE_RUN}.errors)` : "Error rate";
+}
+
 function errorRate({ ok, failed, unknown }: ScopeSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
 }
@@ -172,7 +180,7 @@ function tiles(samples: Samples, scope: Scope): readonly Html[] {
     p99 === undefined
       ? null
       : tile("p99 latency", p99, `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
-    tile("Error rate", errorRate(scope.requests), errors + droppedText(samples)),
+    tile(errorRateLabel(samples), errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
     ...restoreTiles(samples),

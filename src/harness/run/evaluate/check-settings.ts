@@ -5,6 +5,7 @@ import type { RunChecksOptions } from "../../checks/run-checks.ts";
 import { clockRatesOf } from "../../faults/kinds/clock.ts";
 import { LEASES } from "../../load/kinds/leases/kind.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
+import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { Periods } from "../../metrics/periods.ts";
 import { plannedMembers } from "../../metrics/places.ts";
 import { readThresholds } from "../../metrics/thresholds.ts";
@@ -83,6 +84,7 @@ function livenessOptionsOf(
     clockRates: clockRatesOf(plan.faults, registry.faults),
     thresholds: readThresholds(plan).thresholds,
     hasHealthyInterval: hasHealthyInterval(plan),
+    hasOpenLoopInterval: hasOpenLoopInterval(plan),
     electionTimeoutMs: electionTimeoutMsOf(plan, registry),
     isTimingAssumed: launchedSettings(plan, registry).isTimingAssumed,
     lacksPromise: roles.some((role) => promisedLoss(role, roles) === undefined),

@@ -4,8 +4,9 @@ import { amendVerdict } from "../../checks/verdict.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
+import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { HEALTHY, type Metric, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
@@ -115,6 +116,7 @@ export function afterInterrupt(
     if (own.reduce((sum, { startNs, endNs }) => sum + endNs - startNs, 0) >= durationMs * 1e6) continue;
     incomplete.add(WHOLE_RUN).add(own.at(-1)?.name ?? WHOLE_RUN);
     if (loop.kind === "open" && hasHealthyInterval({ phases, faults })) incomplete.add(HEALTHY);
+    if (loop.kind === "open" && hasOpenLoopInterval({ phases, faults })) incomplete.add(OPEN_LOOP);
     // Once a repeating fault has begun, any interval may recur.
     const repeating = faults.filter(({ everyMs }) => everyMs !== undefined);
     const first = own.findIndex((interval) => repeating.some((fault) => interval.faults.includes(fault.name)));

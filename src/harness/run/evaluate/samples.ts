@@ -9,6 +9,7 @@ import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import { withSaturationCauses } from "../../metrics/limits.ts";
 import { LATENCY_REVISION } from "../../metrics/method.ts";
+import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
 import { placesOf, plannedMembers } from "../../metrics/places.ts";
 import { hasCompleteWatchers } from "../../metrics/received-events.ts";
 import type { SamplesSettings } from "../../metrics/run-tallies.ts";
@@ -101,6 +102,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     watchedMembers: hasCompleteWatchers(plan) ? plannedMembers(plan) : [],
     placesOf: (member) => placesOf(plan, member),
     hasHealthyInterval: hasHealthyInterval(plan),
+    hasOpenLoopInterval: hasOpenLoopInterval(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),
   };
 }

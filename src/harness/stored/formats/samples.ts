@@ -218,6 +218,7 @@ export const SAMPLES: Format<Samples> = format(
     stretches: z.array(namedInterval).optional(),
     total: interval.optional(),
     healthy: interval.optional(),
+    openLoop: interval.optional(),
     overview: overview.optional(),
     timeline: z.object({ members: texts, reasons: texts, buckets: z.array(bucket) }).optional(),
     growth: z.array(growth).optional(),

@@ -210,6 +210,16 @@ test("a fault keeps its allowed errors beside another, and a clock's jump inheri
   assert.equal(limitWith("steady", { clockRates: new Map(interval.faults.map((name) => [name, 1])) }), 0.05);
 });
 
+test("a threshold on the interval open-loop raises the limit, unless the name is taken", () => {
+  const scenario = {
+    events: fault(N1_AWAY, 4, 24),
+    put: (_, __, i) => i % 10 === 0 && NO_LEADER,
+    thresholds: ["request.open-loop.errors < 20%"],
+  };
+  assert.equal(kindOf({ ...scenario, hasOpenLoopInterval: true }), "pass,planned-errors");
+  assert.equal(kindOf(scenario), "liveness");
+});
+
 test("a threshold on the interval healthy raises the limit of open loops", () => {
   const scenario = {
     events: fault(N1_AWAY, 4, 24),
