@@ -36,6 +36,8 @@ test("a limit is drawn only on its own quantity, and over its own time", () => {
   for (const [figure, id, expected] of [
     ["put.partition.p99", "latency", [5, 8]],
     ["put.healthy.p99", "latency", [2, 5]],
+    ["request.open-loop.errors", "error-rate-request", [2, 12]],
+    ["put.open-loop.errors", "error-rate-request", []],
     ["put.unreached.p99", "latency", []],
     ["put.partition.p95", "latency", []],
     ["put@hit.partition.p99", "latency", []],

@@ -67,10 +67,11 @@ export function lineLayer(plot: LinePlot, view: Scale, hidden: ReadonlySet<strin
   );
   const places = haloed.map(([x, y]) => `M${xOf(view, x)} ${yOf(scale, height, y)}h0`).join("");
   const behind = places === "" ? [] : [html`<path class="dots halos" stroke="${halos?.colour ?? ""}" d="${places}"/>`];
-  const limitLabels = limits.map(
-    (limit) =>
-      html`<span class="limit" style="${extent(view, limit)};top:${yOf(scale, height, limit.value)}px">${limit.label}</span>`,
-  );
+  const limitLabels = limits.map((limit) => {
+    // A label may be longer than its line, and must then overflow towards the middle of the plot.
+    const isEarly = positionOf(view, limit.to) < 0.5;
+    return html`<span class="limit${isEarly ? " early" : ""}" style="${extent(view, limit)};top:${yOf(scale, height, limit.value)}px">${limit.label}</span>`;
+  });
   return {
     height,
     shapes: [...axis.shapes, ...band, ...behind, ...paths],

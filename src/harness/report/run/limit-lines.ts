@@ -3,7 +3,7 @@
  * time that it applies to: on a chart of the p99, the limit of a p95 would seem to be exceeded where it was not.
  */
 import { conditionOf, type Interval, measuredIntervals, type Span } from "../../metrics/intervals.ts";
-import { HEALTHY, type MetricName, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { HEALTHY, type MetricName, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -61,7 +61,7 @@ function showsMetric({ id, series }: LinePlot, metric: MetricName, intervals: re
       return what === "watch-lag" && measure === "p99";
     case "watch-lag":
       // A put counts in the interval in which it was sent, but may reach its highest age in a later one.
-      return what === "watch-lag" && measure === "max" && where === WHOLE_RUN;
+      return what === "watch-lag" && measure === "max" && (where === WHOLE_RUN || where === OPEN_LOOP);
     case "server-memory":
       return what === "member" && measure === "memory";
     case "server-database":
@@ -76,6 +76,7 @@ function intervalsNamed(where: string, all: readonly Interval[], { events }: Sto
   if (own.length > 0) return own;
   if (where === WHOLE_RUN) return all;
   const open = all.filter(isOpenLoop);
+  if (where === OPEN_LOOP) return open;
   // A run does not store when each recovery ended, so only the time before the first fault is certain to count.
   return where === HEALTHY ? open.filter((interval) => conditionOf(interval, events) === "healthy") : [];
 }
