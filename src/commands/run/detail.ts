@@ -7,14 +7,15 @@ import { type ClassSummary, type Samples, workloadEntries } from "../../harness/
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
-import { COLUMNS, classesOf, errorRate, requestCells } from "../../harness/report/run/periods.ts";
+import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/run/periods.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
-import { type Cell, indicativeText, latencyCell, legendFor } from "../../harness/report/text/indicative.ts";
+import { type Cell, indicativeText, latencyCell, legendFor, sharedTail } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
+import { isUnavailable, UNAVAILABLE } from "../../harness/report/text/requests.ts";
 import { storeTexts } from "../../harness/report/text/store.ts";
 
 export function detailSections(samples: Samples, verdict: Verdict): readonly ResultSection[] {
@@ -61,26 +62,33 @@ function intervalBlocks(samples: Samples): readonly TextBlock[] {
 
 /** Lists, lease requests and handovers, which would be too many further columns for the table of the mix. */
 function workloadBlocks({ stretches = [] }: Samples): readonly TextBlock[] {
-  const rows = stretches.flatMap(withSides).flatMap((row) => {
-    const own = workloadEntries(row).map(([name, summary]) => [`  ${name}`, ...requestCells(summary)]);
-    return own.length === 0 ? [] : [[row.label], ...own];
-  });
-  return rows.length === 0 ? [] : [{ columns: ["", ...COLUMNS], rows }, ...legendFor(rows)];
+  const { columns, periods } = tableOf(
+    stretches.flatMap(withSides).map((row) => ({
+      name: row.label,
+      rows: workloadEntries(row).map(([name, summary]) => requestRow(`  ${name}`, summary, row.hasFaults)),
+    })),
+  );
+  const rows = periods.flatMap((period) => (period.rows.length === 0 ? [] : [[period.name], ...period.rows]));
+  return rows.length === 0 ? [] : [{ columns: ["", ...columns], rows }, ...legendFor(rows)];
 }
 
 function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): Cell[][] {
   const { watchDelivery: delivery, loop, serverCpuMicrosPerOperation: cpu } = row;
-  const line = (label: string, cell: (summary: ClassSummary) => Cell, watch: Cell = ""): Cell[] => [
+  const line = (label: string, cell: (summary: ClassSummary) => Cell, watch: Cell = "", unavailable = ""): Cell[] => [
     label,
     ...classes.map((one) => {
       const summary = classIn(row, one);
-      return summary === undefined ? "" : cell(summary);
+      if (summary === undefined) return "";
+      return isUnavailable(summary, row.hasFaults) ? unavailable : cell(summary);
     }),
     watch,
   ];
-  const quantiles = (["p50", "p99", "p99.9"] as const)
+  const events = row.isWatchSilent ? "silent" : formatCount(delivery.count);
+  const served = row.classes.filter((one) => classes.includes(one.class) && !isUnavailable(one, row.hasFaults));
+  const tail = sharedTail(served.map(({ latency }) => latency));
+  const quantiles = [...new Set(["p50", ...tail, "p99", "p99.9"] as const)]
     .map((measure) => {
-      const watched = delivery.count === 0 ? "" : latencyCell(delivery, measure);
+      const watched = delivery.count === 0 || row.isWatchSilent ? "" : latencyCell(delivery, measure);
       return line(`  ${measure}`, (one) => latencyCell(one.latency, measure), watched);
     })
     .filter(([, ...cells]) => cells.some((cell) => cell !== "" && cell !== NO_VALUE));
@@ -88,13 +96,14 @@ function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: S
   return [
     line(
       details === "" ? row.label : `${row.label} (${details})`,
-      (one) => rateText(one.perSecond, row, samples),
-      delivery.count === 0 ? "" : formatCount(delivery.count),
+      (one) => rateText(one.inFaults?.okPerSecond ?? one.perSecond, row, samples),
+      delivery.count === 0 ? "" : events,
+      UNAVAILABLE,
     ),
     ...(cpu === null ? [] : [line(`  server CPU per request: ${formatMicros(cpu)}`, () => "")]),
     ...storeTexts(row).map((text) => line(`  ${text}`, () => "")),
     ...(loop === "closed" ? [] : quantiles),
-    ...(loop === "closed" || row.classes.length === 0 ? [] : [line("  error rate", errorRate)]),
+    ...(loop === "closed" || served.length === 0 ? [] : [line("  error rate", errorRate)]),
   ];
 }
 

@@ -7,11 +7,11 @@ import type { CapacitySummary, Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { isBroken } from "../../harness/report/run/caveats.ts";
-import { COLUMNS, type Period, periodsOf, sideStalenessFacts } from "../../harness/report/run/periods.ts";
+import { type Period, periodTable, sideStalenessFacts } from "../../harness/report/run/periods.ts";
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
-import { legendFor, MARK } from "../../harness/report/text/indicative.ts";
+import { DASH_SENTENCE, isMarked, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
 import { peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
 import { relistFacts } from "../../harness/report/text/relist.ts";
@@ -58,13 +58,14 @@ function withMark(text: string, caveat: string | undefined): string {
 }
 
 function latencyBlocks(samples: Samples): readonly TextBlock[] {
-  const rows = periodsOf(samples).flatMap(labelledRows);
+  const { columns, periods } = periodTable(samples);
+  const rows = periods.flatMap(labelledRows);
   if (rows.length === 0) return [];
   const legend = [
-    ...(rows.flat().includes(NO_VALUE) ? [`${NO_VALUE} too few samples`] : []),
-    ...legendFor(rows).map(() => `${MARK} 10 % or more may be the load generator's own delay`),
+    ...(rows.flat().some(isMarked) ? [MARK_SENTENCE] : []),
+    ...(rows.flat().includes(NO_VALUE) ? [DASH_SENTENCE] : []),
   ];
-  return [{ columns: ["", { title: "request", kind: "name" }, ...COLUMNS], rows }, legend.join("; ")];
+  return [{ columns: ["", { title: "request", kind: "name" }, ...columns], rows }, ...legend];
 }
 
 /** A side's label goes below the period's name, because the two would not fit 80 columns side by side. */

@@ -99,17 +99,35 @@ function tableLines({ columns, rows }: Extract<TextBlock, { rows: unknown }>, wi
 
 function partText(columns: readonly LaidOutColumn[]): string {
   const rows = (columns[0]?.cells ?? []).flatMap((_, row) => {
-    const cells = columns.map((column) => wrapped(column.cells[row] ?? "", column.width));
+    const cells = columns.map((column) => cellLines(column.cells[row] ?? "", column.width));
     const height = Math.max(...cells.map((lines) => lines.length));
-    return Array.from({ length: height }, (_, line) => cells.map((lines) => lines[line] ?? ""));
+    return Array.from({ length: height }, (_, line) => ({
+      texts: cells.map((lines) => lines[line] ?? ""),
+      cells: line === 0 ? columns.map((column) => styled(column.cells[row] ?? "")) : [],
+    }));
   });
-  return formatTable(rows, (i) => columns[i]?.isProse === true);
+  const table = formatTable(
+    rows.map(({ texts }) => texts),
+    (i) => columns[i]?.isProse === true,
+  );
+  const lines = table.split("\n").map((line, i) => {
+    const cells = rows[i]?.cells ?? [];
+    const spanning = cells.find(({ spansRow }) => spansRow);
+    if (spanning === undefined) return line;
+    return line.padEnd(totalWidth(columns.slice(0, cells.indexOf(spanning))) + GAP) + oneLine(spanning.text);
+  });
+  return lines.join("\n");
+}
+
+/** A cell that spans its row takes no room in its own column. */
+function cellLines(cell: Text, width: number): readonly string[] {
+  return styled(cell).spansRow ? [""] : wrapped(cell, width);
 }
 
 /** The width that the cells need once they are wrapped at `limit`. A long word can exceed it. */
 function widthOf(cells: readonly Text[], limit: number): number {
   return cells
-    .flatMap((cell) => wrapped(cell, limit))
+    .flatMap((cell) => cellLines(cell, limit))
     .reduce((most, line) => Math.max(most, stripVTControlCharacters(line).length), 0);
 }
 

@@ -7,6 +7,7 @@ import { LOAD_ENDED_REASON } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import type { Timing } from "../model/timings.ts";
+import { marginNsOf } from "./fault-service.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import { type Interval, isHitIn, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
@@ -15,7 +16,7 @@ import type { MeasuredPut } from "./puts.ts";
 import { ReceivedEvents } from "./received-events.ts";
 import { SideOutages } from "./side-outages.ts";
 import { SpanSet } from "./span-set.ts";
-import type { MeasuredRequest, PeriodTally } from "./tally.ts";
+import type { MeasuredRequest, PeriodTally, Tally } from "./tally.ts";
 
 /**
  * Where a delivery counts. No field returns to an earlier value as the delivery gets later, so the deliveries between
@@ -79,7 +80,10 @@ export class DivisionTallies {
     const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
     // An error counts against the hit side even before the fault is fully in place.
     const servedNs = outcome === "ok" ? endNs : Infinity;
-    this.#sideTally(this.#sideIndexOf(member, first, index), member, intendedNs, servedNs)?.add(request, isStalled);
+    const sideIndex = this.#sideIndexOf(member, first, index);
+    this.#sideTally(sideIndex, member, intendedNs, servedNs)?.add(request, isStalled);
+    if (outcome === "ok" && interval.faults.length > 0)
+      this.#addWait({ member, startNs: intendedNs, endNs }, index, sideIndex, (period) => period.of(name));
     // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it.
     if (isOpenLoop) this.#sideOutages.add(interval, member, name, false, endNs);
     const tally = this.total.at(this.#division, index);
@@ -99,6 +103,38 @@ export class DivisionTallies {
     // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
     const side = this.#sideTally(index, member, Infinity, endNs);
     if (side !== null) side.of(name).completed++;
+    if (interval.faults.length === 0) return;
+    for (const period of this.#arrivalTallies(index, member, endNs))
+      period.of(name).service.addArrival(interval, endNs);
+  }
+
+  /** Notes how long a success took that counts in the interval `index`, and on its side of `sideIndex`. */
+  #addWait(
+    { member, startNs, endNs }: Pick<Timing, "member" | "startNs" | "endNs">,
+    index: number,
+    sideIndex: number,
+    tallyOf: (period: PeriodTally) => Tally,
+  ): void {
+    const { intervals } = this.#division;
+    for (const period of this.#timingTallies(member, index))
+      tallyOf(period).service.addWait(intervals[index] as Interval, startNs, endNs);
+    const side = this.#sideTally(sideIndex, member, Infinity, endNs);
+    if (side === null) return;
+    const isRejoining = this.#sideTally(sideIndex, member, startNs, endNs) === null;
+    if (isRejoining) tallyOf(side).rejoining++;
+    else tallyOf(side).service.addWait(intervals[sideIndex] as Interval, startNs, endNs);
+  }
+
+  /** Where a response shows service. */
+  #arrivalTallies(index: number, member: string, atNs: number): readonly PeriodTally[] {
+    const tallies = this.#timingTallies(member, index);
+    const side = this.#arrivalSide(index, member, atNs);
+    return side === null ? tallies : [...tallies, side];
+  }
+
+  /** For a hit member, the margin begins once its fault is in place. */
+  #arrivalSide(index: number, member: string, atNs: number): PeriodTally | null {
+    return this.#sideTally(index, member, Infinity, atNs - marginNsOf(this.#division.intervals[index] as Interval));
   }
 
   /** The interval in which a response arrived, or -1. The end is included, since a slice ends with its last one. */
@@ -116,7 +152,9 @@ export class DivisionTallies {
     const index = this.#division.intervalOf(startNs, endNs, interval.phase.name);
     if (index < 0) return false;
     const isOk = outcome.kind === "ok";
-    const side = this.#sideTally(this.#sideIndexOf(member, first, index), member, startNs, isOk ? endNs : Infinity);
+    const sideIndex = this.#sideIndexOf(member, first, index);
+    const side = this.#sideTally(sideIndex, member, startNs, isOk ? endNs : Infinity);
+    if (isOk) this.#addWait({ member, startNs, endNs }, index, sideIndex, (period) => period.ofWorkload(subject));
     const isStalled = this.#stalled.touches(startNs, endNs);
     const reason = isOk ? "" : outcome.reason;
     for (const period of [...this.#timingTallies(member, index), side]) {
@@ -133,6 +171,8 @@ export class DivisionTallies {
     if (index < 0) return;
     for (const tally of [...this.#timingTallies(member, index), this.#sideTally(index, member, Infinity, endNs)])
       if (tally !== null) tally.ofWorkload(subject).completed++;
+    for (const period of this.#arrivalTallies(index, member, endNs))
+      period.ofWorkload(subject).service.addArrival(this.#division.intervals[index] as Interval, endNs);
   }
 
   /** A timing must not mark a place as loaded, or the mix would have an outage wherever it sends nothing. */
@@ -158,6 +198,31 @@ export class DivisionTallies {
       deliveries.recordSince(fromNs, timesNs, isStalled, startNs - fromNs);
       if (acknowledgedNs !== null) lags.recordSince(acknowledgedNs, timesNs, isStalled);
     }
+    this.#addWatchService(place, member, fromNs, timesNs);
+  }
+
+  /** The earliest delivery of an event shows whether the member's watchers were served during a fault. */
+  #addWatchService(
+    { index, first, side }: DeliveryPlace,
+    member: string,
+    fromNs: number,
+    timesNs: readonly number[],
+  ): void {
+    const { intervals } = this.#division;
+    const interval = intervals[index] as Interval;
+    if (interval.faults.length === 0) return;
+    const atNs = timesNs[0] as number;
+    this.total.ofGroup(this.#division, index).watchService.addWait(interval, fromNs, atNs, timesNs.length);
+    side?.watchService.addWait(
+      intervals[this.#sideIndexOf(member, first, index)] as Interval,
+      fromNs,
+      atNs,
+      timesNs.length,
+    );
+    const arrival = this.#indexOfEnd(atNs);
+    if (arrival < 0) return;
+    for (const period of [this.total.ofGroup(this.#division, arrival), this.#arrivalSide(arrival, member, atNs)])
+      period?.watchService.addArrival(intervals[arrival] as Interval, atNs);
   }
 
   /** Null if the put is in no interval. */

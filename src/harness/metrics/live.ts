@@ -2,6 +2,7 @@
 
 import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
+import { isTimeout } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
@@ -27,6 +28,9 @@ export interface LiveRequests {
 export class LiveMeter {
   /** The faults that have been injected and not yet healed. */
   readonly faults: Set<string> = new Set();
+  /** The requests that did not succeed, and those of them that timed out. */
+  errors = 0;
+  timeouts = 0;
   phase: string | null = null;
   leader: { readonly member: string; readonly term: number } | null = null;
   /** The latencies of the successes that ended in the last whole second; null if there were none. */
@@ -82,7 +86,11 @@ export class LiveMeter {
     const requests = this.#requestsOf(operations, row, name);
     const outcome = operations.outcome(row);
     requests.outcomes[outcome]++;
-    if (outcome !== "ok") return;
+    if (outcome !== "ok") {
+      this.errors++;
+      if (isTimeout(operations.reason(row))) this.timeouts++;
+      return;
+    }
     const latencyNs = operations.endNs.get(row) - latencyStartNs(operations, row);
     const bucket = LIVE_BOUNDS_NS.findIndex((boundNs) => latencyNs <= boundNs);
     if (bucket >= 0) requests.buckets[bucket] = (requests.buckets[bucket] as number) + 1;

@@ -79,8 +79,7 @@ export class SidePlace extends IntervalTallies {
       members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
       ...tally.summariesIn(this.name === "hit" ? own.map(oncePlaced) : own, percentiles),
       ...this.#outages.summary(this.name, own, division),
-      watchDelivery: tally.deliveries.summary(percentiles),
-      watchLag: tally.lags.summary(percentiles),
+      ...tally.watchSummaryIn(own, percentiles),
       ...(missingEvents > 0 && { missingEvents }),
     };
   }

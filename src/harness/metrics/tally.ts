@@ -12,10 +12,12 @@ import {
   type ClassSummary,
   type RequestMeasurements,
   type RequestSummary,
+  type SideSummary,
   type WorkloadSummaries,
   workloadSummaries,
 } from "../model/samples.ts";
 import type { WorkloadSubject } from "../model/timings.ts";
+import { FaultService } from "./fault-service.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { Latencies } from "./latencies.ts";
 import { latencyStartNs } from "./latency-start.ts";
@@ -62,6 +64,9 @@ export class Tally {
   backpressure = 0;
   /** The successes that ended in the interval. The other fields count requests by their scheduled start. */
   completed = 0;
+  /** The successes at a member that was rejoining the others. Their rate would otherwise lack its share of the load. */
+  rejoining = 0;
+  readonly service: FaultService = new FaultService();
   #unfinishedNs = 0;
   readonly #latencies = new Latencies();
 
@@ -101,13 +106,16 @@ export class Tally {
     this.dropped += other.dropped;
     this.backpressure += other.backpressure;
     this.completed += other.completed;
+    this.rejoining += other.rejoining;
+    this.service.merge(other.service);
     this.addUnfinished(other.#unfinishedNs);
     this.#latencies.merge(other.#latencies);
   }
 
   /** Summarizes the requests. `spanNs` is the length of the interval, from which the throughput is computed. */
-  summary(spanNs: number, percentiles: readonly number[]): RequestSummary {
+  summary(spanNs: number, percentiles: readonly number[], isInFaults = false): RequestSummary {
     const { ok, failed, unknown, timeouts, dropped, backpressure, latency } = this;
+    const rateOf = (count: number): number => (spanNs > 0 ? count / (spanNs / 1e9) : 0);
     return {
       ok,
       failed,
@@ -116,11 +124,21 @@ export class Tally {
       ...(dropped === 0 ? {} : { dropped }),
       ...(backpressure === 0 ? {} : { backpressure }),
       ...(this.#unfinishedNs === 0 ? {} : { unfinishedNs: this.#unfinishedNs }),
-      perSecond: spanNs > 0 ? this.completed / (spanNs / 1e9) : 0,
+      perSecond: rateOf(this.completed),
+      ...(isInFaults && {
+        inFaults: {
+          okPerSecond: rateOf(ok + this.rejoining),
+          isUnavailable: this.service.isUnavailable(ok, failed + unknown),
+        },
+      }),
       latency: this.#latencies.summary(percentiles),
       ...(timeouts === 0 ? {} : { withTimeoutsNs: percentilesOf(latency, percentiles, timeouts) }),
     };
   }
+}
+
+function areInFaults(intervals: readonly Interval[]): boolean {
+  return intervals.length > 0 && intervals.every(({ faults }) => faults.length > 0);
 }
 
 /** A tally for each operation class. */
@@ -153,15 +171,23 @@ export class ClassTallies {
     const loadedNs = lengthOf(intervals.filter(({ phase }) => !isIdle(phase))) || durationNs;
     const sentNs = (name: OperationClass): number =>
       lengthOf(intervals.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
-    return { classes: this.summaries(sentNs, percentiles), requests: this.requests.summary(loadedNs, percentiles) };
+    const isInFaults = areInFaults(intervals);
+    return {
+      classes: this.summaries(sentNs, percentiles, isInFaults),
+      requests: this.requests.summary(loadedNs, percentiles, isInFaults),
+    };
   }
 
   /** One summary per class. `spanNs` returns how long a class was being sent, from which its throughput is computed. */
-  summaries(spanNs: (name: OperationClass) => number, percentiles: readonly number[]): readonly ClassSummary[] {
+  summaries(
+    spanNs: (name: OperationClass) => number,
+    percentiles: readonly number[],
+    isInFaults = false,
+  ): readonly ClassSummary[] {
     return OPERATION_CLASSES.flatMap((name) => {
       const tally = this.classes.get(name);
       if (tally === undefined || tally.ok + tally.failed + tally.unknown === 0) return [];
-      return [{ class: name, ...tally.summary(spanNs(name), percentiles) }];
+      return [{ class: name, ...tally.summary(spanNs(name), percentiles, isInFaults) }];
     });
   }
 
@@ -184,6 +210,7 @@ export class PeriodTally extends ClassTallies {
   readonly deliveries: Latencies = new Latencies();
   /** Watch delivery latencies measured from the put's acknowledgement instead of its start. */
   readonly lags: Latencies = new Latencies();
+  readonly watchService: FaultService = new FaultService();
   /** The scheduling delays of open-loop requests. */
   readonly startLags: Histogram = new Histogram();
   /** The successful reads, and how many of them found their key. */
@@ -200,8 +227,20 @@ export class PeriodTally extends ClassTallies {
   ): Pick<RequestMeasurements, "classes" | "requests"> & WorkloadSummaries {
     const entries = [...this.#workloads]
       .filter(([, { ok, failed, unknown }]) => ok + failed + unknown > 0)
-      .map(([subject, tally]) => [subject, tally.summary(lengthOf(intervals), percentiles)] as const);
+      .map(
+        ([subject, tally]) =>
+          [subject, tally.summary(lengthOf(intervals), percentiles, areInFaults(intervals))] as const,
+      );
     return { ...super.summariesIn(intervals, percentiles), ...workloadSummaries(entries) };
+  }
+
+  watchSummaryIn(
+    intervals: readonly Interval[],
+    percentiles: readonly number[],
+  ): Pick<SideSummary, "watchDelivery" | "watchLag" | "isWatchSilent"> {
+    const watchDelivery = this.deliveries.summary(percentiles);
+    const isWatchSilent = areInFaults(intervals) && this.watchService.isUnavailable(watchDelivery.count);
+    return { watchDelivery, watchLag: this.lags.summary(percentiles), ...(isWatchSilent && { isWatchSilent }) };
   }
 
   /** Merges the tallies of several periods. */
@@ -212,6 +251,7 @@ export class PeriodTally extends ClassTallies {
       all.deliveries.merge(period.deliveries);
       all.reads.count += period.reads.count;
       all.reads.hits += period.reads.hits;
+      all.watchService.merge(period.watchService);
       all.lags.merge(period.lags);
       all.startLags.merge(period.startLags);
       for (const [subject, tally] of period.#workloads) all.ofWorkload(subject).merge(tally);

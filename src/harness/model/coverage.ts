@@ -1,5 +1,4 @@
 /** How much of a run with faults was held to the limit on errors, and so how much its verdict says of availability. */
-import type { Wording } from "./wording.ts";
 
 /** The coverage of several runs is the sum of their counts. */
 export interface AvailabilityCoverage {
@@ -11,6 +10,9 @@ export interface AvailabilityCoverage {
   readonly runsWithFailover: number;
   /** The runs with checked requests after their last fault. */
   readonly runsWithLoadAfterFaults: number;
+  /** Likewise before their first fault, and during one. Both are absent up to 0.5.0. */
+  readonly runsWithLoadBeforeFaults?: number;
+  readonly runsWithLoadInFaults?: number;
   /** Absent for several runs, and if only the recovery time and the absence of a minority excused requests. */
   readonly excusedBy?: ExcusingFaults;
   /** A fault excused every error, because the target file does not say what its store may lose. */
@@ -32,16 +34,17 @@ export function addCoverage(a: AvailabilityCoverage, b: AvailabilityCoverage): A
     checkedRequests: a.checkedRequests + b.checkedRequests,
     runsWithFailover: a.runsWithFailover + b.runsWithFailover,
     runsWithLoadAfterFaults: a.runsWithLoadAfterFaults + b.runsWithLoadAfterFaults,
+    runsWithLoadBeforeFaults: (a.runsWithLoadBeforeFaults ?? 0) + (b.runsWithLoadBeforeFaults ?? 0),
+    runsWithLoadInFaults: (a.runsWithLoadInFaults ?? 0) + (b.runsWithLoadInFaults ?? 0),
     ...((a.lacksPromise ?? b.lacksPromise) && { lacksPromise: true }),
   };
 }
 
-/** One sentence. The share is rounded down, so that 100 % means every request. */
-export function coverageText(coverage: AvailabilityCoverage, wording: Wording = "stored"): string {
+/** The sentence that JSON has. The share is rounded down, so that 100 % means every request. */
+export function coverageText(coverage: AvailabilityCoverage): string {
   const { runs, requests, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
   const percent = Math.floor((100 * checkedRequests) / requests);
-  const amount = percent === 0 && wording === "shown" ? "less than 1" : percent;
-  const share = `Availability was checked on ${amount} % of the requests`;
+  const share = `Availability was checked on ${percent} % of the requests`;
   if (runs > 1)
     return `${share} of ${runs} runs with faults: after a failover in ${runsWithFailover}, and after the last fault in ${runsWithLoadAfterFaults}`;
   if (runsWithFailover > 0)
@@ -51,9 +54,40 @@ export function coverageText(coverage: AvailabilityCoverage, wording: Wording = 
     : `${share}, but not across a failover or after the last fault`;
 }
 
-/** `coverageText` as people are shown it. JSON keeps the released "checked on 0 %". */
+const ALL_OF = new Intl.ListFormat("en-GB");
+const ANY_OF = new Intl.ListFormat("en-GB", { type: "disjunction" });
+
+/**
+ * The situations that were checked, and those that were not. People are shown no share of the requests, because a few
+ * seconds of a closed loop outweigh all the rest.
+ */
 export function shownCoverage(coverage: AvailabilityCoverage): string {
-  const { runs, checkedRequests } = coverage;
-  if (checkedRequests > 0) return coverageText(coverage, "shown");
-  return `Availability was not checked${runs > 1 ? ` in ${runs} runs with faults` : ""}`;
+  const { runs, checkedRequests, runsWithFailover, runsWithLoadAfterFaults } = coverage;
+  if (checkedRequests === 0) return `Availability was not checked${runs > 1 ? ` in ${runs} runs with faults` : ""}`;
+  const { runsWithLoadBeforeFaults = 0, runsWithLoadInFaults = 0 } = coverage;
+  const expected = [
+    { name: "across a failover", count: runsWithFailover },
+    { name: "after the last fault", count: runsWithLoadAfterFaults },
+  ];
+  const situations = [
+    { name: "before the faults", count: runsWithLoadBeforeFaults },
+    // A failover already is a part of a fault.
+    ...(runsWithLoadInFaults > runsWithFailover
+      ? [{ name: "during part of a fault", count: runsWithLoadInFaults }]
+      : []),
+    ...expected,
+  ];
+  const checked = situations
+    .filter(({ count }) => count > 0)
+    .map(({ name, count }) => (count === runs ? name : `${name} (${count} of ${runs} runs)`));
+  const unchecked = expected.filter(({ count }) => count === 0).map(({ name }) => name);
+  const when = checked.length === 0 ? "on part of the load" : ALL_OF.format(checked);
+  const exceptions = unchecked.length > 0 ? unchecked : excusedSituations(coverage);
+  return `Availability was checked ${when}${exceptions.length === 0 ? "" : `, but not ${ANY_OF.format(exceptions)}`}`;
+}
+
+/** What even a run with a failover leaves out. A fault that excused more is named in a clause of its own. */
+function excusedSituations({ runs, requests, checkedRequests, excusedBy }: AvailabilityCoverage): readonly string[] {
+  if (checkedRequests === requests || excusedBy !== undefined) return [];
+  return runs === 1 ? ["on the hit members", "in the time allowed for recovery"] : ["where a fault excused errors"];
 }

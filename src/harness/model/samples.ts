@@ -49,6 +49,13 @@ export interface RequestSummary {
   readonly unfinishedNs?: number;
   /** Successes per second, by completion time. Releases up to 4da1c54c counted them by their scheduled start. */
   readonly perSecond: number;
+  /** Present if faults were active for all of the summarized time. Absent up to 0.5.0. */
+  readonly inFaults?: {
+    /** Successes per second by their scheduled start, as the latencies and the errors are counted. */
+    readonly okPerSecond: number;
+    /** Whether the requests failed or waited for the heal. Their latencies then measure the fault or the deadline. */
+    readonly isUnavailable: boolean;
+  };
   readonly latency: LatencySummary;
   /**
    * What thresholds use when there were timeouts: the percentiles with every timeout ranked above every success. A
@@ -129,6 +136,8 @@ export interface IntervalSummary extends WorkloadSummaries {
    * earlier versions.
    */
   readonly watchLag?: LatencySummary;
+  /** Set if faults were active throughout, and the events arrived only after their heal. Absent up to 0.5.0. */
+  readonly isWatchSilent?: true;
   /** User and system CPU time of all members per successful operation; null if it could not be read. */
   readonly serverCpuMicrosPerOperation: number | null;
   readonly clientCpuMicrosPerOperation: number | null;
@@ -176,7 +185,7 @@ export interface PlaceSummary extends RequestMeasurements {
 }
 
 /** One side of the faults. If they hit different members in turn, both sides list those among their `members`. */
-export interface SideSummary extends PlaceSummary {
+export interface SideSummary extends PlaceSummary, Pick<IntervalSummary, "isWatchSilent"> {
   readonly name: Side;
   /** Both cover the watchers on this side, and the puts that any member acknowledged before the fault healed. */
   readonly watchDelivery: LatencySummary;

@@ -21,8 +21,9 @@ export interface StoredRun {
 
 /** One interval as the report and the terminal display it. */
 export interface IntervalRow extends Omit<NamedIntervalSummary, "startNs" | "durationNs" | "phase" | "faults"> {
-  /** Absent if the run did not store it. */
+  /** Each is absent if the run did not store it. */
   readonly durationNs?: number;
+  readonly faults?: readonly string[];
 }
 
 /** The requests that the first screen of a report summarizes: those of the open loop, or else of the closed loop. */
@@ -38,8 +39,8 @@ export interface Scope {
   readonly isMerged: boolean;
 }
 
-export type ScopeSummary = Pick<RequestSummary, "ok" | "failed" | "unknown" | "perSecond"> & {
-  readonly latency: Pick<LatencySummary, "p50Ns" | "p99Ns" | "maxNs" | "indicative">;
+export type ScopeSummary = Pick<RequestSummary, "ok" | "failed" | "unknown" | "timeouts" | "perSecond"> & {
+  readonly latency: Pick<LatencySummary, "p50Ns" | "p99Ns" | "maxNs" | "percentilesNs" | "indicative">;
 };
 
 export interface ConditionSummary {

@@ -86,6 +86,7 @@ thresholds:
     const [member] = readEvents(run).find(({ kind }) => kind === "fault-injected").members;
     assert.match(stdout, new RegExp(`^during faults .*\n  hit: ${member} .*^during faults .*\n  the others `, "ms"));
     assert.match(stdout, new RegExp(`^stale .* up to .* on ${member}, .* on the others$`, "m"));
+    assert.match(stdout, /^during faults +linearizable get +unavailable$/m);
     assert.match(stdout, /3 of 3 thresholds met/);
     const page = readFileSync(join(run, "report.html"), "utf8");
     assert.ok(page.includes("Watch lag"));

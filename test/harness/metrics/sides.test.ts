@@ -12,7 +12,7 @@ import { SplitTracker } from "../../../src/harness/metrics/splits.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { periodsOf, periodTitle } from "../../../src/harness/report/run/periods.ts";
+import { periodsOf, periodTable, periodTitle } from "../../../src/harness/report/run/periods.ts";
 import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
@@ -371,9 +371,56 @@ test("the terminal shows who kept serving, how fast and how stale", () => {
     / +/g,
     " ",
   );
-  assert.match(text, /^during faults linearizable get 0 .* 75.6 %\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
+  assert.match(text, /^during faults linearizable get unavailable\n hit: n2 serializable get 20 2.00 ms .* 0 %$/m);
   assert.match(text, /^during faults linearizable get 40 .* 0 %\n the others .*\n put .*\n watch delivery 5.00 ms/m);
   assert.match(text, /^stale serializable reads may lag: up to 7.95 s on n2, none on the others$/m);
+});
+
+/** The first cell of each row of the first period with faults: both read modes, puts and watches. */
+function ratesOf({ samples }): readonly string[] {
+  const { rows } = periodTable(samples).periods.find(({ name }) => name === "during faults");
+  return rows.map(([, rate]) => rate.text ?? rate);
+}
+
+const CUT_OFF: Readonly<Record<string, readonly Cut[]>> = {
+  "is shorter than the deadline": [["cut", ["n2"], 2, 3]],
+  "begins with responses in flight": [["cut", ["n2"], 2.002, 5.002]],
+  "ends before its heal is recorded": [["cut", ["n2"], 2, 5, { back: 4.9 }]],
+  "hits members in turn": [
+    ["cut", ["n2"], 1, 3],
+    ["cut", ["n3"], 4, 6],
+  ],
+  "lasts to the end of the load": [["cut", ["n2"], 2, 8]],
+};
+for (const [how, cuts] of Object.entries(CUT_OFF))
+  test(`a member is shown as unavailable under a partition that ${how}`, () => {
+    const [linearizable, serializable, ...others] = ratesOf(
+      measure(cuts, { lengthNs: 8 * SECOND, epochNs: 8 * SECOND }),
+    );
+    assert.deepEqual([linearizable, ...others], ["unavailable", "unavailable", "silent until the heal"]);
+    assert.equal(Math.round(Number(serializable)), 20);
+  });
+
+test("a fault without sides can make a row unavailable too", () => {
+  const run = measure([["cut", MEMBERS, 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
+  assert.deepEqual(ratesOf(run), ["unavailable", "60", "unavailable", "silent until the heal"]);
+});
+
+test("a row that served in one fault of two has the rate of the requests that its other columns count", () => {
+  const cuts = [
+    ["cut", ["n2"], 1, 2],
+    ["nemesis", ["n2"], 3, 4],
+  ];
+  const run = measure(cuts, { lengthNs: 5 * SECOND, epochNs: 5 * SECOND });
+  assert.deepEqual(ratesOf(run), ["20", "20", "20", ""]);
+  assertValues(run, { "put@hit.run.throughput": 10, "put@hit.run.errors": 0 });
+});
+
+test("the table has the highest percentile that its rows support", () => {
+  // The hit member serves 160 reads.
+  assert.deepEqual(periodTable(PARTITIONED.samples).columns, ["ok/s", "p50", "p90", "max", "errors"]);
+  const tailOf = (lengthNs) => periodTable(measure([], { lengthNs, epochNs: lengthNs }).samples).columns[2];
+  assert.deepEqual([SECOND / 2, 4 * SECOND, 17 * SECOND].map(tailOf), ["max", "p95", "p99"]);
 });
 
 slowTest("the terminal does not repeat that the hit member was the slowest", () => {

@@ -23,6 +23,9 @@ export interface Coverage {
   readonly checked: number;
   /** The start of the latest gap with a checked request. */
   readonly lastCheckedNs: number;
+  /** Whether a request was checked before any fault that can excuse errors, and during one. */
+  readonly isCheckedBefore?: true;
+  readonly isCheckedInFault?: true;
   /** The requests that needed a new leader while the former one was away. */
   readonly failoverRequests: number;
   /** Describes the first failover in which most of them failed. */
@@ -44,8 +47,14 @@ function withGap(coverage: Coverage, whole: Gap, context: LimitContext): Coverag
   const rates = gapRates(gap).filter(({ member }) => member === null);
   const limited = rates.filter((rate) => limitOf(rate, context.allowances) < 1);
   const checked = sum(limited.map((rate) => rate.requests - rate.overload - rate.overQuota));
+  const { spans } = context.disruptions;
+  const hasFaults = gap.interval.faults.length > 0;
+  const isCheckedBefore = checked > 0 && !hasFaults && gap.startNs < (spans.spans[0]?.startNs ?? Infinity);
+  const isCheckedInFault = checked > 0 && hasFaults && spans.overlaps(gap);
   const counted = {
     ...coverage,
+    ...(isCheckedBefore && { isCheckedBefore }),
+    ...(isCheckedInFault && { isCheckedInFault }),
     unexcused: coverage.unexcused + sum(requests.map(({ count }) => count)),
     checked: coverage.checked + checked,
     lastCheckedNs: checked === 0 ? coverage.lastCheckedNs : Math.max(coverage.lastCheckedNs, gap.startNs),
@@ -100,6 +109,8 @@ export function coverageEvidence(
     checkedRequests: checked,
     runsWithFailover: Number(failoverRequests >= ERRORS_MIN),
     runsWithLoadAfterFaults: Number(lastCheckedNs >= last.endNs),
+    runsWithLoadBeforeFaults: Number(counted.isCheckedBefore === true),
+    runsWithLoadInFaults: Number(counted.isCheckedInFault === true),
     ...(longest && { excusedBy: { fault: longest[0], otherFaults: others.length, isFloorChecked } }),
     ...(longest && lacksPromise && { lacksPromise }),
   };

@@ -2,7 +2,6 @@
 
 import { findingLines } from "../../checks/findings.ts";
 import { labelledBuildText } from "../../model/build.ts";
-import { formatShare } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
 import { type Evidence, mapEvidence, type Outcome, sourceName } from "../../model/outcome.ts";
 import type { Samples } from "../../model/samples.ts";
@@ -10,10 +9,11 @@ import type { Verdict } from "../../model/verdict.ts";
 import { asShown } from "../../model/wording.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
 import { withSides } from "../run/intervals.ts";
-import { periodTitle, widePeriods } from "../run/periods.ts";
-import { latencyCell, legendFor } from "../text/indicative.ts";
+import { errorRate, periodTitle, widePeriods } from "../run/periods.ts";
+import { latencyCell, legendFor, sharedTail } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
+import { isUnavailable, UNAVAILABLE } from "../text/requests.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 
 /** The run's outcome with each check's findings and duration, and the duration of the load. */
@@ -30,20 +30,19 @@ export function detailedOutcome({ outcome, checks }: Verdict, { durationNs }: Sa
 
 /** The target and a collapsed table of metrics, for Markdown. `limit` follows the table. */
 export function metricsSections(samples: Samples, limit: string | null = null): readonly ResultSection[] {
-  const rows = (samples.stretches ?? [])
-    .flatMap(withSides)
-    .flatMap(({ name, label, loop, classes }) =>
-      classes.map((one) => [
-        label,
-        OPERATIONS[one.class].label,
-        rateText(one.perSecond, { name, loop }, samples),
-        latencyCell(one.latency, "p50"),
-        latencyCell(one.latency, "p99"),
-        formatShare(one.failed + one.unknown, one.ok + one.failed + one.unknown),
-      ]),
-    );
+  const intervals = (samples.stretches ?? []).flatMap(withSides);
+  const served = intervals.flatMap(({ classes, hasFaults }) => classes.filter((one) => !isUnavailable(one, hasFaults)));
+  const measures = [...new Set(["p50", ...sharedTail(served.map(({ latency }) => latency)), "p99"] as const)];
+  const rows = intervals.flatMap(({ name, label, loop, classes, hasFaults }) =>
+    classes.map((one) => {
+      const names = [label, OPERATIONS[one.class].label];
+      if (isUnavailable(one, hasFaults)) return [...names, UNAVAILABLE, ...measures.map(() => ""), ""];
+      const rate = rateText(one.inFaults?.okPerSecond ?? one.perSecond, { name, loop }, samples);
+      return [...names, rate, ...measures.map((measure) => latencyCell(one.latency, measure)), errorRate(one)];
+    }),
+  );
   const build = labelledBuildText(samples.environment);
-  const columns = ["interval", "request", "ok/s", "p50", "p99", "error rate"];
+  const columns = ["interval", "request", "ok/s", ...measures, "error rate"];
   const target = `${asShown(samples.environment).target}, ${pathText(samples.environment)}${build === null ? "" : `, build ${build}`}`;
   return [
     { only: ["markdown"], blocks: [`${target}, run ${samples.run}`] },

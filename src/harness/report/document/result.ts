@@ -121,6 +121,8 @@ export type Text = string | StyledText;
 interface StyledText {
   readonly text: string;
   readonly style?: "good" | "bad" | "warning" | "soft" | "code";
+  /** In a terminal's table, the text runs on over the rest of its row, whose cells must be empty. */
+  readonly spansRow?: true;
   /** A file that a page links to, as a path relative to the page. */
   readonly link?: string;
   /** A web address that a page links to instead. It must never come from a stored file or from a store. */

@@ -16,6 +16,7 @@ import { type Html, html } from "../document/html.ts";
 import { dataTable, folded, type Row } from "../document/table.ts";
 import { latencyText, MARK_LEGEND } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
+import { isUnavailable, silenceText, UNAVAILABLE } from "../text/requests.ts";
 import { sideLabel } from "../text/sides.ts";
 import { storeTexts } from "../text/store.ts";
 
@@ -28,21 +29,23 @@ export function intervalDetails({ loop, durationNs }: IntervalRow): string {
 /** An interval, or one side of it. */
 export interface LabelledRow extends IntervalRow {
   readonly label: string;
+  readonly hasFaults: boolean;
 }
 
 /** The interval, followed by each side of its faults. */
 export function withSides(row: IntervalRow): readonly LabelledRow[] {
-  const { name, loop, sides = [] } = row;
+  const { name, loop, sides = [], faults = [] } = row;
   const ofSides = sides.map((side) => ({
     ...side,
     name,
     label: `${name}, ${sideLabel(side.name, sides)}`,
+    hasFaults: true,
     loop,
     serverCpuMicrosPerOperation: null,
     clientCpuMicrosPerOperation: null,
   }));
   return [
-    { ...row, label: name },
+    { ...row, label: name, hasFaults: faults.length > 0 },
     ...ofSides.filter((side) => hasMeasuredRequests(side) || side.watchDelivery.count > 0),
   ];
 }
@@ -76,8 +79,8 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         { title: "request", kind: "name" },
         "ok/s",
         "ok",
-        "failed",
-        "unknown",
+        "errors",
+        "of which timeouts",
         "error rate",
         "p50",
         "p99",
@@ -95,6 +98,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         ]),
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
+Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row came with the heal.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;
@@ -116,29 +120,43 @@ function healthyRow({ healthy, overview }: Samples): readonly IntervalRow[] {
   return [{ ...healthy, name: HEALTHY, loop: "open" }];
 }
 
-function classRow(row: IntervalRow, summary: ClassSummary, samples: Samples): Row {
+function classRow(row: LabelledRow, summary: ClassSummary, samples: Samples): Row {
   const { class: name, perSecond } = summary;
   const gapNs = row.outagesNs[name];
   return [
     html`${classDot(name)}${OPERATIONS[name].label}`,
-    rateText(perSecond, row, samples),
+    isUnavailable(summary, row.hasFaults) ? UNAVAILABLE : rateText(perSecond, row, samples),
     ...outcomeCells(summary),
     gapNs === undefined ? null : formatDuration(gapNs),
   ];
 }
 
-function workloadRows(row: IntervalRow): readonly Row[] {
-  return workloadEntries(row).map(([name, one]) => [name, formatRate(one.perSecond), ...outcomeCells(one), null]);
+function workloadRows(row: LabelledRow): readonly Row[] {
+  return workloadEntries(row).map(([name, one]) => [
+    name,
+    isUnavailable(one, row.hasFaults) ? UNAVAILABLE : formatRate(one.perSecond),
+    ...outcomeCells(one),
+    null,
+  ]);
 }
 
-function outcomeCells({ ok, failed, unknown, latency }: RequestSummary): readonly string[] {
+function outcomeCells({ ok, failed, unknown, timeouts, latency }: RequestSummary): readonly (string | null)[] {
   const errorRate = formatShare(failed + unknown, ok + failed + unknown);
-  return [...[ok, failed, unknown].map(formatCount), errorRate, ...times(latency)];
+  return [
+    formatCount(ok),
+    formatCount(failed + unknown),
+    timeouts === undefined ? null : formatCount(timeouts),
+    errorRate,
+    ...times(latency),
+  ];
 }
 
-function watchRow({ watchDelivery }: IntervalRow): readonly Row[] {
+function watchRow(row: IntervalRow): readonly Row[] {
+  const { watchDelivery } = row;
   if (watchDelivery.count === 0) return [];
-  return [["watch delivery", null, formatCount(watchDelivery.count), null, null, null, ...times(watchDelivery)]];
+  return [
+    ["watch delivery", silenceText(row), formatCount(watchDelivery.count), null, null, null, ...times(watchDelivery)],
+  ];
 }
 
 function times(latency: LatencySummary): readonly string[] {

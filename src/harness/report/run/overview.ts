@@ -25,18 +25,22 @@ import {
   cellText,
   indicativeText,
   isMarked,
+  isState,
+  type LatencyMeasure,
   latencyCell,
   latencyText,
   MARK_LEGEND,
+  sharedTail,
 } from "../text/indicative.ts";
 import { peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
+import { errorsText } from "../text/requests.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
-import { COLUMNS, type Period, periodTitle, stalenessFacts, widePeriods } from "./periods.ts";
+import { type Period, periodTitle, STALENESS_COLUMN, stalenessFacts, widePeriods } from "./periods.ts";
 
 const READ_MODES = ["get-linearizable", "get-serializable"] as const;
 
@@ -117,12 +121,15 @@ function periodTables(samples: Samples, verdict: Verdict): Html | null {
 
 /** With sides, the periods are too many and too wide for one line, so they share the columns of one table. */
 function periodRows(period: Period, columns: readonly string[]): Html {
-  const titles = columns.map((title) => (period.side !== undefined || COLUMNS.includes(title) ? title : ""));
+  const titles = columns.map((title) => (period.side !== undefined || title !== STALENESS_COLUMN ? title : ""));
   const head = [periodTitle(period), ...titles].map((title) => html`<th scope="col">${title}</th>`);
   return html`<tbody><tr>${head}</tr>\n${period.rows.map(tableRow)}</tbody>`;
 }
 
 function tableRow(cells: readonly Cell[]): Html {
+  const [label = "", first] = cells;
+  if (isState(first))
+    return html`<tr><td>${cellText(label)}</td><td class="state" colspan="${cells.length - 1}">${first.text}</td></tr>\n`;
   return html`<tr>${cells.map((cell) => html`<td>${cellText(cell)}</td>`)}</tr>\n`;
 }
 
@@ -158,28 +165,30 @@ function errorRate({ ok, failed, unknown }: ScopeSummary): string {
   return formatShare(failed + unknown, ok + failed + unknown);
 }
 
-/** The p99 and the median, as far as the tiles show them. */
-function tileLatencies({ conditions, pooled, requests: { latency } }: Scope): readonly Cell[] {
+function tailOf(summaries: readonly ScopeSummary[]): LatencyMeasure {
+  return sharedTail(summaries.map(({ latency }) => latency))[0] ?? "max";
+}
+
+/** The tail and the median, as far as the tiles show them. */
+function tileLatencies({ conditions, pooled, requests }: Scope): readonly Cell[] {
   if (conditions.length > 0) return [];
-  const p99 = latencyCell(latency, "p99");
+  const tail = latencyCell(requests.latency, tailOf([requests]));
   // The highest median of merged intervals says nothing about the run.
-  return pooled === undefined ? [p99] : [p99, latencyCell(latency, "p50")];
+  return pooled === undefined ? [tail] : [tail, latencyCell(requests.latency, "p50")];
 }
 
 /** With faults, one throughput and one p99 would describe no part of the run, so only the tables have them. */
 function tiles(samples: Samples, scope: Scope): readonly Html[] {
-  const { ok, failed, unknown, perSecond, latency } = scope.requests;
-  const [p99, p50] = tileLatencies(scope).map(cellText);
+  const { ok, failed, unknown, timeouts, perSecond } = scope.requests;
+  const [tail, p50] = tileLatencies(scope).map(cellText);
   const median = p50 === undefined ? "highest of any interval" : `p50 ${p50}`;
   const hasFaults = scope.conditions.length > 0;
-  const errors = `${hasFaults ? `${formatCount(ok)} ok, ` : ""}${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
+  const errors = `${hasFaults ? `${formatCount(ok)} ok, ` : ""}${errorsText(failed + unknown, timeouts)}`;
   const { recoveryNs, electionsWithoutFault: unprovoked } = samples;
   const elections = samples.total?.elections;
   return [
     hasFaults ? null : tile("Throughput", rateText(perSecond, scope, samples), `${formatCount(ok)} succeeded`),
-    p99 === undefined
-      ? null
-      : tile("p99 latency", p99, `${latency.p99Ns === null ? "too few samples; " : ""}${median}`),
+    tail === undefined ? null : tile(`${tailOf([scope.requests])} latency`, tail, median),
     tile(errorRateLabel(samples), errorRate(scope.requests), errors + droppedText(samples)),
     outageTile(samples, scope),
     recoveryNs === undefined ? null : tile("Time to recover", formatDuration(recoveryNs), "from the last heal"),
@@ -217,8 +226,9 @@ function failoverTiles({ failovers = [] }: Samples): readonly Html[] {
 export function conditionsTable({ conditions }: Scope): Html | null {
   if (conditions.length === 0) return null;
   const row = (text: (one: ConditionSummary) => string): readonly string[] => conditions.map(text);
-  const latency = (measure: "p50" | "p99" | "max"): readonly string[] =>
+  const latency = (measure: LatencyMeasure): readonly string[] =>
     row(({ requests }) => latencyText(requests.latency, measure));
+  const tail = tailOf(conditions.map(({ requests }) => requests));
   const hasWatchers = conditions.some(({ watchDelivery }) => watchDelivery.maxNs !== null);
   const head = conditions.map(
     ({ name }) => html`<abbr title="${CONDITION_LABELS[name][1]}">${CONDITION_LABELS[name][0]}</abbr>`,
@@ -227,7 +237,7 @@ export function conditionsTable({ conditions }: Scope): Html | null {
     throughput: row(({ requests }) => formatRate(requests.perSecond)),
     "error rate": row(({ requests }) => errorRate(requests)),
     p50: latency("p50"),
-    p99: latency("p99"),
+    [tail]: latency(tail),
     max: latency("max"),
     "watch delivery max": hasWatchers ? row(({ watchDelivery }) => latencyText(watchDelivery, "max")) : [],
   });
@@ -251,7 +261,7 @@ function sideBySide(title: string, head: readonly Html[], all: NamedRows): Html 
 ${rows.map(tableRow)}</tbody></table>`;
 }
 
-/** The dropped requests that the store caused are among the failed ones. */
+/** The dropped requests that the store caused are among the timeouts. */
 function droppedText({ unsent, overview }: Samples): string {
   const counted = overview?.requests?.dropped ?? 0;
   const more = unsent > counted ? `; ${formatCount(unsent - counted)} more dropped` : "";
@@ -288,11 +298,12 @@ function readModeRows(samples: Samples, { staleness }: Verdict, { loop, classes 
   };
   const measured = (text: (summary: ScopeSummary) => Cell): readonly (Cell | null)[] =>
     READ_MODES.map((name) => (classes[name] === undefined ? null : text(classes[name])));
+  const tail = tailOf(READ_MODES.flatMap((name) => classes[name] ?? []));
   const worstNs = staleness.reduce((ns, one) => Math.max(ns, one.stale > 0 ? one.worstNs : 0), 0);
   return {
     throughput: measured(({ perSecond }) => rateText(perSecond, { loop }, samples)),
     p50: measured(({ latency }) => latencyCell(latency, "p50")),
-    p99: measured(({ latency }) => latencyCell(latency, "p99")),
+    [tail]: measured(({ latency }) => latencyCell(latency, tail)),
     "error rate": measured(errorRate),
     "max revision staleness": [null, staleness.length === 0 ? null : worstNs === 0 ? "none" : formatDuration(worstNs)],
     "closed-loop max": READ_MODES.map(capacityOf),

@@ -17,27 +17,37 @@ import type { IntervalRow } from "../../model/stored-run.ts";
 import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { Fact } from "../document/result.ts";
-import { type Cell, latencyCell } from "../text/indicative.ts";
+import { type Cell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
+import { isUnavailable, silenceText, UNAVAILABLE } from "../text/requests.ts";
 import { hitMembersText, SIDE_NAMES, sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
 const PHASES_MAX = 4;
-const LATENCIES = ["p50", "p99", "max"] as const;
-/** The titles of a row's cells after the first. */
-export const COLUMNS: readonly string[] = ["ok/s", ...LATENCIES, "errors"];
+export const STALENESS_COLUMN = "max stale";
 const SERIALIZABLE_LABELS: readonly Cell[] = Object.values(OPERATIONS).flatMap(({ serializable, label }) =>
   serializable ? label : [],
 );
 
 /** One part of the table. */
-export interface Period {
+export interface Period<Row = readonly Cell[]> {
   readonly name: string;
   /** Whose requests it covers. Absent unless the faults had sides. */
   readonly who?: string;
   readonly side?: Side;
-  /** For each class of `classesOf`, workloads and watches: name, successes per second, `LATENCIES` and error rate. */
-  readonly rows: readonly (readonly Cell[])[];
+  /** One for each class of `classesOf`, for watches and for each workload. A row of cells begins with its label. */
+  readonly rows: readonly Row[];
 }
+
+export interface PeriodTable {
+  /** The titles of a row's cells after its label. */
+  readonly columns: readonly string[];
+  readonly periods: readonly Period[];
+}
+
+/** A row's values, or the reason why it has none. */
+type MeasuredRow =
+  | { readonly label: string; readonly rate: string; readonly latency: LatencySummary; readonly errors: string }
+  | { readonly label: string; readonly state: string };
 
 const DURING_FAULTS = "during faults";
 export const AFTER_FAULTS = "after faults";
@@ -67,8 +77,26 @@ export function pooledPeriodsOf({ overview, healthy, stretches = [] }: Samples):
   return [...named(plural(phases.size, "phase"), overview), ...relists];
 }
 
+export function periodTable(samples: Samples): PeriodTable {
+  return tableOf(periodsOf(samples));
+}
+
+/** Chooses the percentiles that the periods share, and formats their rows. */
+export function tableOf(periods: readonly Period<MeasuredRow>[]): PeriodTable {
+  const latencies = periods.flatMap(({ rows }) => rows.flatMap((row) => ("latency" in row ? row.latency : [])));
+  const measures: readonly LatencyMeasure[] = ["p50", ...sharedTail(latencies), "max"];
+  const cellsOf = (row: MeasuredRow): readonly Cell[] =>
+    "state" in row
+      ? [row.label, { text: row.state, spansRow: true }, ...measures.map(() => ""), ""]
+      : [row.label, row.rate, ...measures.map((measure) => latencyCell(row.latency, measure)), row.errors];
+  return {
+    columns: ["ok/s", ...measures, "errors"],
+    periods: periods.map((period) => ({ ...period, rows: period.rows.map(cellsOf) })),
+  };
+}
+
 /** The parts of the table, in which each side of the faults has its own. */
-export function periodsOf(samples: Samples): readonly Period[] {
+export function periodsOf(samples: Samples): readonly Period<MeasuredRow>[] {
   return pooledPeriodsOf(samples).flatMap((period) =>
     period.name === DURING_FAULTS
       ? faultPeriods(period, samples.overview?.faultsWithoutSides)
@@ -77,12 +105,12 @@ export function periodsOf(samples: Samples): readonly Period[] {
 }
 
 /** The period of all members; none if nothing was measured in it. */
-function pooled(name: string, summary: IntervalSummary | undefined): readonly Period[] {
-  const rows = summary === undefined ? [] : requestRows(summary, summary);
+function pooled(name: string, summary: IntervalSummary | undefined): readonly Period<MeasuredRow>[] {
+  const rows = summary === undefined ? [] : requestRows(summary, summary, name === DURING_FAULTS);
   return rows.length === 0 ? [] : [{ name, rows }];
 }
 
-function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | undefined): readonly Period[] {
+function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | undefined): readonly Period<MeasuredRow>[] {
   const { name, sides } = faults;
   if (sides === undefined) return pooled(name, faults);
   return [
@@ -90,35 +118,42 @@ function faultPeriods(faults: PooledPeriod, withoutSides: IntervalSummary | unde
       name,
       who: sideLabel(side.name, sides),
       side: side.name,
-      rows: requestRows(side, faults),
+      rows: requestRows(side, faults, true),
     })),
     ...pooled(name, withoutSides).map((period) => ({ ...period, who: WITHOUT_SIDES })),
   ].filter(({ rows }) => rows.length > 0);
 }
 
 /** `whole` chooses the rows, so that a side whose watchers never got an event still has theirs. */
-function requestRows(summary: IntervalSummary | SideSummary, whole: IntervalSummary): Period["rows"] {
-  const { classes, watchDelivery } = summary;
+function requestRows(
+  summary: IntervalSummary | SideSummary,
+  whole: IntervalSummary,
+  hasFaults: boolean,
+): readonly MeasuredRow[] {
   const shown = classesOf([whole]);
   const subjects = workloadSubjectsOf(whole);
   return [
-    ...classes
+    ...summary.classes
       .filter((one) => shown.includes(one.class))
-      .map((one) => [OPERATIONS[one.class].label, ...requestCells(one)]),
-    ...(whole.watchDelivery.count === 0 ? [] : [[WATCH_LABEL, "", ...latencyCells(watchDelivery), ""]]),
+      .map((one) => requestRow(OPERATIONS[one.class].label, one, hasFaults)),
+    ...(whole.watchDelivery.count === 0 ? [] : [watchRow(summary)]),
     ...workloadEntries(summary).flatMap(([name, one]) =>
-      subjects.includes(name) ? [[name, ...requestCells(one)]] : [],
+      subjects.includes(name) ? requestRow(name, one, hasFaults) : [],
     ),
   ];
 }
 
-/** The cells under `COLUMNS`. */
-export function requestCells(summary: RequestSummary): readonly Cell[] {
-  return [perSecond(summary.perSecond), ...latencyCells(summary.latency), errorRate(summary)];
+/** During faults, the metric `throughput` would lack the late responses that the other columns count. */
+export function requestRow(label: string, summary: RequestSummary, hasFaults: boolean): MeasuredRow {
+  if (isUnavailable(summary, hasFaults)) return { label, state: UNAVAILABLE };
+  const rate = perSecond(summary.inFaults?.okPerSecond ?? summary.perSecond);
+  return { label, rate, latency: summary.latency, errors: errorRate(summary) };
 }
 
-function latencyCells(latency: LatencySummary): readonly Cell[] {
-  return LATENCIES.map((measure) => latencyCell(latency, measure));
+function watchRow(summary: IntervalSummary | SideSummary): MeasuredRow {
+  const state = silenceText(summary);
+  if (state !== null) return { label: WATCH_LABEL, state };
+  return { label: WATCH_LABEL, rate: "", latency: summary.watchDelivery, errors: "" };
 }
 
 /**
@@ -130,26 +165,26 @@ function workloadSubjectsOf({ revokes }: IntervalSummary): readonly WorkloadSubj
 }
 
 /** Such as "during faults, hit: n1". */
-export function periodTitle({ name, who }: Period): string {
+export function periodTitle({ name, who }: Period<unknown>): string {
   return who === undefined ? name : `${name}, ${who}`;
 }
 
 /** The table for a page or Markdown, which have room for each side's staleness in a further column. */
-export function widePeriods(
-  samples: Samples,
-  verdict: Staleness,
-): { readonly columns: readonly string[]; readonly periods: readonly Period[] } {
-  const periods = periodsOf(samples);
+export function widePeriods(samples: Samples, verdict: Staleness): PeriodTable {
+  const { columns, periods } = periodTable(samples);
   const stalenessOf = ({ side }: Period): number | null =>
     side === undefined ? null : sideStalenessNs(side, samples, verdict);
-  if (periods.every((period) => stalenessOf(period) === null)) return { columns: COLUMNS, periods };
+  if (periods.every((period) => stalenessOf(period) === null)) return { columns, periods };
   const withStaleness = (period: Period): Period => {
     const ns = stalenessOf(period);
     const stale = ns === null ? "" : stalenessText(ns);
-    const rows = period.rows.map((row) => [...row, SERIALIZABLE_LABELS.includes(row[0] ?? "") ? stale : ""]);
+    const rows = period.rows.map((row) => [
+      ...row,
+      SERIALIZABLE_LABELS.includes(row[0] ?? "") && !isState(row[1]) ? stale : "",
+    ]);
     return { ...period, rows };
   };
-  return { columns: [...COLUMNS, "max stale"], periods: periods.map(withStaleness) };
+  return { columns: [...columns, STALENESS_COLUMN], periods: periods.map(withStaleness) };
 }
 
 /** The measure `staleness` over the table's time on one side. Null if no serializable read succeeded there. */

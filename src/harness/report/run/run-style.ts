@@ -24,6 +24,7 @@ header .overview { margin: 8px 0; } header .overview .tile { padding: 6px 10px; 
 header .overview .tiles:not(:empty) { display: flex; flex-wrap: wrap; gap: 0 20px; background: var(--card); border: 1px solid var(--line); border-radius: 8px; }
 header .overview .tile b { font-size: 20px; } header .tile span { font-size: 12px; }
 .modes { flex: 1 1 440px; width: auto; border-collapse: separate; border-spacing: 0; border-radius: 8px; } .modes td:first-child { color: var(--soft); }
+.modes td.state { text-align: center; font-weight: 600; }
 .modes td, .modes th { padding: 4px 8px; } .contents { gap: 12px; font-size: 13px; } header p > a { white-space: nowrap; }
 .modes { overflow-wrap: normal; } .effects b { white-space: nowrap; } .modes abbr { text-decoration: none; } details > .modes { width: min(100%, 520px); } .utc { color: var(--soft); margin-right: 8px; }
 .caveat { color: var(--unknown); font-weight: 600; } .links a { display: inline-block; margin-right: 12px; } .data .text div { margin-top: 2px; }

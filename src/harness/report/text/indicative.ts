@@ -5,27 +5,55 @@ import { OPERATIONS } from "../../model/operations.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 
 const FIELDS = { p50: "p50Ns", p99: "p99Ns", "p99.9": "p999Ns", max: "maxNs" } as const;
+const TAILS = ["p99", "p95", "p90"] as const;
+export type LatencyMeasure = keyof typeof FIELDS | (typeof TAILS)[number];
 export const MARK = "~";
 export const MARK_LEGEND: string = `${MARK} marks a latency of which the load generator's scheduling delay may be 10 % or more`;
+/** For a first screen, whose reader has not met the scheduling delay yet. */
+export const MARK_SENTENCE: string = `A latency with ${MARK} may be too high, because the load generator was late.`;
+export const DASH_SENTENCE = "A dash means too few samples.";
 
 /** A cell of a table of measurements. One with a mark says so, because its table then needs the legend. */
-export type Cell = string | { readonly text: string; readonly isMarked: true };
+export type Cell = string | { readonly text: string; readonly isMarked: true } | StateCell;
+
+/** Says why a row has no values, and takes their place. */
+interface StateCell {
+  readonly text: string;
+  readonly spansRow: true;
+}
+
+export function isState(cell: Cell | undefined): cell is StateCell {
+  return typeof cell === "object" && "spansRow" in cell;
+}
 
 export function isMarked(cell: Cell): boolean {
-  return typeof cell !== "string" && cell.isMarked;
+  return typeof cell !== "string" && "isMarked" in cell;
 }
 
 export function cellText(cell: Cell): string {
   return typeof cell === "string" ? cell : cell.text;
 }
 
+function valueNs(latency: Partial<LatencySummary>, measure: LatencyMeasure): number | null {
+  return (measure === "p95" || measure === "p90" ? latency.percentilesNs?.[measure] : latency[FIELDS[measure]]) ?? null;
+}
+
+/**
+ * The highest percentile up to p99 for which all the latencies have enough samples, so that they can be compared. Those
+ * with too few even for a p90 have no say. Empty if that is all of them.
+ */
+export function sharedTail(latencies: readonly Partial<LatencySummary>[]): readonly LatencyMeasure[] {
+  const highest = latencies.map((latency) => TAILS.find((measure) => valueNs(latency, measure) !== null));
+  return TAILS.filter((measure) => highest.includes(measure)).slice(-1);
+}
+
 /** One measure of a latency, such as "p99", with a mark if it is indicative only. */
-export function latencyCell(latency: Partial<LatencySummary>, measure: keyof typeof FIELDS): Cell {
-  const text = formatDuration(latency[FIELDS[measure]] ?? null);
+export function latencyCell(latency: Partial<LatencySummary>, measure: LatencyMeasure): Cell {
+  const text = formatDuration(valueNs(latency, measure));
   return latency.indicative?.includes(measure) ? { text: MARK + text, isMarked: true } : text;
 }
 
-export function latencyText(latency: Partial<LatencySummary>, measure: keyof typeof FIELDS): string {
+export function latencyText(latency: Partial<LatencySummary>, measure: LatencyMeasure): string {
   return cellText(latencyCell(latency, measure));
 }
 

@@ -5,7 +5,7 @@ import type { Side } from "../../model/sides.ts";
 export const SIDE_NAMES: Readonly<Record<Side, string>> = { hit: "the hit members", others: "the others" };
 
 export const SIDES_LEGEND =
-  "Each side has its members' share of the load. ok/s counts the responses during the fault, while the latencies include requests that waited for the heal";
+  "Each side has its members' share of the load. A row is unavailable if its requests failed or had to wait for the heal";
 
 /** More names than this would not fit the terminal's table. */
 const NAMED_MAX = 2;

@@ -34,6 +34,7 @@ import { traitsOf } from "../../model/store-traits.ts";
 import { requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import { Availability } from "../../policy/availability.ts";
 import type { Registry } from "../../registry.ts";
+import { errorsText } from "../../report/text/requests.ts";
 import type { Precautions } from "../external/precautions.ts";
 import { epochsOf } from "../history-size.ts";
 import type { Progress } from "../hooks.ts";
@@ -439,16 +440,16 @@ export function sharesStore(plan: Plan): boolean {
   return isExternal(plan.target) || plan.apps !== undefined;
 }
 
-/** The line is cut at the width of the terminal, so the totals come last. */
+/** The line is cut at the width of the terminal, so the errors come early and the other totals last. */
 function showProgress(driver: LoadDriver, live: LiveMeter, { progress, journal }: LoadContext): void {
   live.update(driver.recorder.operations, journal.nowNs());
-  const { phase, elapsedMs, durationMs, perSecond, ok, failed, unknown, inFlight } = driver.progress();
+  const { phase, elapsedMs, durationMs, perSecond, ok, inFlight } = driver.progress();
   if (phase === null) return;
   const seconds = `${(elapsedMs / 1000).toFixed(0)}/${(durationMs / 1000).toFixed(0)} s`;
-  const errors = failed + unknown === 0 ? "" : `, ${formatCount(failed)} failed, ${formatCount(unknown)} unknown`;
+  const errors = live.errors === 0 ? "" : `, ${errorsText(live.errors, live.timeouts)}`;
   const faults = live.faults.size === 0 ? "" : ` [${[...live.faults].join(", ")}]`;
   const latency = live.recent && `, p50 ${formatDuration(live.recent.p50Ns)}, p99 ${formatDuration(live.recent.p99Ns)}`;
   progress.status(
-    `${phase} ${seconds}${faults}: ${formatRate(perSecond)}${latency ?? ""}, ${formatCount(ok)} ok${errors}, ${formatCount(inFlight)} in flight`,
+    `${phase} ${seconds}${faults}: ${formatRate(perSecond)}${errors}${latency ?? ""}, ${formatCount(ok)} ok, ${formatCount(inFlight)} in flight`,
   );
 }

@@ -36,6 +36,7 @@ const requests = z.object({
   dropped: number.optional(),
   backpressure: number.optional(),
   unfinishedNs: number.optional(),
+  inFaults: z.object({ okPerSecond: number, isUnavailable: z.boolean() }).optional(),
   perSecond: number,
   latency,
   withTimeoutsNs: z.record(text, number).optional(),
@@ -62,6 +63,7 @@ const side = place.extend({
   name: z.enum(SIDES),
   watchDelivery: latency,
   watchLag: latency,
+  isWatchSilent: z.literal(true).optional(),
   missingEvents: number.optional(),
   outagesUntilHeal: z.array(z.union([operationClass, z.literal("requests")])).optional(),
 });
@@ -73,6 +75,7 @@ const interval = z.object({
   sides: z.array(side).optional(),
   watchDelivery: latency,
   watchLag: latency.optional(),
+  isWatchSilent: z.literal(true).optional(),
   ...cpu,
   startLag: latency.optional(),
   warmCpu: z.object({ microsPerRequest: number, requests: number }).optional(),

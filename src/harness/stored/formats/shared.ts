@@ -66,6 +66,8 @@ const coverage = z.object({
   checkedRequests: number,
   runsWithFailover: number,
   runsWithLoadAfterFaults: number,
+  runsWithLoadBeforeFaults: number.optional(),
+  runsWithLoadInFaults: number.optional(),
   excusedBy: z.object({ fault: text, otherFaults: number, isFloorChecked: z.boolean() }).optional(),
   lacksPromise: z.literal(true).optional(),
 });

@@ -244,6 +244,7 @@ test("a failover in which the few requests failed is no pass", () => {
 });
 
 const outcomeOf = (scenario) => decideOutcome(["liveness"], allEvidenceOf(scenario));
+const storedLineOf = (scenario) => outcomeOf(scenario).notes.find(({ coverage }) => coverage).summary;
 const FAILOVER = [leader("n1", 0, 2), ...fault(N1_AWAY, 4, 24), leader("n2", 6, 3)];
 
 test("a verdict says how much it has checked, without a warning", () => {
@@ -252,13 +253,20 @@ test("a verdict says how much it has checked, without a warning", () => {
   assert.deepEqual(outcome.waived, [{ by: "explained-by-fault", count: 1200 - 480 }]);
   assert.ok(outcome.notes.every(({ kind }) => kind === "pass"));
   assert.deepEqual(policyLines(outcome), [
-    "Availability was checked on 40 % of the requests, including a failover and load after the last fault",
+    "Availability was checked before the faults, across a failover and after the last fault, but not on the hit members or in the time allowed for recovery",
   ]);
+  assert.equal(
+    storedLineOf({ events: FAILOVER }),
+    "Availability was checked on 40 % of the requests, including a failover and load after the last fault",
+  );
   const lineOf = (scenario) => policyLines(outcomeOf(scenario)).join();
-  assert.match(lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }), /but no failover$/);
+  assert.match(
+    lineOf({ events: [leader("n2", 0, 2), ...fault(N1_AWAY, 4, 24)] }),
+    /before the faults, during part of a fault and after the last fault, but not across a failover$/,
+  );
   assert.match(
     lineOf({ events: [leader("n1", 0, 2), ...fault(N1_AWAY, 30, 35)] }),
-    /75 %.*not across a failover or after/,
+    /checked before the faults, but not across a failover or after/,
   );
   assert.equal(lineOf({}), "");
 });
@@ -277,7 +285,7 @@ test("a success does not count as checked if its timeout would have been excused
   const nothing = /Availability was not checked; .* excused every request/;
   assert.match(lineOf({ events: [...FAILOVER, ...fault(DELAY, 0, 40, "delay")] }), nothing);
   assert.match(lineOf({ events: FAILOVER, mayOverload: true }), nothing);
-  assert.match(lineOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), /on 75 %/);
+  assert.match(storedLineOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), /on 75 %/);
 });
 
 test("a series adds up what its runs have checked", () => {
@@ -286,7 +294,7 @@ test("a series adds up what its runs have checked", () => {
   );
   for (const evidence of [parts, mergeEvidence(parts)])
     assert.deepEqual(policyLines(decideOutcome(["plan"], evidence)), [
-      "Availability was checked on 30 % of the requests of 2 runs with faults: after a failover in 1, and after the last fault in 1",
+      "Availability was checked before the faults, across a failover (1 of 2 runs) and after the last fault (1 of 2 runs), but not where a fault excused errors",
     ]);
 });
 

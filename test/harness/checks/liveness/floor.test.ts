@@ -303,7 +303,10 @@ test("a follower's delay within the election timeout explains only its own error
 
 test("the coverage line names the fault that excused the rest", () => {
   const lineOf = (events) => policyLines(decideOutcome(["liveness"], allEvidenceOf({ events }))).join();
-  assert.match(lineOf(DEAF_LEADER), /on 5 % .*; f excused the rest, but a connected majority had to commit$/);
+  assert.match(
+    lineOf(DEAF_LEADER),
+    /checked before the faults, but not .*; f excused the rest, but a connected majority had to commit$/,
+  );
   assert.match(lineOf([...fault(FLOOR, 2, 5), ...fault(FLOOR, 6, 20, "g")]), /; g and 1 other fault excused the rest$/);
 });
 

@@ -9,8 +9,16 @@ import { type Html, html } from "../../document/html.ts";
 import { plotGroup } from "../../plot/figure.ts";
 import { overlaps } from "../../plot/layer.ts";
 import type { Axis, LinePlot } from "../../plot/model.ts";
-import { type Cell, cellText, isMarked, MARK, MARK_LEGEND } from "../../text/indicative.ts";
-import { AFTER_FAULTS, classesOf, WATCH_LABEL, WITHOUT_SIDES, widePeriods } from "../periods.ts";
+import {
+  type Cell,
+  cellText,
+  DASH_SENTENCE,
+  isMarked,
+  isState,
+  MARK_LEGEND,
+  MARK_SENTENCE,
+} from "../../text/indicative.ts";
+import { AFTER_FAULTS, classesOf, type PeriodTable, WATCH_LABEL, WITHOUT_SIDES, widePeriods } from "../periods.ts";
 import { faultBands } from "../time-axis.ts";
 import { type MemberGroup, memberGroups } from "./groups.ts";
 import { classPlots, deliveryPlots } from "./plots.ts";
@@ -23,8 +31,6 @@ const NAME_MAX_CHARACTERS = 40;
 /** A short fault has too few samples for a p99. */
 const MEASURES: readonly string[] = ["p50", "max", "errors", "max stale"];
 
-type PeriodTable = ReturnType<typeof widePeriods>;
-
 export const PANEL_STYLE = `
 .panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(240px, 1fr)); gap: 8px; }
 .panel { background: var(--card); border: 1px solid var(--line); border-radius: 8px; min-width: 0; padding: 6px 0; }
@@ -35,6 +41,7 @@ export const PANEL_STYLE = `
 .panel table { width: calc(100% - 16px); margin: 4px 8px 0; border: 0; border-top: 1px solid var(--line); overflow-wrap: normal; }
 .panel th, .panel td { padding: 1px 2px; border: 0; font-size: 11px; } .panel th { font-weight: 400; } .panel thead th { white-space: normal; font-weight: 600; }
 .panel th:first-child { width: 44px; max-width: 44px; }
+.panel td.state { white-space: normal; vertical-align: middle; text-align: center; font-weight: 600; width: 64px; background: var(--band); }
 .panel-note { font-size: 12px; max-width: none; margin: 4px 0; }
 .panel-keys .keys { margin: 8px 0 6px; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
@@ -129,8 +136,8 @@ function footnote({ overview }: Samples, { columns, periods }: PeriodTable): Htm
     notes.push(
       html`The tables leave out ${[...new Set(omitted)].join(", and ")}: see <a href="#intervals">Metrics</a>. `,
     );
-  if (cells.some(isMarked)) notes.push(html`${MARK} may include the load generator's delay. `);
-  if (cells.includes(NO_VALUE)) notes.push(html`${NO_VALUE} means too few samples.`);
+  if (cells.some(isMarked)) notes.push(html`${MARK_SENTENCE} `);
+  if (cells.includes(NO_VALUE)) notes.push(html`${DASH_SENTENCE}`);
   return notes.length === 0 ? null : html`<p class="soft panel-note">${notes}</p>`;
 }
 
@@ -143,12 +150,18 @@ function valuesOf(label: string, { columns, periods }: PeriodTable, groups: read
       ? []
       : { title: html`<th style="color:${colour}">${side ?? who ?? name}</th>`, cells: row.slice(1) };
   });
-  const rows = MEASURES.flatMap((measure) => {
-    const values = shown.map(({ cells }) => cells[columns.indexOf(measure)] ?? "");
-    if (values.every((value) => value === "")) return [];
-    return html`<tr><th scope="row">${measure}</th>${values.map(valueCell)}</tr>`;
+  if (shown.length === 0) return null;
+  const cellOf = (cells: readonly Cell[], measure: string): Cell => cells[columns.indexOf(measure)] ?? "";
+  // The first row stays even without values, because it has the states.
+  const measures = MEASURES.filter((measure, i) => i === 0 || shown.some(({ cells }) => cellOf(cells, measure) !== ""));
+  const rows = measures.map((measure, i) => {
+    const values = shown.flatMap(({ cells }) => {
+      const [first] = cells;
+      if (!isState(first)) return valueCell(cellOf(cells, measure));
+      return i === 0 ? html`<td class="state" rowspan="${measures.length}">${first.text}</td>` : [];
+    });
+    return html`<tr><th scope="row">${measure}</th>${values}</tr>`;
   });
-  if (rows.length === 0) return null;
   return html`<table><thead><tr><td></td>${shown.map(({ title }) => title)}</tr></thead><tbody>${rows}</tbody></table>`;
 }
 

@@ -1,0 +1,26 @@
+/** Says how requests and watches fared, in the same words in every table, tile and progress line. */
+import { plural } from "../../model/format.ts";
+import type { RequestSummary, SideSummary } from "../../model/samples.ts";
+
+export const UNAVAILABLE = "unavailable";
+
+/** Whether nothing succeeded during the faults. For runs up to 0.5.0, only the throughput can tell. */
+export function isUnavailable({ inFaults, perSecond }: RequestSummary, hasFaults = false): boolean {
+  return inFaults?.isUnavailable ?? (hasFaults && perSecond === 0);
+}
+
+type WatchSummary = Pick<SideSummary, "watchDelivery" | "isWatchSilent" | "missingEvents">;
+
+/** What to show in place of the watchers' latencies; null if they got events during the faults. */
+export function silenceText({ watchDelivery, isWatchSilent, missingEvents }: WatchSummary): string | null {
+  if (watchDelivery.count === 0) return missingEvents === undefined ? "no events" : "silent";
+  if (isWatchSilent !== true) return null;
+  return missingEvents === undefined ? "silent until the heal" : "silent";
+}
+
+/** Such as "1,218 timeouts, 3 other errors". The earliest releases did not count timeouts. */
+export function errorsText(errors: number, timeouts = 0): string {
+  if (timeouts === 0) return plural(errors, "error");
+  const others = errors > timeouts ? `, ${plural(errors - timeouts, "other error")}` : "";
+  return plural(timeouts, "timeout") + others;
+}
