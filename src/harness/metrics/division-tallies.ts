@@ -132,9 +132,13 @@ export class DivisionTallies {
     return side === null ? tallies : [...tallies, side];
   }
 
-  /** For a hit member, the margin begins once its fault is in place. */
+  /** On a side, the margin begins once the fault is in place. */
   #arrivalSide(index: number, member: string, atNs: number): PeriodTally | null {
-    return this.#sideTally(index, member, Infinity, atNs - marginNsOf(this.#division.intervals[index] as Interval));
+    const interval = this.#division.intervals[index] as Interval;
+    const { split } = interval;
+    const earlierNs = atNs - marginNsOf(interval);
+    const isPlaced = split?.hit.some((hit) => hasArrived(split, hit, earlierNs));
+    return isPlaced ? this.#sideTally(index, member, Infinity, earlierNs) : null;
   }
 
   /** The interval in which a response arrived, or -1. The end is included, since a slice ends with its last one. */

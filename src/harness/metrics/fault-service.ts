@@ -34,7 +34,7 @@ export class FaultService {
     this.#held += other.#held;
   }
 
-  /** Most attempts must have failed or waited for the heal, because a light load may send nothing between the margins. */
+  /** Most attempts must have failed or waited for the heal, since a light load may fall only in the margins. */
   isUnavailable(successes: number, errors = 0): boolean {
     return this.#served === 0 && this.#held + errors > (successes + errors) / 2;
   }

@@ -39,7 +39,7 @@ export interface Scope {
   readonly isMerged: boolean;
 }
 
-export type ScopeSummary = Pick<RequestSummary, "ok" | "failed" | "unknown" | "timeouts" | "perSecond"> & {
+export type ScopeSummary = Pick<RequestSummary, "ok" | "failed" | "unknown" | "timeouts" | "perSecond" | "inFaults"> & {
   readonly latency: Pick<LatencySummary, "p50Ns" | "p99Ns" | "maxNs" | "percentilesNs" | "indicative">;
 };
 

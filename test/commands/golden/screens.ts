@@ -19,7 +19,14 @@ export const WIDTH = 80;
 const PASSED = failedCheck("linearizable", [], { verdict: "valid", summary: "4,600 operations are linearizable" });
 const RUN = partitionedRun([PASSED]);
 const UNAVAILABLE = { ...OUTAGE, summary: "Liveness failure: 60 % of put requests failed with no fault active" };
-const COVERAGE = { runs: 1, requests: 4600, checkedRequests: 3400, runsWithFailover: 1, runsWithLoadAfterFaults: 1 };
+const COVERAGE = {
+  runs: 1,
+  requests: 4600,
+  checkedRequests: 3400,
+  runsWithLoadBeforeFaults: 1,
+  runsWithFailover: 1,
+  runsWithLoadAfterFaults: 1,
+};
 
 function verdictWith({ liveness = [], ...facts }: Partial<VerdictInput>): Verdict {
   const covered = [...liveness, waive("explained-by-fault", { ...OUTAGE, coverage: COVERAGE })];

@@ -48,7 +48,7 @@ test("a pass begins with what the fault did to each read mode and to writes, on 
   assert.deepEqual(levelsOf(header, "get-serializable-rate", 5, 8), { "hit: n1": 27, "the others": 27 });
   assert.match(
     textOf(header),
-    /hit: n1 the others partition \(n1\) new leader .* errors 0 % 100 % [\d.]+ % The tables leave out recovery: /,
+    /hit: n1 the others partition \(n1\) new leader .* p50 6.01 ms unavailable 6.01 ms .* errors 0 % [\d.]+ % The tables leave out recovery: /,
   );
 });
 
@@ -77,7 +77,10 @@ async function headerWithFaultOnAll(from: number, to: number): Promise<string> {
 test("a fault on all members is drawn on neither side, and the tables say that they lack it", async () => {
   const header = await headerWithFaultOnAll(9, 10);
   assert.deepEqual(levelsOf(header, "put-rate", 9, 12), { "hit: n1": null, "the others": null, "all members": 53 });
-  assert.match(textOf(header), /The tables leave out faults on all members or none, and recovery: .* – means too few/);
+  assert.match(
+    textOf(header),
+    /The tables leave out faults on all members or none, and recovery: see Metrics \. Error rate/,
+  );
 });
 
 test("a fault on all members does not hide the sides of a partition within it", async () => {

@@ -46,14 +46,14 @@ test("a warning of the outcome is in the page's header", async () => {
 test("a pass compares the read modes, healthy and during the faults", () => {
   assert.match(
     headerOf(PAGE),
-    /^PASS .* All checks passed: watch Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 128 failed, 160 unknown Longest outage 1.21 s no write from 4.999 s Elections 1 a test machine/,
+    /^PASS .* All checks passed: watch Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 160 timeouts, 128 other errors Longest outage 1.21 s no write from 4.999 s Elections 1 a test machine/,
   );
   assert.match(
     textOf(sectionOf(PAGE, "performance")),
     new RegExp(
       [
-        "(healthy|before faults) ok/s p50 p99 max errors linearizable get 160 .* serializable get 80 .* put 160 .*",
-        "during faults ok/s p50 p99 max errors linearizable get .* serializable get 80 .* put .*",
+        "(healthy|before faults) ok/s p50 p90 max errors linearizable get 160 .* serializable get 80 .* put 160 .*",
+        "during faults ok/s p50 p90 max errors linearizable get .* serializable get 80 .* put .*",
         "Stale data: serializable reads on n1 were up to 1.77 s behind .*",
         "Measured over phase steady .open loop, 10.0 s",
       ].join(" "),

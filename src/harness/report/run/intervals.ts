@@ -98,7 +98,7 @@ export function intervalsTable({ samples, intervals }: StoredRun): Html | null {
         ]),
     );
   return html`<p class="soft after">A new interval starts with each phase, fault injection and heal. Metric names include the interval, as in <code>put.steady.p99</code>, and may name a side of its faults, as in <code>put@others.FAULT.p99</code>.
-Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row came with the heal.
+Here, ok/s is the metric <code>throughput</code>, which counts the responses in the interval. The other columns count the requests that began in it, so the successes of an unavailable row waited for the heal.
 The longest gap (the metric <code>outage</code>) is between two successes of that request type, and may extend beyond the interval.
 CPU is summed over all members. A dash (–) means too few samples, ≥ a rate that the load generator limited, and ${MARK_LEGEND}.</p>
 ${folded(rows, 6, "intervals", table)}`;

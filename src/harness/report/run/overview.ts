@@ -36,7 +36,7 @@ import { peakText, rateText } from "../text/limit.ts";
 import { worstPlaceTexts } from "../text/places.ts";
 import { itemized } from "../text/policy.ts";
 import { relistFacts } from "../text/relist.ts";
-import { errorsText } from "../text/requests.ts";
+import { errorsText, isUnavailable, UNAVAILABLE } from "../text/requests.ts";
 import { SIDES_LEGEND } from "../text/sides.ts";
 import { brokenRunLimit } from "./caveats.ts";
 import { classDot } from "./intervals.ts";
@@ -225,7 +225,8 @@ function failoverTiles({ failovers = [] }: Samples): readonly Html[] {
 /** All requests before, during and after the faults; null if there were none. */
 export function conditionsTable({ conditions }: Scope): Html | null {
   if (conditions.length === 0) return null;
-  const row = (text: (one: ConditionSummary) => string): readonly string[] => conditions.map(text);
+  const row = (text: (one: ConditionSummary) => string, unavailable = ""): readonly string[] =>
+    conditions.map((one) => (isUnavailable(one.requests, one.name === "faults") ? unavailable : text(one)));
   const latency = (measure: LatencyMeasure): readonly string[] =>
     row(({ requests }) => latencyText(requests.latency, measure));
   const tail = tailOf(conditions.map(({ requests }) => requests));
@@ -234,7 +235,7 @@ export function conditionsTable({ conditions }: Scope): Html | null {
     ({ name }) => html`<abbr title="${CONDITION_LABELS[name][1]}">${CONDITION_LABELS[name][0]}</abbr>`,
   );
   return sideBySide("all requests", head, {
-    throughput: row(({ requests }) => formatRate(requests.perSecond)),
+    throughput: row(({ requests }) => formatRate(requests.perSecond), UNAVAILABLE),
     "error rate": row(({ requests }) => errorRate(requests)),
     p50: latency("p50"),
     [tail]: latency(tail),

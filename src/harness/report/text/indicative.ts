@@ -40,10 +40,11 @@ function valueNs(latency: Partial<LatencySummary>, measure: LatencyMeasure): num
 
 /**
  * The highest percentile up to p99 for which all the latencies have enough samples, so that they can be compared. Those
- * with too few even for a p90 have no say. Empty if that is all of them.
+ * with too few even for a p90 have no say. Empty if that is most of them.
  */
 export function sharedTail(latencies: readonly Partial<LatencySummary>[]): readonly LatencyMeasure[] {
   const highest = latencies.map((latency) => TAILS.find((measure) => valueNs(latency, measure) !== null));
+  if (highest.filter((measure) => measure === undefined).length > latencies.length / 2) return [];
   return TAILS.filter((measure) => highest.includes(measure)).slice(-1);
 }
 

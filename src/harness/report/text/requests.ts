@@ -5,7 +5,10 @@ import type { RequestSummary, SideSummary } from "../../model/samples.ts";
 export const UNAVAILABLE = "unavailable";
 
 /** Whether nothing succeeded during the faults. For runs up to 0.5.0, only the throughput can tell. */
-export function isUnavailable({ inFaults, perSecond }: RequestSummary, hasFaults = false): boolean {
+export function isUnavailable(
+  { inFaults, perSecond }: Pick<RequestSummary, "inFaults" | "perSecond">,
+  hasFaults = false,
+): boolean {
   return inFaults?.isUnavailable ?? (hasFaults && perSecond === 0);
 }
 

@@ -41,7 +41,7 @@ export const PANEL_STYLE = `
 .panel table { width: calc(100% - 16px); margin: 4px 8px 0; border: 0; border-top: 1px solid var(--line); overflow-wrap: normal; }
 .panel th, .panel td { padding: 1px 2px; border: 0; font-size: 11px; } .panel th { font-weight: 400; } .panel thead th { white-space: normal; font-weight: 600; }
 .panel th:first-child { width: 44px; max-width: 44px; }
-.panel td.state { white-space: normal; vertical-align: middle; text-align: center; font-weight: 600; width: 64px; background: var(--band); }
+.panel td.state { white-space: normal; vertical-align: middle; text-align: center; line-height: 1.2; width: 64px; background: var(--band); }
 .panel-note { font-size: 12px; max-width: none; margin: 4px 0; }
 .panel-keys .keys { margin: 8px 0 6px; } .panel-keys .keys .band { height: 12px; background: var(--band); border-top: 2px solid var(--band-edge); vertical-align: -1px; }
 .panel-keys .keys .note { width: 0; height: 12px; border: 0; border-left: 1px dashed; vertical-align: -1px; }
