@@ -1,11 +1,14 @@
 /** Tests the view of a running load, and its rendering for Prometheus. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readListenAddress } from "../../../src/commands/run/metrics-server.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { LiveMeter } from "../../../src/harness/metrics/live.ts";
+import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
 import { prometheusText } from "../../../src/harness/report/prometheus.ts";
+import { errorsText } from "../../../src/harness/report/text/requests.ts";
 
 function liveLoad(lateNs = 3e6) {
   const [operations, meter] = [new Operations(), new LiveMeter()];
@@ -86,4 +89,13 @@ test("each phase has its own counters, and the checker's final reads are in none
       'faultline_requests_total{class="put",member="n1",phase="steady",outcome="ok"} 1',
     ],
   );
+});
+
+test("timeouts are told from other errors, whatever their outcome", () => {
+  const { operations, meter, put } = liveLoad();
+  operations.fail(put(0), 2e9, "unknown", DEADLINE_REASON);
+  operations.fail(put(0), 2e9, "failed", DEADLINE_REASON);
+  operations.fail(put(0), 2e9, "unknown", "unavailable: the connection is closed");
+  meter.update(operations, 2e9);
+  assert.equal(errorsText(meter.errors, meter.timeouts), "2 timeouts, 1 other error");
 });
