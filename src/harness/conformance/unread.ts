@@ -1,24 +1,6 @@
 /**
  * Reduces what a row expects to the part that kube-apiserver reads: see pkg/storage/etcd3 in k8s.io/apiserver, and
  * etcd's client/v3/kubernetes. checks/kubernetes-view.ts does the same for the history of a run.
- *
- * The profile `kubernetes` lets these differ from etcd, because the releases 1.30 to 1.38 do not depend on them:
- *
- * - Any header: the ids and the term.
- * - A key-value pair: the create revision, the lease, and the version of any key but `compact_rev_key`.
- * - A Range of one key: `count`. The pair must be that of the header's revision, after which a watch may start.
- * - A list: `count` may be too low on the last page, and the header may have the revision that was requested.
- * - A Txn that succeeds: `deleted` and previous pairs. Releases up to 1.31 read the result's kind and revision.
- * - A Txn that fails: the result's header, `count` and `more`. The Txn's own header may be as old as the key's last
- *   change, except on `compact_rev_key`. The pair may have been read after the comparison. A create may return any
- *   state that its key had during the request, also none.
- * - A watch event: all but its type, key and revision, a put's value, whether the put creates the key, and the value
- *   in `prev_kv` of a key that is not new.
- * - A progress request: each watcher may be notified under its own id.
- * - A watch of a compacted revision: one response may confirm and cancel it, but only with a `cancel_reason` or the
- *   id -1. Go's client otherwise waits for ever.
- * - The cancellation of a watch need not be confirmed.
- * - LeaseGrant: the TTL. The ids need not be distinct, but none may be 0.
  */
 import type { RangeRequest, TxnRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
 import { EventType } from "../../proto/gen/mvccpb.ts";

@@ -14,9 +14,7 @@ const BREACHES: readonly AnomalyClass[] = [
   "forbidden read",
   "forbidden administration",
   "forbidden nested operation",
-  // In a transaction: `prev_kv` without the right to read, or a lease without the right to write its keys.
   "forbidden put option",
-  // From a readable key to the end of the key space.
   "forbidden open-ended watch",
   "leaked lease keys",
   "unguarded call",
