@@ -48,6 +48,13 @@ export function ruleOf({ call, field }: Pick<Change, "call" | "field">): string 
   return `${call} ${field}`;
 }
 
+/**
+ * A build that no longer logs a secret, or no longer works while idle, passes. Accepting that change would also accept
+ * its reversal.
+ */
+export const isFixedDefect: Tolerance["ignores"] = ({ kind }, { previous, actual }) =>
+  (kind === "log" || kind === "idle") && previous === true && actual === false;
+
 export function compare(
   steps: readonly Step[],
   previous: Transcript,

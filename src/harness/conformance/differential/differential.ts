@@ -5,9 +5,8 @@ import type { SeriesContext } from "../../run/series/series.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Json } from "../result.ts";
 import type { Build } from "./build.ts";
-import { type Change, ruleOf, type Tolerance } from "./compare.ts";
+import { type Change, isFixedDefect, ruleOf, type Tolerance } from "./compare.ts";
 import { toleranceBetween } from "./go-releases.ts";
-import { isFixedDisclosure } from "./log.ts";
 import { isToleratedMetric, type LostMetric, lostMetrics } from "./metrics.ts";
 import { scenariosFor } from "./scenarios/catalogue.ts";
 import { DifferenceSearch, type Finding, type ScenarioResult } from "./search.ts";
@@ -79,7 +78,7 @@ export async function testDifferential(
   const { seed, only, shrinkMs = isSameStore ? SHRINK_MS : 0 } = options;
   const known = toleranceBetween([previous.goEtcdVersion, actual.goEtcdVersion]);
   const ignores: Tolerance["ignores"] = (step, change) =>
-    [known.ignores, isToleratedMetric, isFixedDisclosure, options.ignores].some((applies) => applies?.(step, change));
+    [known.ignores, isToleratedMetric, isFixedDefect, options.ignores].some((applies) => applies?.(step, change));
   const isStopped = (): boolean => interruption.signal.aborted || performance.now() - startedMs > SEARCH_TIMEOUT_MS;
   const search = new DifferenceSearch(previous, actual, { ...known, ignores }, isStopped);
   const { offered, unoffered } = scenariosFor([previous, actual], seed, only);

@@ -1,5 +1,4 @@
 /** Reduces a member's log to what must not change between builds. The messages themselves are free to. */
-import type { Tolerance } from "./compare.ts";
 import type { Reply } from "./reply.ts";
 
 /** Texts that requests carry, and that a log has no other reason to contain. */
@@ -15,7 +14,3 @@ export function logReply(log: string): Reply {
     timeFormats: [...new Set(formats)].sort(),
   };
 }
-
-/** A build that no longer logs a password or a value passes. Accepting that change would also accept its reversal. */
-export const isFixedDisclosure: Tolerance["ignores"] = (step, { previous, actual }) =>
-  step.kind === "log" && previous === true && actual === false;

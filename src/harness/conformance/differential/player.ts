@@ -1,6 +1,7 @@
 /** Plays steps on one cluster, one at a time, and waits wherever the next reply would otherwise depend on timing. */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
+import { Exposition } from "../../../base/exposition.ts";
 import { GrpcError } from "../../../grpc/status.ts";
 import { gatewayPathOf } from "../../../proto/gateway-paths.ts";
 import type { WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
@@ -12,6 +13,7 @@ import { readLogEnd } from "../../host/managed-process.ts";
 import { Connections, isIndefinite } from "./connections.ts";
 import { httpReply } from "./http.ts";
 import { Identities } from "./identities.ts";
+import { IDLE_PERIOD_MS, idleReply } from "./idle.ts";
 import { logReply } from "./log.ts";
 import { MetricReadings } from "./metrics.ts";
 import { NoResponse, normalized, type Reply, replyOf } from "./reply.ts";
@@ -20,6 +22,7 @@ import {
   type AnyMethod,
   type CallStep,
   type Flags,
+  get,
   type HttpStep,
   isCallOf,
   type OpenStep,
@@ -84,7 +87,8 @@ export class Player {
     if (step.kind === "stop") return await this.#stop(step);
     if (step.kind === "start") return await this.#start(step);
     if (step.kind === "try-flags") return await this.#tryFlags(step.flags);
-    if (step.kind === "wait") return await delay(step.ms, {}, { signal: this.#signal }).catch(() => null);
+    if (step.kind === "wait") return await this.#wait(step.ms);
+    if (step.kind === "idle") return await this.#idle();
     if (step.kind === "step-down") return await this.#awaitStepDown();
     if (step.kind === "log") return logReply(readLogEnd(this.#cluster.logFile(this.#firstMember.name)));
     if (step.kind === "close") return await this.#finish(step.method);
@@ -130,6 +134,16 @@ export class Player {
       return false;
     }, RELEASE_TIMEOUT_MS);
     return this.metrics.read(result.text, this.#hasRestarted);
+  }
+
+  #wait(ms: number): Promise<Reply | null> {
+    return delay(ms, {}, { signal: this.#signal }).catch(() => null);
+  }
+
+  async #idle(): Promise<Reply | null> {
+    if (this.#down.has(0)) return null;
+    const read = async (): Promise<Exposition> => new Exposition((await this.#connections.http(get("/metrics"))).text);
+    return await idleReply(read, () => this.#wait(IDLE_PERIOD_MS));
   }
 
   /** Opens a call, and waits until the server has registered it. */

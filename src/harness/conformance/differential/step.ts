@@ -81,6 +81,8 @@ export type Step =
   | { readonly kind: "wait"; readonly ms: number }
   /** Waits until the first member has no leader, if a majority is down. */
   | { readonly kind: "step-down" }
+  /** Sends no requests for some seconds, and observes whether the first member stops working. */
+  | { readonly kind: "idle" }
   /** Reads the first member's log. */
   | { readonly kind: "log" };
 
@@ -231,6 +233,7 @@ export function formatStep(step: Step): string {
   if (step.kind === "try-flags") return `try to start n1${withFlagsText(step.flags)}`;
   if (step.kind === "wait") return `wait ${step.ms} ms`;
   if (step.kind === "step-down") return "wait until n1 has no leader";
+  if (step.kind === "idle") return "send nothing, and watch the metrics of n1";
   if (step.kind === "log") return "read the log of n1";
   if (step.kind === "stop")
     return `${step.signal} to ${step.member === undefined ? "all members" : `n${step.member + 1}`}`;

@@ -1,13 +1,10 @@
 /** What the differential test makes of a member's metrics and log. */
 import { deepEqual, notDeepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { compare, type Transcript } from "../../../../src/harness/conformance/differential/compare.ts";
-import {
-  isFixedDisclosure,
-  logReply,
-  PRIVATE_PASSWORD,
-  PRIVATE_VALUE,
-} from "../../../../src/harness/conformance/differential/log.ts";
+import { Exposition } from "../../../../src/base/exposition.ts";
+import { compare, isFixedDefect, type Transcript } from "../../../../src/harness/conformance/differential/compare.ts";
+import { idleReply } from "../../../../src/harness/conformance/differential/idle.ts";
+import { logReply, PRIVATE_PASSWORD, PRIVATE_VALUE } from "../../../../src/harness/conformance/differential/log.ts";
 import { isToleratedMetric, MetricReadings } from "../../../../src/harness/conformance/differential/metrics.ts";
 import { get } from "../../../../src/harness/conformance/differential/step.ts";
 
@@ -50,9 +47,30 @@ test("a build may stop logging values, but not start logging passwords", () => {
     metrics: new Map(),
   });
   const [previous, actual] = [logged(PRIVATE_VALUE), logged(PRIVATE_PASSWORD)];
-  const { changes } = compare([{ kind: "log" }], previous, actual, { ignores: isFixedDisclosure });
+  const { changes } = compare([{ kind: "log" }], previous, actual, { ignores: isFixedDefect });
   deepEqual(
     changes.map(({ field }) => field),
     ["hasPassword"],
   );
+});
+
+test("an idle member may finish its work, but a build may not start to work without end", async () => {
+  const idled = async (metric: string, values: number[]): Promise<Transcript> => {
+    const reply = await idleReply(
+      async () => new Exposition(`${metric} ${values.shift()}\n`),
+      async () => {},
+    );
+    deepEqual(values, [], "it takes readings until the member has rested");
+    return { entries: [{ reply, revision: 1 }], metrics: new Map() };
+  };
+  const fields = async (metric: string, previous: number[], actual: number[]) => {
+    const transcripts = [await idled(metric, previous), await idled(metric, actual)];
+    return compare([{ kind: "idle" }], ...transcripts, { ignores: isFixedDefect }).changes.map(({ field }) => field);
+  };
+  const proposals = "etcd_server_proposals_committed_total";
+  deepEqual(await fields(proposals, [5, 5], [5, 6, 7, 8]), ["keepsProposing"]);
+  deepEqual(await fields(proposals, [5, 5], [5, 6, 7, 7]), []);
+  deepEqual(await fields(proposals, [5, 6, 7, 8], [5, 5]), []);
+  deepEqual(await fields("process_cpu_seconds_total", [1, 1.1], [1, 2, 3, 4]), ["keepsUsingCpu"]);
+  deepEqual(await fields("process_cpu_seconds_total", [1, 1.1], [1, 4, 4.5]), []);
 });

@@ -53,3 +53,8 @@ nightlyTest("a watcher that has stopped reading gets its last event, and abandon
   match(lines, /KV\.DeleteRange .*\nread and close Watch\.Watch: .*"DELETE"/);
   match(lines, /"leaked":\{\}\}$/);
 });
+
+nightlyTest("a member rests after its timers have fired, and after the v2 API was used", async () => {
+  for (const name of ["timers", "v2"])
+    match(await played(name), /send nothing.*: \{"keepsProposing":false,"keepsUsingCpu":false\}/);
+});

@@ -130,5 +130,6 @@ export function v2Steps(prng: Prng): readonly Step[] {
   return [
     [some(500), waits, streamed, invalidMembers, others.map((path) => get(`/v2/${path}`)), refused, list],
     [restart("SIGKILL", { "snapshot-count": 40 }), list, some(150), restart("SIGTERM"), list, some(50), expiry, list],
+    { kind: "idle" } as const,
   ].flat(2);
 }

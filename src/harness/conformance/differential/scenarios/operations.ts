@@ -129,5 +129,6 @@ export function timerSteps(): readonly Step[] {
     call(Lease.LeaseKeepAlive, { id: 8n }),
     call(Lease.LeaseLeases, {}),
     call(KV.Range, { key: "long" }),
+    { kind: "idle" },
   ];
 }

@@ -14,7 +14,14 @@ const KEYS = 20;
 const LEASE = 7n;
 
 export function streamSteps(prng: Prng): readonly Step[] {
-  return [get("/metrics"), ...gatewayStreams(), ...abandonedStreams(), get("/metrics"), ...slowWatchers(prng)];
+  return [
+    get("/metrics"),
+    ...gatewayStreams(),
+    ...abandonedStreams(),
+    get("/metrics"),
+    ...slowWatchers(prng),
+    { kind: "idle" },
+  ];
 }
 
 function gatewayStream(path: string, requests: readonly object[], lines: number): Step {
