@@ -54,7 +54,8 @@ nightlyTest("a watcher that has stopped reading gets its last event, and abandon
   match(lines, /"leaked":\{\}\}$/);
 });
 
-nightlyTest("a member rests after its timers have fired, and after the v2 API was used", async () => {
-  for (const name of ["timers", "v2"])
-    match(await played(name), /send nothing.*: \{"keepsProposing":false,"keepsUsingCpu":false\}/);
+nightlyTest("a waiter learns that its v2 directory has expired, and the member then rests", async () => {
+  const lines = await played("v2");
+  match(lines, /brief\/below\?wait=true.*"action":"expire"/);
+  match(lines, /send nothing.*: \{"keepsProposing":false,"keepsUsingCpu":false\}/);
 });

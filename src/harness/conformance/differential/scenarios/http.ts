@@ -121,6 +121,7 @@ export function v2Steps(prng: Prng): readonly Step[] {
   const streamed = { ...get("/v2/keys/?wait=true&recursive=true&stream=true&waitIndex=10"), lines: 1 };
   const expiry: readonly Step[] = [
     { kind: "http", verb: "PUT", path: "/v2/keys/brief?dir=true&ttl=2" },
+    { kind: "http", verb: "PUT", path: "/v2/keys/brief/below?value=x" },
     get("/v2/keys/brief/below?wait=true"),
   ];
   const invalidMembers = ["{", "{}", '{"peerURLs":[]}', '{"peerURLs":["no URL"]}'].map((body) => ({
