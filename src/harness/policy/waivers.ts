@@ -282,7 +282,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     becomes: "warning",
     needs:
       "The store served a hunt's random plan, whose faults overlap and whose load may not exercise every check. Or `compare` or `bisect --limit` ran only one phase of a plan, which left a check nothing to examine.",
-    limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs, or in a single one. In a pair of runs, every fault must be verified, and the store must have served the load.`,
+    limit: `In a hunt, at most ${WAIVER_LIMITS.partialShare * 100} % of the run's faults may be unverified, and each check may have had nothing to examine in at most that share of its runs, unless only one run had that check. Some run must pass without this waiver. In a pair of runs, every fault must be verified, and the store must have served the load.`,
   },
   "failed-control": {
     shown: "a verify command that fails without faults too",

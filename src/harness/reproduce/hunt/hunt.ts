@@ -69,6 +69,8 @@ export interface HuntResult {
    * The checks that had nothing to check in most of their runs, so that the hunt says little about their guarantees.
    */
   readonly idle: readonly string[];
+  /** The checks that only one run had. */
+  readonly drawnOnce: readonly string[];
   readonly coverage: readonly Coverage[];
   /** The coverage of the lock sites by this hunt and the earlier ones. Absent if none is known. */
   readonly sweeps?: readonly SweepProgress[];
@@ -122,6 +124,7 @@ export class HuntTally {
       groups: this.#groups.all,
       kinds,
       idle,
+      drawnOnce: [...this.#uses].flatMap(([check, { runs }]) => (runs === 1 ? [check] : [])),
       coverage: this.#coverage,
       runs: this.#runs.runs,
     };
@@ -206,12 +209,8 @@ interface CheckUse {
   readonly idle: number;
 }
 
-/**
- * One run gives no share. A short hunt draws some checks once and others never, and learns as little about either, so
- * the plan that drew one must not outweigh those that passed. A hunt of that plan alone has no run that passed.
- */
 function isMostlyIdle({ runs, idle }: CheckUse): boolean {
-  return runs > 1 && idle > runs * WAIVER_LIMITS.partialShare;
+  return idle > runs * WAIVER_LIMITS.partialShare;
 }
 
 /** The run's own waived failures. Its groups also have the symptoms of other runs. */

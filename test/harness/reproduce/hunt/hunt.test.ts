@@ -167,6 +167,7 @@ test("runs that verified only some of their faults do not make a hunt pass", () 
         groups: [],
         kinds: [],
         idle: [],
+        drawnOnce: [],
         coverage: [],
         runs: [{ evidence: [], times: 3 }],
       },
@@ -375,6 +376,7 @@ test("the only plan that drew a check does not decide a hunt, unless no other pa
   const weak = { plan: { ...plan, checks: ["lease"] }, idle: ["lease"], evidence: [doubt("nothing-to-check")] };
   const { status, waived } = await outcomeOf([weak]);
   assert.deepEqual([status, waived], ["PASS", [{ by: "partial-run", count: 1 }]]);
+  assert.deepEqual((await runHunt(10_000, [weak])).idle, ["lease"], "the JSON still names the check");
   assert.deepEqual(reasonsOf(await outcomeOf([weak, weak])), ["nothing-to-check"]);
   const alone = outcomeOfHunt(await runHunt(1000, [weak]), { interruptedBy: null, durationMs: 0, detailsOf: () => [] });
   assert.deepEqual(reasonsOf(alone), ["too-few-runs"]);

@@ -36,7 +36,8 @@ interface HuntFacts {
   readonly detailsOf: (group: Pick<FailureGroup, "first" | "shrunk">) => readonly string[];
 }
 
-export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: HuntResult, facts: HuntFacts): Outcome {
+export function outcomeOfHunt(result: HuntResult, facts: HuntFacts): Outcome {
+  const { plans, passed, groups, kinds, idle, drawnOnce, runs } = result;
   const failures = groups.flatMap((group) => evidenceOfGroup(group, plans, facts));
   // The runs' own doubts decide the outcome. These warnings only say how to repeat such a run.
   const doubts = kinds
@@ -50,7 +51,9 @@ export function outcomeOfHunt({ plans, passed, groups, kinds, idle, runs }: Hunt
         details: reproductionOf(kind, facts),
       }),
     );
-  const unexercised = idle.map(
+  // A short hunt may pass without drawing a check at all, so a single run in which it was idle cannot prevent a pass.
+  const repeatedlyIdle = idle.filter((check) => !drawnOnce.includes(check));
+  const unexercised = repeatedlyIdle.map(
     (check): Evidence => ({
       subject: `coverage of ${check}`,
       kind: "inconclusive",
@@ -168,7 +171,7 @@ function reproductionOf(group: FailureGroup | CauseGroup, { detailsOf }: HuntFac
 }
 
 /** What `hunt --json` prints. Its released fields hold names; a kind's `cause` is its failure as a value. */
-export function huntJson({ runs: _runs, ...result }: HuntResult): object {
+export function huntJson({ runs: _runs, drawnOnce: _drawnOnce, ...result }: HuntResult): object {
   const groups = result.groups.map((group) => ({
     ...group,
     symptoms: group.symptoms.map(({ first, ...symptom }) => ({ ...symptom, folder: first.folder })),
