@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { choosePhase } from "../../../src/harness/bench/capacity/design.ts";
 import { comparedPlan } from "../../../src/harness/bench/compare/compared-plan.ts";
+import { readLimits, withDefaultLimits } from "../../../src/harness/bench/compare/limits.ts";
 import { evaluatePairedThresholds, readPairedThresholds } from "../../../src/harness/bench/compare/metrics.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
@@ -92,6 +93,18 @@ test("a comparison evaluates it on its phase, and allows its errors", () => {
   assert.deepEqual(errors, []);
   const { openLoop: _ofRuns, ...samples } = run(PLAN).samples;
   assert.equal(evaluatePairedThresholds(thresholds, { samples }, phase)[0].value, 0.2);
+});
+
+test("a limit on it is a limit on the compared phase, and replaces that phase's default", () => {
+  const [, phase] = PLAN.phases;
+  const texts = ["request.open-loop.cpu +10%", "request.steady.cpu +20%", "delete.open-loop.p50 2x"];
+  const { limits, errors } = readLimits(texts, PLAN, phase);
+  assert.deepEqual(
+    withDefaultLimits(PLAN, phase, limits).filter(({ figure }) => figure.endsWith(".cpu")),
+    [{ text: texts[0], figure: "request.steady.cpu", share: 0.1, required: true }],
+  );
+  assert.equal(errors[0].message, "request.steady.cpu has two limits");
+  assert.match(errors[1].message, /no metric "delete.open-loop.p50"/);
 });
 
 test("a threshold on run gets a warning only if a closed loop can dilute it", () => {

@@ -4,7 +4,7 @@ import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, unitOf } from "../../metrics/known.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
-import { type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { type MetricUnit, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
@@ -26,6 +26,11 @@ export function cpuMetric(phase: Phase): string {
 /** Successful requests per second in a closed loop with the phase's mix. Only comparisons measure it. */
 export function capacityMetric(phase: Phase): string {
   return `request.${metricScopeOf(phase)}.capacity`;
+}
+
+/** Renames a metric of the interval `open-loop` after the compared phase, which is a pair's only open loop. */
+export function comparedName(metric: string, phase: Phase): string {
+  return metric.replace(`.${OPEN_LOOP}.`, `.${metricScopeOf(phase)}.`);
 }
 
 /** The metrics of a pair's runs, with their units. `metricsOf` decides whether older spellings are included. */
@@ -89,7 +94,7 @@ export function readLimits(
   const known = comparedMetrics(plan, phase, knownMetrics);
   const seen = new Set<string>();
   const read = texts.map((text) => {
-    const limit = parseLimit(text, known);
+    const limit = parseLimit(text, phase, known);
     if (typeof limit === "string") return limit;
     const key = `${standardName(limit.figure)} ${limit.factor === undefined ? "%" : "x"}`;
     const isRepeated = seen.has(key);
@@ -106,15 +111,16 @@ export function readLimits(
  * Parses "put.steady.p99 +10%", "request.steady.capacity -10%" or "put.steady.p99 3x". Returns a string on error.
  * `known` maps the metrics of a pair's runs to their units.
  */
-function parseLimit(text: string, known: ReadonlyMap<string, MetricUnit>): Limit | string {
+function parseLimit(text: string, phase: Phase, known: ReadonlyMap<string, MetricUnit>): Limit | string {
   const match = FORM.exec(text);
   if (match === null)
     return `"${text}" is not a limit; expected, for example, 'put.steady.p99 +10%' or 'put.steady.p99 3x'`;
-  const [, name, sign, amount, suffix] = match as unknown as readonly [string, string, string, string, string];
+  const [, written, sign, amount, suffix] = match as unknown as readonly [string, string, string, string, string];
+  const name = comparedName(written, phase);
   const unit = unitOf(name, known);
   if (unit === undefined) {
     const close = nearest(name, [...known.keys()].filter(isComparable));
-    return `this plan has no metric "${name}"${close === null ? "" : `; did you mean ${close}?`}`;
+    return `this plan has no metric "${written}"${close === null ? "" : `; did you mean ${close}?`}`;
   }
   if (!isComparable(name)) return `${name} cannot be compared: only latency, CPU, capacity and memory can`;
   const limit = { text: text.trim(), figure: known.has(name) ? name : standardName(name), required: true };

@@ -4,12 +4,11 @@ import { planMetrics, unitOf } from "../../metrics/known.ts";
 import { metricOf, metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { evaluateRunThresholds, readThresholds } from "../../metrics/thresholds.ts";
 import type { Metric } from "../../model/metric.ts";
-import { OPEN_LOOP } from "../../model/metric.ts";
 import type { Phase, Plan } from "../../model/plan.ts";
 import { metricFields } from "../../model/released.ts";
 import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import type { BenchResult } from "./bench.ts";
-import { capacityMetric, comparedMetrics } from "./limits.ts";
+import { capacityMetric, comparedMetrics, comparedName } from "./limits.ts";
 import { metricScopeOf, pairPlan } from "./load.ts";
 
 /** The metrics of the compared phase, with timeouts in their latencies, and its capacity. None if no load ran. */
@@ -33,12 +32,7 @@ export function evaluatePairedThresholds(
   // The compared phase is the only open loop, and keeps its name under a kept delay.
   const window = metricScopeOf(phase);
   const stretchStaleness = staleness.map((reads) => ({ ...reads, window }));
-  const openLoop = samples.stretches?.find(({ name }) => name === window);
-  return evaluateRunThresholds(
-    thresholds,
-    { ...samples, ...(openLoop && { openLoop }) },
-    { staleness, stretchStaleness },
-  );
+  return evaluateRunThresholds(thresholds, samples, { staleness, stretchStaleness });
 }
 
 /**
@@ -54,12 +48,11 @@ export function readPairedThresholds(
   // Kept delays do not change the names of the metrics.
   const paired = pairPlan({ ...plan, faults: [] }, phase, 1, durationMs);
   const phases = paired.phases.map((each) => ({ ...each, measured: each.loop.kind === "open" }));
-  const { thresholds, errors } = readThresholds({ ...paired, phases, thresholds: texts });
+  const { thresholds: written, errors } = readThresholds({ ...paired, phases, thresholds: texts });
+  const thresholds = written.map((threshold) => ({ ...threshold, figure: comparedName(threshold.figure, phase) }));
   const measured = comparedMetrics(plan, { ...phase, durationMs }, planMetrics);
   const undecidable = thresholds
-    .filter(
-      ({ figure }) => unitOf(figure.replace(`.${OPEN_LOOP}.`, `.${metricScopeOf(phase)}.`), measured) === undefined,
-    )
+    .filter(({ figure }) => unitOf(figure, measured) === undefined)
     .map(({ figure }) => ({ message: `a comparison does not measure ${figure}; put this threshold on a run` }));
   return { thresholds, errors: [...errors, ...undecidable] };
 }
