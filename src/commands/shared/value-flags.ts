@@ -1,8 +1,7 @@
 /** Suggests `--runtime docker` for `--docker`, and likewise for any unknown flag that is the value of an option. */
 import type { Command } from "commander";
+import { SHIPPED_TARGETS } from "../../harness/targets/file/shipped.ts";
 
-/** A target is no choice from a list. Its catalogue is not asked, because most commands start without loading it. */
-const SHIPPED_TARGET = /^(?:ts|etcd|kine|kine-postgres|grpc-proxy)(?:@.+)?$|^mutant:./;
 const TARGET_FLAGS = ["--target", "--targets"];
 
 /** The suggestion replaces commander's own, which only knows flags of a similar spelling. */
@@ -20,7 +19,12 @@ export function suggestOptionsForValues(command: Command): void {
 
 function optionsWith(value: string, { options }: Command): readonly string[] {
   return options.flatMap(({ long = "", argChoices = [], hidden }) => {
-    const takesIt = TARGET_FLAGS.includes(long) ? SHIPPED_TARGET.test(value) : argChoices.includes(value);
+    const takesIt = TARGET_FLAGS.includes(long) ? looksLikeTarget(value) : argChoices.includes(value);
     return takesIt && !hidden ? `${long} ${value}` : [];
   });
+}
+
+/** Parsing the target would need the registry, which most commands start without loading. */
+function looksLikeTarget(value: string): boolean {
+  return ["ts", "etcd", ...SHIPPED_TARGETS].includes(value.replace(/@.+/, "")) || /^mutant:./.test(value);
 }

@@ -13,9 +13,8 @@ import { normalizedEndpoint } from "../endpoints.ts";
 import { TargetError, type TargetKind } from "../target.ts";
 import { parseTargetFile, rolesOf } from "./parse.ts";
 import { type TargetDescription, VERSION } from "./schema.ts";
+import { SHIPPED_TARGETS } from "./shipped.ts";
 
-/** The files in workloads/targets. */
-export const SHIPPED_TARGETS: readonly string[] = ["kine", "kine-postgres", "grpc-proxy"];
 /** A path to a target file. A text such as `etcd=a.yaml` belongs to another kind of target. */
 const FILE_NAME = /^(?![a-z][a-z0-9-]*[=@:]).*\.(ya?ml|json)$/is;
 

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { SHIPPED_TARGETS } from "../../../../src/harness/targets/file/kind.ts";
 import { parseTargetFile, rolesOf, uses } from "../../../../src/harness/targets/file/parse.ts";
 import { expand } from "../../../../src/harness/targets/file/placeholders.ts";
+import { SHIPPED_TARGETS } from "../../../../src/harness/targets/file/shipped.ts";
 
 const withRoles = (...roles: readonly string[]): string =>
   `name: store\nroles:\n${roles.map((role) => `  - { ${role} }\n`).join("")}`;
