@@ -148,8 +148,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["liveness"],
     becomes: "pass",
     needs:
-      "A recorded fault [explains](checks.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the share of the requests that were checked.",
-    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts. A restart may take ${WAIVER_LIMITS.restart.seconds} s in any case. A fault that excuses any single error still leaves [the floor](checks.md#the-floor).`,
+      "A recorded fault [explains](checks.md#what-a-fault-explains) the request's error or the absence of its member. Outputs show this waiver as the situations in which availability was checked.",
+    limit: `A connected quorum must serve ${WAIVER_LIMITS.recovery.elections} election timeouts after the last change, even if the fault lasts. While a member is away, it has at least ${WAIVER_LIMITS.recovery.whileAway.seconds} s plus ${WAIVER_LIMITS.recovery.whileAway.elections} election timeouts. A restart may take ${WAIVER_LIMITS.restart.seconds} s even with a short election timeout. A fault that excuses any single error still leaves [the floor](checks.md#the-floor).`,
   },
   "planned-errors": {
     shown: "errors that the plan provokes or allows",
