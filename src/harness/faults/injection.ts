@@ -124,6 +124,7 @@ export class Injection {
     const attempt = this.#effect === null && { sinceNs: this.#beganNs };
     if (unverified !== null && !isInterrupted)
       record({ atNs: nowNs(), kind: "fault-unproven", fault, ...unverified, ...attempt });
+    const sinceNs = nowNs();
     const failures = await this.#undoSteps.run();
     this.#calls.end();
     for (const failure of failures)
@@ -132,7 +133,7 @@ export class Injection {
     if (healed && this.#effect !== null) {
       const silenceMs = this.#effect.silenceMs?.();
       const silence = silenceMs !== undefined && { silenceNs: Math.round(silenceMs * 1e6) };
-      record({ atNs: nowNs(), kind: "fault-healed", fault, ...silence });
+      record({ atNs: nowNs(), kind: "fault-healed", fault, sinceNs, ...silence });
       if (!isInterrupted) await this.#effect.afterHeal?.();
     }
     const impact = (await this.#impact?.end(loadOver)) ?? [];

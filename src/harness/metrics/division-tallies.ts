@@ -7,7 +7,6 @@ import { LOAD_ENDED_REASON } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import type { Timing } from "../model/timings.ts";
-import { marginNsOf } from "./fault-service.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
 import { type Interval, isHitIn, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
@@ -104,8 +103,8 @@ export class DivisionTallies {
     const side = this.#sideTally(index, member, Infinity, endNs);
     if (side !== null) side.of(name).completed++;
     if (interval.faults.length === 0) return;
-    for (const period of this.#arrivalTallies(index, member, endNs))
-      period.of(name).service.addArrival(interval, endNs);
+    for (const period of [...this.#timingTallies(member, index), side])
+      period?.of(name).service.addArrival(interval, endNs);
   }
 
   /** Notes how long a success took that counts in the interval `index`, and on its side of `sideIndex`. */
@@ -123,22 +122,6 @@ export class DivisionTallies {
     const isRejoining = this.#sideTally(sideIndex, member, startNs, endNs) === null;
     if (isRejoining) tallyOf(side).rejoining++;
     else tallyOf(side).service.addWait(intervals[sideIndex] as Interval, startNs, endNs);
-  }
-
-  /** Where a response shows service. */
-  #arrivalTallies(index: number, member: string, atNs: number): readonly PeriodTally[] {
-    const tallies = this.#timingTallies(member, index);
-    const side = this.#arrivalSide(index, member, atNs);
-    return side === null ? tallies : [...tallies, side];
-  }
-
-  /** On a side, the margin begins once the fault is in place. */
-  #arrivalSide(index: number, member: string, atNs: number): PeriodTally | null {
-    const interval = this.#division.intervals[index] as Interval;
-    const { split } = interval;
-    const earlierNs = atNs - marginNsOf(interval);
-    const isPlaced = split?.hit.some((hit) => hasArrived(split, hit, earlierNs));
-    return isPlaced ? this.#sideTally(index, member, Infinity, earlierNs) : null;
   }
 
   /** The interval in which a response arrived, or -1. The end is included, since a slice ends with its last one. */
@@ -173,10 +156,12 @@ export class DivisionTallies {
   addCompletedTiming({ subject, member, endNs }: Timing): void {
     const index = this.#indexOfEnd(endNs);
     if (index < 0) return;
-    for (const tally of [...this.#timingTallies(member, index), this.#sideTally(index, member, Infinity, endNs)])
-      if (tally !== null) tally.ofWorkload(subject).completed++;
-    for (const period of this.#arrivalTallies(index, member, endNs))
-      period.ofWorkload(subject).service.addArrival(this.#division.intervals[index] as Interval, endNs);
+    for (const period of [...this.#timingTallies(member, index), this.#sideTally(index, member, Infinity, endNs)]) {
+      if (period === null) continue;
+      const tally = period.ofWorkload(subject);
+      tally.completed++;
+      tally.service.addArrival(this.#division.intervals[index] as Interval, endNs);
+    }
   }
 
   /** A timing must not mark a place as loaded, or the mix would have an outage wherever it sends nothing. */
@@ -225,7 +210,10 @@ export class DivisionTallies {
     );
     const arrival = this.#indexOfEnd(atNs);
     if (arrival < 0) return;
-    for (const period of [this.total.ofGroup(this.#division, arrival), this.#arrivalSide(arrival, member, atNs)])
+    for (const period of [
+      this.total.ofGroup(this.#division, arrival),
+      this.#sideTally(arrival, member, Infinity, atNs),
+    ])
       period?.watchService.addArrival(intervals[arrival] as Interval, atNs);
   }
 

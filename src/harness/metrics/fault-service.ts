@@ -1,16 +1,16 @@
 /** Tells a store that served during a fault, however slowly, from one that only responded once the fault had healed. */
-import { HEALING_NS } from "../model/sides.ts";
-import type { Span } from "./intervals.ts";
+import type { Interval, Span } from "./intervals.ts";
 
-/** A quicker response was not held up, even if a brief fault ended before it. */
-const HELD_MIN_NS = 100e6;
+/** A quicker response was not held up, and a briefer fault has held up none. */
+export const HELD_MIN_NS = 100e6;
+const MARGIN_MAX_NS = 200e6;
 
 /**
- * The time at each end of a fault's interval in which a response proves no service. At the start it may have been on
- * its way already, and at the end the heal may have begun. Half of even the shortest interval remains.
+ * The time at each end of a fault in which a response proves no service. At the start it may have been on its way
+ * already, and a fault that repeats an action stops that before its heal. Half of even the shortest fault remains.
  */
-export function marginNsOf({ startNs, endNs }: Span): number {
-  return Math.min(HEALING_NS, (endNs - startNs) / 4);
+function marginNsOf({ startNs, endNs }: Span): number {
+  return Math.min(MARGIN_MAX_NS, (endNs - startNs) / 4);
 }
 
 /** Counts the successes of one kind of request, or the deliveries of watch events, in intervals with faults. */
@@ -19,14 +19,16 @@ export class FaultService {
   #held = 0;
 
   /** Notes a response that arrived in the interval. */
-  addArrival(interval: Span, atNs: number): void {
-    const marginNs = marginNsOf(interval);
-    if (atNs >= interval.startNs + marginNs && atNs <= interval.endNs - marginNs) this.#served++;
+  addArrival({ inPlace }: Interval, atNs: number): void {
+    if (inPlace === undefined) return;
+    const marginNs = marginNsOf(inPlace);
+    if (atNs >= inPlace.startNs + marginNs && atNs < inPlace.endNs - marginNs) this.#served++;
   }
 
   /** Notes waits for a response that count in the interval, whenever they ended. */
-  addWait(interval: Span, startNs: number, endNs: number, count = 1): void {
-    if (endNs > interval.endNs - marginNsOf(interval) && endNs - startNs >= HELD_MIN_NS) this.#held += count;
+  addWait({ inPlace }: Interval, startNs: number, endNs: number, count = 1): void {
+    if (inPlace === undefined || inPlace.endNs - inPlace.startNs < HELD_MIN_NS) return;
+    if (endNs >= inPlace.endNs - marginNsOf(inPlace) && endNs - startNs >= HELD_MIN_NS) this.#held += count;
   }
 
   merge(other: FaultService): void {

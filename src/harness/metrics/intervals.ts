@@ -34,6 +34,8 @@ export interface Interval extends Span {
   readonly name: string;
   /** The active faults, in order of injection. */
   readonly faults: readonly string[];
+  /** The part in which none of those faults was being injected or healed, which may be empty. Absent without faults. */
+  readonly inPlace?: Span;
   /** Set if those faults hit some members, but not all. Intervals of one name may differ in it. */
   readonly split?: Split;
   /** Set if each member is hit by one of those faults, although none of them hits all. */
@@ -116,7 +118,8 @@ export function splitIntoIntervals(
 ): readonly Interval[] {
   const tracker = new SplitTracker(members);
   const names = namesOf(phases, events);
-  const faults = new Set<string>();
+  const inPlace = inPlaceSpans(events);
+  const faults = new Map<string, Span>();
   const nameOf = faultNamer();
   const intervals: Interval[] = [];
   let sides = tracker.state;
@@ -127,10 +130,11 @@ export function splitIntoIntervals(
     let fromNs = startNs;
     const close = (untilNs: number): void => {
       if (untilNs > fromNs) {
-        const active = [...faults].map(nameOf);
+        const active = [...faults.keys()].map(nameOf);
         const causes = isRelist ? [...active, RELIST] : active;
         const interval = { phase, name: causes.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
-        intervals.push({ ...interval, ...sides, ...(isRelist && { isRelist }) });
+        const placed = faults.size > 0 && { inPlace: intersectionOf([interval, ...faults.values()]) };
+        intervals.push({ ...interval, ...placed, ...sides, ...(isRelist && { isRelist }) });
       }
       fromNs = Math.max(fromNs, untilNs);
     };
@@ -140,7 +144,7 @@ export function splitIntoIntervals(
       if (!BOUNDARIES.includes(event.kind)) continue;
       close(event.atNs);
       sides = tracker.state;
-      if (event.kind === "fault-injected") faults.add(event.fault);
+      if (event.kind === "fault-injected") faults.set(event.fault, inPlace.get(event) as Span);
       else if (event.kind === "fault-healed") {
         if (faults.delete(event.fault) && event.atNs > startNs) name = `after-${nameOf(event.fault)}`;
       } else {
@@ -151,6 +155,24 @@ export function splitIntoIntervals(
     close(endNs);
   }
   return intervals;
+}
+
+/** For each injection, the time from its completion to the start of its heal. On a slow host, both take seconds. */
+function inPlaceSpans(events: readonly RunEvent[]): ReadonlyMap<RunEvent, Span> {
+  const spans = new Map<RunEvent, Span>();
+  const nextHealsNs = new Map<string, number>();
+  for (const event of events.toReversed()) {
+    if (event.kind === "fault-healed") nextHealsNs.set(event.fault, event.sinceNs ?? event.atNs);
+    else if (event.kind === "fault-injected")
+      spans.set(event, { startNs: event.placedNs ?? event.atNs, endNs: nextHealsNs.get(event.fault) ?? Infinity });
+  }
+  return spans;
+}
+
+function intersectionOf(spans: readonly Span[]): Span {
+  const startNs = Math.max(...spans.map((span) => span.startNs));
+  const endNs = Math.min(...spans.map((span) => span.endNs));
+  return { startNs, endNs: Math.max(startNs, endNs) };
 }
 
 /** Returns a function from a fault to its name in metrics. Only a nested fault can lose its own. */

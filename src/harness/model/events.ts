@@ -156,8 +156,14 @@ export type RunEvent = { readonly atNs: number } & (
   | { readonly kind: "fault-stepped"; readonly fault: string; readonly member: string; readonly standing: Standing }
   /** After a fault, these members have applied what the others had. */
   | { readonly kind: "caught-up"; readonly members: readonly string[] }
-  /** After a fault that dropped packets, its connections may stay silent for `silenceNs`, until TCP retransmits. */
-  | { readonly kind: "fault-healed"; readonly fault: string; readonly silenceNs?: number }
+  | {
+      readonly kind: "fault-healed";
+      readonly fault: string;
+      /** When the heal began, which was complete at `atNs`. Absent up to 0.5.0. */
+      readonly sinceNs?: number;
+      /** After a fault that dropped packets, its connections may stay silent for this long, until TCP retransmits. */
+      readonly silenceNs?: number;
+    }
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
   /** The lock sites at which a fault made members sleep, or killed one. */

@@ -62,7 +62,8 @@ test("a fault is injected on schedule, verified, and healed after its duration",
   assert.deepEqual(results, [{ fault: "partition-leader", members: ["n2"], unverified: null, healed: true }]);
   assert.deepEqual(kinds(events), ["fault-injected", "fault-healed", "fault-measured"]);
   const [injected, healed] = events as [RunEvent, RunEvent];
-  assert.ok(healed.atNs - injected.atNs >= 599e6);
+  assert.ok(healed.sinceNs - injected.atNs >= 599e6);
+  assert.ok(healed.sinceNs < healed.atNs);
   assert.equal(await toxics(), false);
 });
 

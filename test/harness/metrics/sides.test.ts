@@ -386,6 +386,9 @@ const CUT_OFF: Readonly<Record<string, readonly Cut[]>> = {
   "is shorter than the deadline": [["cut", ["n2"], 2, 3]],
   "begins with responses in flight": [["cut", ["n2"], 2.002, 5.002]],
   "ends before its heal is recorded": [["cut", ["n2"], 2, 5, { back: 4.9 }]],
+  "takes a second to inject": [["cut", ["n2"], 1, 5, { placed: 2 }]],
+  "takes a second to heal": [["cut", ["n2"], 2, 6, { healing: 5, back: 5.1 }]],
+  "hits all members, and takes a second to inject": [["cut", MEMBERS, 1, 5, { placed: 2 }]],
   "hits members in turn": [
     ["cut", ["n2"], 1, 3],
     ["cut", ["n3"], 4, 6],
@@ -398,7 +401,7 @@ for (const [how, cuts] of Object.entries(CUT_OFF))
       measure(cuts, { lengthNs: 8 * SECOND, epochNs: 8 * SECOND }),
     );
     assert.deepEqual([linearizable, ...others], ["unavailable", "unavailable", "silent until the heal"]);
-    assert.equal(Math.round(Number(serializable)), 20);
+    assert.equal(Math.round(Number(serializable)), 20 * cuts[0][1].length);
   });
 
 test("a fault without sides can make a row unavailable too", () => {

@@ -17,14 +17,14 @@ const CLASSES = ["put", "get-linearizable", "get-serializable"] as const;
 
 /**
  * The times are in seconds. A fault named "nemesis" cuts off no member. The others do from `placed` until `back`, which
- * default to the times of their events.
+ * default to the times of their events. `healing` is the recorded start of the heal.
  */
 export type Cut = readonly [
   fault: string,
   members: readonly string[],
   from: number,
   to: number,
-  effect?: { readonly placed?: number; readonly back?: number },
+  effect?: { readonly placed?: number; readonly back?: number; readonly healing?: number },
 ];
 
 /**
@@ -49,9 +49,9 @@ export class SplitStore {
       .map(([fault, members, from, to, { placed = from, back = to } = {}]) => [fault, members, placed, back]);
     this.events = [
       { atNs: 0, kind: "phase-started", phase: "steady" },
-      ...cuts.flatMap(([fault, members, from, to, { placed = from } = {}]) => [
+      ...cuts.flatMap(([fault, members, from, to, { placed = from, healing = to } = {}]) => [
         { atNs: from * SECOND, kind: "fault-injected", fault, members, description: "", placedNs: placed * SECOND },
-        { atNs: to * SECOND, kind: "fault-healed", fault },
+        { atNs: to * SECOND, kind: "fault-healed", fault, sinceNs: healing * SECOND },
       ]),
       ...otherEvents,
       { atNs: lengthNs, kind: "phase-ended", phase: "steady" },

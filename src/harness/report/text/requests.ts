@@ -1,15 +1,19 @@
 /** Says how requests and watches fared, in the same words in every table, tile and progress line. */
+import { HELD_MIN_NS } from "../../metrics/fault-service.ts";
 import { plural } from "../../model/format.ts";
-import type { RequestSummary, SideSummary } from "../../model/samples.ts";
+import type { SideSummary } from "../../model/samples.ts";
+import type { ScopeSummary } from "../../model/stored-run.ts";
 
 export const UNAVAILABLE = "unavailable";
 
-/** Whether nothing succeeded during the faults. For runs up to 0.5.0, only the throughput can tell. */
+/** Whether nothing succeeded during the faults. */
 export function isUnavailable(
-  { inFaults, perSecond }: Pick<RequestSummary, "inFaults" | "perSecond">,
-  hasFaults = false,
+  { inFaults, perSecond, failed, unknown, latency }: ScopeSummary,
+  hasFaults: boolean,
 ): boolean {
-  return inFaults?.isUnavailable ?? (hasFaults && perSecond === 0);
+  if (inFaults !== undefined) return inFaults.isUnavailable;
+  // Runs up to 0.5.0 have only the throughput, which is also 0 if a fault was briefer than a prompt request.
+  return hasFaults && perSecond === 0 && (failed + unknown > 0 || (latency.maxNs ?? 0) >= HELD_MIN_NS);
 }
 
 type WatchSummary = Pick<SideSummary, "watchDelivery" | "isWatchSilent" | "missingEvents">;

@@ -81,7 +81,7 @@ export const EVENT: Format<StoredEvent> = format(
       cause: z.enum(["not-injected", "no-effect", "no-data", "restart-timeout", "membership-timeout"]).optional(),
       reason: text,
     }),
-    ofFault.extend({ kind: z.literal("fault-healed"), silenceNs: number.optional() }),
+    ofFault.extend({ kind: z.literal("fault-healed"), sinceNs: number.optional(), silenceNs: number.optional() }),
     ofFault.extend({
       kind: z.literal("fault-measured"),
       figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit, warning: text.optional() })),
