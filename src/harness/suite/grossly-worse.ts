@@ -30,6 +30,14 @@ export function mayBeWorse(levels: readonly ServiceLevel[], timing: Timing): boo
   return levels.some((level) => level.value > ruleOf(level, timing).margin);
 }
 
+/**
+ * Whether stalls of the host have raised a latency beyond its margin, so that a much slower build would meet the limit.
+ * Only healthy time shows that, because a fault raises latencies too.
+ */
+export function isInflatedByStalls(levels: readonly ServiceLevel[] = []): boolean {
+  return levels.some(({ isStalled, isFaulted, value }) => isStalled && !isFaulted && value > LATENCY_MARGIN_NS);
+}
+
 /** The metrics that both runs have, each with its limit, starting with the one that uses most of it. */
 export function pairMetrics(
   levels: readonly ServiceLevel[],

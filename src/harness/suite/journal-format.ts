@@ -48,6 +48,7 @@ const serviceLevel = z.object({
   durationNs: number,
   isFaulted: z.boolean(),
   higherNs: number.optional(),
+  isStalled: z.literal(true).optional(),
 });
 
 const attempt = z.object({

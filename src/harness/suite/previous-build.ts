@@ -11,7 +11,7 @@ import type { PairedMetric } from "../model/suite-run.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { electionTimeoutMsOf } from "../run/observe/recovery.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { mayBeWorse, notCleared, pairMetrics, type Timing, worseInAll } from "./grossly-worse.ts";
+import { isInflatedByStalls, mayBeWorse, notCleared, pairMetrics, type Timing, worseInAll } from "./grossly-worse.ts";
 import type { SuitePlan } from "./suite.ts";
 
 /** A metric fails only if it is grossly worse in this many pairs of runs in a row. */
@@ -73,12 +73,14 @@ export function compareWithPrevious({ entry, ended, previous }: BothBuilds): Pre
 }
 
 /**
- * Whether a run of the previous build can set limits. One that crashed, stopped serving or is inconclusive would set
- * limits that anything meets. A violation or a missed threshold leaves its measurements valid.
+ * Whether a run of the previous build can set limits. One that crashed, stopped serving, is inconclusive or was slowed
+ * by the host would set limits that anything meets. A violation or a missed threshold leaves its measurements
+ * valid.
  */
 export function isBaseline({ evidence, serviceLevels }: Attempt): boolean {
   const harmless = ["violation", "threshold", "known", "warning", "pass"];
-  return serviceLevels !== undefined && evidence.every(({ kind }) => harmless.includes(kind));
+  if (serviceLevels === undefined || isInflatedByStalls(serviceLevels)) return false;
+  return evidence.every(({ kind }) => harmless.includes(kind));
 }
 
 /** A build that is missing, or that refuses the plan, would do so again. */

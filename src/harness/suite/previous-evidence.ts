@@ -9,7 +9,7 @@ import type { Evidence } from "../model/outcome.ts";
 import type { PairedMetric, PreviousBuild } from "../model/suite-run.ts";
 import { inWording, type Wording, worded } from "../model/wording.ts";
 import type { Attempt } from "./attempt.ts";
-import { notCleared, worseInAll } from "./grossly-worse.ts";
+import { isInflatedByStalls, notCleared, worseInAll } from "./grossly-worse.ts";
 import { onSharedNode } from "./noise.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
 
@@ -87,7 +87,9 @@ function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs, wording: Wording)
   const last = previous.at(-1);
   assert(last !== undefined, "the previous build is given up only after a run");
   if (previous.filter(isBaseline).length > pairs.length) return "the runs share no interval with enough requests";
-  return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${inWording(last, wording).headline}`;
+  const wasOnlySlowed = last.exitCode === EXIT.pass && isInflatedByStalls(last.serviceLevels);
+  const reason = wasOnlySlowed ? "the host stalled" : inWording(last, wording).headline;
+  return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${reason}`;
 }
 
 function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {

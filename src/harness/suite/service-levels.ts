@@ -20,9 +20,11 @@ export interface ServiceLevel {
   readonly isFaulted: boolean;
   /** For a percentile: a higher percentile of the same requests, or their maximum. */
   readonly higherNs?: number;
+  /** Set on a mean of which stalls of the host may have caused half or more. */
+  readonly isStalled?: true;
 }
 
-type Reading = Pick<ServiceLevel, "value" | "higherNs"> & { readonly measure: string };
+type Reading = Pick<ServiceLevel, "value" | "higherNs" | "isStalled"> & { readonly measure: string };
 
 /** With fewer requests, a handful of them would decide. */
 const SAMPLES_MIN = 20;
@@ -104,5 +106,8 @@ function latenciesIn({ population }: Scope, deadlineNs: number): readonly Readin
     const higherNs = latency(higher) ?? latency("max");
     return value === undefined || higherNs === undefined ? [] : [{ measure, value, higherNs }];
   });
-  return mean === undefined ? percentiles : [{ measure: "mean", value: mean }, ...percentiles];
+  if (mean === undefined) return percentiles;
+  const { outsideStalls } = population.latency;
+  const isStalled = outsideStalls !== undefined && (outsideStalls.latenciesNs["mean"] ?? 0) <= mean / 2;
+  return [{ measure: "mean", value: mean, ...(isStalled && { isStalled }) }, ...percentiles];
 }

@@ -91,3 +91,16 @@ test("an outage that reaches into a fault counts there, and not in the interval 
     ["put.kill-all.outage", "put.after-kill-all.outage"],
   );
 });
+
+test("a mean counts as stalled unless the requests outside the stalls are about as slow", () => {
+  const isStalled = (outsideStalls?: object): boolean => {
+    const steady = { name: "steady", faults: [], startNs: 0, durationNs: 5e9, ...puts(100, 0) };
+    const classes = steady.classes.map((one) => ({ ...one, latency: { ...one.latency, outsideStalls } }));
+    const levels = serviceLevelsOf({ stretches: [{ ...steady, classes }] }, { clients: { deadlineMs: 2000 } });
+    return levels.some((level) => level.isStalled);
+  };
+  assert.equal(isStalled(), false);
+  assert.equal(isStalled({ count: 50, latenciesNs: { mean: 0.9e6 } }), false);
+  assert.equal(isStalled({ count: 50, latenciesNs: { mean: 0.1e6 } }), true);
+  assert.equal(isStalled({ count: 0, latenciesNs: {} }), true);
+});

@@ -78,6 +78,19 @@ test("a previous build that crashes, stalls or is missing sets no limits", async
   assert.equal(await play(t, GOOD, CRASHED, GOOD), "PASS: ts etcd etcd; warning");
 });
 
+test("a previous build that passes sets no limits if stalls have raised its healthy latency beyond the margin", async (t) => {
+  const withMean = (value: number, more = {}) => {
+    const mean = { name: "put.steady.mean", value, samples: 99, durationNs: 5e9, isFaulted: false, ...more };
+    return { serviceLevels: [...GOOD.serviceLevels, mean] };
+  };
+  const [slow, quick, stalled] = [withMean(400e6), withMean(5e6), withMean(350e6, { isStalled: true })];
+  assert.equal(await play(t, slow, stalled, stalled, stalled), "INCONCLUSIVE: ts etcd etcd etcd; not-comparable");
+  assert.match(await play(t, slow, stalled, quick, slow, quick, slow, quick), /^FAIL/);
+  assert.equal(await play(t, slow, withMean(350e6)), "PASS: ts etcd; ");
+  assert.equal(await play(t, quick, withMean(90e6, { isStalled: true })), "PASS: ts etcd; ");
+  assert.equal(await play(t, quick, withMean(350e6, { isStalled: true, isFaulted: true })), "PASS: ts etcd; ");
+});
+
 test("a known crash of both builds does not prevent the comparison", async (t) => {
   const suite = await suiteOf(`${HEAD}plans: [${ENTRY}]\nknown: [{ target: ts, plan: steady, crash: panic }]\n`);
   const statusAfter = async (previous: ScriptedResult) =>
