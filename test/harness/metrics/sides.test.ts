@@ -12,7 +12,7 @@ import { SplitTracker } from "../../../src/harness/metrics/splits.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { periodsOf, periodTable, periodTitle } from "../../../src/harness/report/run/periods.ts";
+import { periodsOf, periodTable, periodTitle, sideStalenessFacts } from "../../../src/harness/report/run/periods.ts";
 import { watchPlots } from "../../../src/harness/report/run/request-plots.ts";
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
@@ -463,4 +463,16 @@ test("a bridge hits the members that lose a link, and a partition only the isola
   };
   assert.deepEqual(hitBy({ n1: ["n3"], n3: ["n1"] }), ["n1", "n3"]);
   assert.deepEqual(hitBy({ n1: ["n2"], n3: ["n2"] }), ["n2"]);
+});
+
+test("events that were on their way when all members stopped are not shown as deliveries", () => {
+  const run = measure([["cut", MEMBERS, 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
+  run.samples.overview.conditions.faults.isWatchSilent = undefined;
+  assert.equal(ratesOf(run).at(-1), "no events");
+});
+
+test("a side that served no serializable read has no staleness", () => {
+  const { samples, verdict } = measure([["cut", ["n2"], 2, 3]], { lengthNs: 4 * SECOND, epochNs: 4 * SECOND });
+  for (const { inFaults } of samples.overview.sides[0].classes) inFaults.isUnavailable = true;
+  assert.deepEqual(sideStalenessFacts(samples, verdict), [["stale", "serializable reads may lag: none on the others"]]);
 });

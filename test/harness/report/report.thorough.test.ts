@@ -46,7 +46,7 @@ test("a warning of the outcome is in the page's header", async () => {
 test("a pass compares the read modes, healthy and during the faults", () => {
   assert.match(
     headerOf(PAGE),
-    /^PASS .* All checks passed: watch Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 160 timeouts, 128 other errors Longest outage 1.21 s no write from 4.999 s Elections 1 a test machine/,
+    /^PASS .* All checks passed: watch Caveat: Checked only in part: watch. all members .* Error rate 7.20 % 3,712 ok, 160 timeouts, 128 other errors Longest outage 1.21 s no write on any member from 4.999 s Elections 1 a test machine/,
   );
   assert.match(
     textOf(sectionOf(PAGE, "performance")),
@@ -100,7 +100,7 @@ test("without faults the outage is still measured, and a run that only reads mak
     const header = headerOf(await pageOf({ ...RUN, samples: { ...RUN.samples, outage: null, overview } }));
     return /Longest outage (.*?)(?: read)? Elections/.exec(header)?.[1];
   };
-  assert.equal(await tileWith({}), "1.21 s no write from 4.999 s");
+  assert.equal(await tileWith({}), "1.21 s no write on any member from 4.999 s");
   const classes = RUN.samples.overview?.classes.filter((one) => one.class !== "put") ?? [];
   assert.equal(await tileWith({ classes, writeOutage: null, outageNs: 8e6 }), "8.00 ms no successful");
 });

@@ -276,7 +276,7 @@ function outageTile(samples: Samples, { loop, classes }: Scope): Html {
     const { startNs, endNs } = outage;
     const isLongest = (samples.overview?.writeOutage?.startNs ?? startNs) === startNs;
     const label = isLongest ? "Longest outage" : "Longest outage after a fault";
-    return tile(label, formatDuration(endNs - startNs), `no write from ${formatTimestamp(startNs)}`);
+    return tile(label, formatDuration(endNs - startNs), `no write on any member from ${formatTimestamp(startNs)}`);
   }
   const outageNs = samples.overview?.outageNs;
   const writes = Object.keys(classes).some((name) => OPERATIONS[name as OperationClass].request !== "get");

@@ -1,6 +1,6 @@
 /** What a passing page says under its picture: how fast the members grew, and the thresholds that were met. */
 import { formatMetric } from "../../model/format.ts";
-import { isSlopeUnit, splitMetricName } from "../../model/metric.ts";
+import { DEGRADATION_METRIC, isSlopeUnit, splitMetricName } from "../../model/metric.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -26,7 +26,9 @@ function metItem({ text, figure, value, unit }: ThresholdResult): Html {
   if (value === null || unit === null) return threshold;
   // The list of growth has the members' slopes.
   if (isSlopeUnit(unit) && splitMetricName(figure)?.what === "member") return threshold;
-  return html`${threshold} <span class="soft">measured ${formatMetric({ value, unit })}</span>`;
+  // Beside the latencies during a fault, a bare 0 would look wrong.
+  const label = figure === DEGRADATION_METRIC ? "lasting rise after the faults:" : "measured";
+  return html`${threshold} <span class="soft">${label} ${formatMetric({ value, unit })}</span>`;
 }
 
 /** The title links to the section that has the details. */

@@ -18,7 +18,7 @@ import { WORKLOAD_SUBJECTS, type WorkloadSubject } from "../../model/timings.ts"
 import type { Verdict } from "../../model/verdict.ts";
 import type { Fact } from "../document/result.ts";
 import { type Cell, isState, type LatencyMeasure, latencyCell, sharedTail } from "../text/indicative.ts";
-import { isUnavailable, silenceText, UNAVAILABLE } from "../text/requests.ts";
+import { isUnavailable, NO_EVENTS, silenceText, UNAVAILABLE } from "../text/requests.ts";
 import { hitMembersText, SIDE_NAMES, sideLabel } from "../text/sides.ts";
 
 /** More phases than this are shown together. */
@@ -136,7 +136,14 @@ function requestRows(
     ...summary.classes
       .filter((one) => shown.includes(one.class))
       .map((one) => requestRow(OPERATIONS[one.class].label, one, hasFaults)),
-    ...(whole.watchDelivery.count === 0 ? [] : [watchRow(summary)]),
+    ...(whole.watchDelivery.count === 0
+      ? []
+      : [
+          watchRow(
+            summary,
+            areAllUnavailable(whole, ({ request }) => request === "put"),
+          ),
+        ]),
     ...workloadEntries(summary).flatMap(([name, one]) =>
       subjects.includes(name) ? requestRow(name, one, hasFaults) : [],
     ),
@@ -150,8 +157,18 @@ export function requestRow(label: string, summary: RequestSummary, hasFaults: bo
   return { label, rate, latency: summary.latency, errors: errorRate(summary) };
 }
 
-function watchRow(summary: IntervalSummary | SideSummary): MeasuredRow {
-  const state = silenceText(summary);
+/** Whether the summary has such requests, and none succeeded during the faults. */
+function areAllUnavailable(
+  { classes }: IntervalSummary | SideSummary,
+  isChosen: (operation: (typeof OPERATIONS)[OperationClass]) => boolean,
+): boolean {
+  const chosen = classes.filter((one) => isChosen(OPERATIONS[one.class]));
+  return chosen.length > 0 && chosen.every(({ inFaults }) => inFaults?.isUnavailable === true);
+}
+
+/** If no member took a put, any latencies are of events that were on their way when the fault began. */
+function watchRow(summary: IntervalSummary | SideSummary, hasNoPuts: boolean): MeasuredRow {
+  const state = silenceText(summary) ?? (hasNoPuts ? NO_EVENTS : null);
   if (state !== null) return { label: WATCH_LABEL, state };
   return { label: WATCH_LABEL, rate: "", latency: summary.watchDelivery, errors: "" };
 }
@@ -208,11 +225,16 @@ export function sideStalenessFacts(samples: Samples, verdict: Verdict): readonly
   const othersNs = sideStalenessNs("others", samples, verdict);
   if (sides === undefined || hitNs === null || othersNs === null) return stalenessFacts(verdict);
   const hit = `${hitNs === 0 ? "" : "up to "}${stalenessText(hitNs)} on ${hitMembersText(sides) ?? SIDE_NAMES.hit}`;
+  const others = `${stalenessText(othersNs)} on ${SIDE_NAMES.others}`;
+  // The reads of an unavailable side were served only after the heal.
+  const isHitUnavailable = sides.some(
+    (side) => side.name === "hit" && areAllUnavailable(side, ({ serializable }) => serializable === true),
+  );
   const wasExceeded = verdict.staleness.some(
     ({ window, worstNs }) => window === "during" && worstNs > Math.max(hitNs, othersNs),
   );
   return [
-    ["stale", `serializable reads may lag: ${hit}, ${stalenessText(othersNs)} on ${SIDE_NAMES.others}`],
+    ["stale", `serializable reads may lag: ${isHitUnavailable ? others : `${hit}, ${others}`}`],
     ...(faultsWithoutSides !== undefined && wasExceeded ? stalenessFacts(verdict) : []),
   ];
 }

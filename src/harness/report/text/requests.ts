@@ -5,6 +5,7 @@ import type { SideSummary } from "../../model/samples.ts";
 import type { ScopeSummary } from "../../model/stored-run.ts";
 
 export const UNAVAILABLE = "unavailable";
+export const NO_EVENTS = "no events";
 
 /** Whether nothing succeeded during the faults. */
 export function isUnavailable(
@@ -20,7 +21,7 @@ type WatchSummary = Pick<SideSummary, "watchDelivery" | "isWatchSilent" | "missi
 
 /** What to show in place of the watchers' latencies; null if they got events during the faults. */
 export function silenceText({ watchDelivery, isWatchSilent, missingEvents }: WatchSummary): string | null {
-  if (watchDelivery.count === 0) return missingEvents === undefined ? "no events" : "silent";
+  if (watchDelivery.count === 0) return missingEvents === undefined ? NO_EVENTS : "silent";
   if (isWatchSilent !== true) return null;
   return missingEvents === undefined ? "silent until the heal" : "silent";
 }

@@ -45,6 +45,10 @@ function whyNotMeasured(figure: string): string {
   switch (splitMetricName(figure)?.measure) {
     case "recovery":
       return "it needs every fault to heal, and every member to serve again";
+    case "staleness":
+    case "outdated":
+    case "age":
+      return "no serializable read succeeded in that interval";
     case "failover":
       return "the application got no new holder in this run";
     case "cpu":
