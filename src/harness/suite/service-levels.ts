@@ -20,7 +20,7 @@ export interface ServiceLevel {
   readonly isFaulted: boolean;
   /** For a percentile: a higher percentile of the same requests, or their maximum. */
   readonly higherNs?: number;
-  /** Set on a mean of which stalls of the host may have caused half or more. */
+  /** Set on a mean of which stalls of the host may have caused more than half. */
   readonly isStalled?: true;
 }
 
@@ -108,6 +108,8 @@ function latenciesIn({ population }: Scope, deadlineNs: number): readonly Readin
   });
   if (mean === undefined) return percentiles;
   const { outsideStalls } = population.latency;
-  const isStalled = outsideStalls !== undefined && (outsideStalls.latenciesNs["mean"] ?? 0) <= mean / 2;
+  // The mean outside the stalls is absent if they left too few requests, and null if one of those timed out.
+  const outsideNs = outsideStalls === undefined ? mean : outsideStalls.latenciesNs["mean"];
+  const isStalled = outsideNs === undefined || (outsideNs !== null && outsideNs < mean / 2);
   return [{ measure: "mean", value: mean, ...(isStalled && { isStalled }) }, ...percentiles];
 }

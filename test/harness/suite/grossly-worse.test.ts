@@ -100,6 +100,7 @@ test("a mean counts as stalled unless the requests outside the stalls are about 
     return levels.some((level) => level.isStalled);
   };
   assert.equal(isStalled(), false);
+  assert.equal(isStalled({ count: 50, latenciesNs: { mean: null } }), false);
   assert.equal(isStalled({ count: 50, latenciesNs: { mean: 0.9e6 } }), false);
   assert.equal(isStalled({ count: 50, latenciesNs: { mean: 0.1e6 } }), true);
   assert.equal(isStalled({ count: 0, latenciesNs: {} }), true);

@@ -59,3 +59,7 @@ nightlyTest("a waiter learns that its v2 directory has expired, and the member t
   match(lines, /brief\/below\?wait=true.*"action":"expire"/);
   match(lines, /send nothing.*: \{"keepsProposing":false,"keepsUsingCpu":false\}/);
 });
+
+nightlyTest("a member rests after its timers have fired", async () => {
+  match(await played("timers"), /send nothing.*: \{"keepsProposing":false,"keepsUsingCpu":false\}/);
+});
