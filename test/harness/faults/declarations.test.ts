@@ -32,6 +32,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   "src/harness/stored/import/robustness-operation.ts": "lists the requests of an imported history",
   "src/harness/load/kinds/api/permissions/prober.ts": "sends the request move-leader, which is no fault",
   "src/harness/runtimes/kubernetes/agent/operations.ts": "implements operations on a process",
+  "src/harness/report/run/limit-lines.ts": "branches on the chart named latency, which is no fault",
 };
 
 function namesFaults(code: string): boolean {
