@@ -136,14 +136,7 @@ function requestRows(
     ...summary.classes
       .filter((one) => shown.includes(one.class))
       .map((one) => requestRow(OPERATIONS[one.class].label, one, hasFaults)),
-    ...(whole.watchDelivery.count === 0
-      ? []
-      : [
-          watchRow(
-            summary,
-            areAllUnavailable(whole, ({ request }) => request === "put"),
-          ),
-        ]),
+    ...(whole.watchDelivery.count === 0 ? [] : [watchRow(summary, whole)]),
     ...workloadEntries(summary).flatMap(([name, one]) =>
       subjects.includes(name) ? requestRow(name, one, hasFaults) : [],
     ),
@@ -167,7 +160,8 @@ function areAllUnavailable(
 }
 
 /** If no member took a put, any latencies are of events that were on their way when the fault began. */
-function watchRow(summary: IntervalSummary | SideSummary, hasNoPuts: boolean): MeasuredRow {
+function watchRow(summary: IntervalSummary | SideSummary, whole: IntervalSummary): MeasuredRow {
+  const hasNoPuts = areAllUnavailable(whole, ({ request }) => request === "put");
   const state = silenceText(summary) ?? (hasNoPuts ? NO_EVENTS : null);
   if (state !== null) return { label: WATCH_LABEL, state };
   return { label: WATCH_LABEL, rate: "", latency: summary.watchDelivery, errors: "" };
