@@ -5,7 +5,7 @@ import { knownMetrics, planMetrics } from "../../metrics/known.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../metrics/metrics.ts";
 import { readThresholds, unknownMetricText } from "../../metrics/thresholds.ts";
-import { type Metric, type MetricUnit, standardName, WHOLE_RUN } from "../../model/metric.ts";
+import { type Metric, type MetricUnit, OPEN_LOOP, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../../model/operations.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
@@ -82,6 +82,8 @@ function mainMetrics(plan: Plan): readonly string[] {
     ...["list", "keepalive", "handover"].map((what) => `${what}.${first(true)}.p50`),
     `request.${first(true)}.cpu`,
     `request.${first(false)}.throughput`,
+    // A closed loop dilutes the whole run's error rate, so the faster setting would seem to have fewer errors.
+    ...(first(false) === undefined ? [] : [`request.${OPEN_LOOP}.errors`]),
     `request.${WHOLE_RUN}.errors`,
     ...(plan.faults.length > 0 ? ofMainClasses(WHOLE_RUN, ["outage"]) : []),
     ...intervals.flatMap(ofNewClasses),
