@@ -38,6 +38,12 @@ const CHANGES: readonly ReleaseChange[] = [
     skips: (step, { alarms }) =>
       alarms.isRaised(AlarmType.NOSPACE) && requestsTo(KV.Txn, step).some((txn) => !hasPut(txn) && hasNestedPut(txn)),
   },
+  // A write that NOSPACE rejects stays rejected. Before, a restart could apply it: a deletion stored the consistent index
+  // while the alarm was active, but disarming did not, so the entries in between were replayed without the alarm.
+  {
+    since: V3_5,
+    skips: (step, { alarms, mayApplyAgain }) => mayApplyAgain && alarms.isRaised(AlarmType.NOSPACE) && grows(step),
+  },
   // All active alarms are enforced. Before, only the last one raised was, and disarming either lifted both.
   {
     since: V3_6,

@@ -7,6 +7,7 @@ import { scenariosFor } from "../../../../src/harness/conformance/differential/s
 import { StoreState } from "../../../../src/harness/conformance/differential/state.ts";
 import { call, formatStep, isCallOf, near, resolve } from "../../../../src/harness/conformance/differential/step.ts";
 import { DEFAULT_TRAITS } from "../../../../src/harness/model/store-traits.ts";
+import { AlarmAction, AlarmType } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../../src/proto/gen/rpc.ts";
 import { slowTest } from "../../../support/effort.ts";
 
@@ -74,6 +75,16 @@ test("values that vary are equal, but not once they are lost or out of bounds", 
     assert.notDeepEqual(seen(one), seen(other));
   }
   assert.notDeepEqual(seen({ value: `${"x".repeat(999)}a` }), seen({ value: `${"x".repeat(999)}b` }));
+});
+
+test("a put under NOSPACE is left out only where a restart of etcd 3.4 could apply it", () => {
+  const state = new StoreState();
+  const skips = (version: string) => toleranceBetween([version, undefined]).skips(call(KV.Put, { key: "a" }), state);
+  assert.equal(skips("3.4.23"), false);
+  state.alarms.record({ action: AlarmAction.ACTIVATE, alarm: AlarmType.NOSPACE, memberId: 1n });
+  assert.deepEqual([skips("3.4.23"), skips("3.5.0")], [true, false]);
+  state.mayApplyAgain = false;
+  assert.equal(skips("3.4.23"), false);
 });
 
 test("a write that reads a future revision is left out only where Go etcd would apply it again", () => {
