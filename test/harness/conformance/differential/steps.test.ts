@@ -5,7 +5,14 @@ import { toleranceBetween } from "../../../../src/harness/conformance/differenti
 import { normalized, type Reply } from "../../../../src/harness/conformance/differential/reply.ts";
 import { scenariosFor } from "../../../../src/harness/conformance/differential/scenarios/catalogue.ts";
 import { StoreState } from "../../../../src/harness/conformance/differential/state.ts";
-import { call, formatStep, isCallOf, near, resolve } from "../../../../src/harness/conformance/differential/step.ts";
+import {
+  call,
+  formatStep,
+  isCallOf,
+  near,
+  requestsTo,
+  resolve,
+} from "../../../../src/harness/conformance/differential/step.ts";
 import { DEFAULT_TRAITS } from "../../../../src/harness/model/store-traits.ts";
 import { AlarmAction, AlarmType } from "../../../../src/proto/gen/etcdserverpb.ts";
 import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "../../../../src/proto/gen/rpc.ts";
@@ -25,6 +32,16 @@ slowTest("the scenarios send every call, and a seed gives a scenario the same st
   const alone = (seed: number) => scenariosFor([ETCD, ETCD], seed, ["v2"]).offered[0]?.steps.map(formatStep);
   assert.deepEqual(alone(1), offered.find(({ name }) => name === "v2")?.steps.map(formatStep));
   assert.notDeepEqual(alone(1), alone(2));
+});
+
+test("only the put that exceeds the whole quota comes near it", () => {
+  // This seed draws an oversized put.
+  const steps = scenariosFor([ETCD, ETCD], 1383899567, ["alarms"]).offered.flatMap((scenario) => scenario.steps);
+  const sizes = steps.flatMap((step) => requestsTo(KV.Put, step)).map(({ value }) => value.length);
+  assert.deepEqual(
+    sizes.filter((size) => size > 10_000),
+    [4_000_000],
+  );
 });
 
 test("only what both builds offer is sent", () => {

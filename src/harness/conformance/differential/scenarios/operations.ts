@@ -2,7 +2,7 @@
 import type { Prng } from "../../../../base/prng.ts";
 import { AlarmAction, AlarmType, DowngradeAction } from "../../../../proto/gen/etcdserverpb.ts";
 import { Cluster, KV, Lease, Maintenance } from "../../../../proto/gen/rpc.ts";
-import { ADDED_MEMBER, call, EARLIER_VERSION, get, near, restart, SPARE_URLS, type Step } from "../step.ts";
+import { ADDED_MEMBER, call, EARLIER_VERSION, get, near, requestsTo, restart, SPARE_URLS, type Step } from "../step.ts";
 import { ENABLE_AUTH, userCalls } from "./auth.ts";
 import { PROBES } from "./http.ts";
 import { DISARM, LIST_STATE, putAll, randomSteps, watching } from "./keys.ts";
@@ -67,7 +67,10 @@ export function alarmSteps(prng: Prng): readonly Step[] {
     "keepAlive",
     "compact",
   ]);
-  const observe = (): readonly Step[] => [...LIST_STATE, ...PROBES, ...requests.sequence(70)];
+  // This scenario's request limit admits oversized puts. Whether one fills the quota depends on the database's layout.
+  const isSmall = (step: Step): boolean =>
+    requestsTo(KV.Put, step).every(({ value }) => value.length < QUOTA_BYTES / 100);
+  const observe = (): readonly Step[] => [...LIST_STATE, ...PROBES, ...requests.sequence(70).filter(isSmall)];
   const corrupt = call(Maintenance.Alarm, { action: AlarmAction.ACTIVATE, memberId: 1n, alarm: AlarmType.CORRUPT });
   return [
     [observe(), call(KV.Put, { key: "a", value: new Uint8Array(QUOTA_BYTES) }), observe(), get("/metrics")],
