@@ -83,6 +83,7 @@ function mainMetrics(plan: Plan): readonly string[] {
     `request.${first(true)}.cpu`,
     `request.${first(false)}.throughput`,
     // A closed loop dilutes the whole run's error rate, so the faster setting would seem to have fewer errors.
+    // Scripts read that rate from the JSON result, so it stays.
     ...(first(false) === undefined ? [] : [`request.${OPEN_LOOP}.errors`]),
     `request.${WHOLE_RUN}.errors`,
     ...(plan.faults.length > 0 ? ofMainClasses(WHOLE_RUN, ["outage"]) : []),
