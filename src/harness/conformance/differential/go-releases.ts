@@ -38,8 +38,9 @@ const CHANGES: readonly ReleaseChange[] = [
     skips: (step, { alarms }) =>
       alarms.isRaised(AlarmType.NOSPACE) && requestsTo(KV.Txn, step).some((txn) => !hasPut(txn) && hasNestedPut(txn)),
   },
-  // A write that NOSPACE rejects stays rejected. Before, a restart could apply it: a deletion stored the consistent index
-  // while the alarm was active, but disarming did not, so the entries in between were replayed without the alarm.
+  // A write that NOSPACE rejects stays rejected. Before, a restart could apply it: a deletion stored the consistent
+  // index while the alarm was active, but disarming did not, so the entries in between were replayed without the alarm.
+  // The conformance row `maintenance.alarm` still tests that the alarm blocks writes.
   {
     since: V3_5,
     skips: (step, { alarms, mayApplyAgain }) => mayApplyAgain && alarms.isRaised(AlarmType.NOSPACE) && grows(step),
