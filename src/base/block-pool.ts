@@ -34,11 +34,15 @@ export class BlockPool {
     this.#clock = clock;
   }
 
-  /** Frees the spare blocks. Those in use stay valid. */
   close(): void {
+    this.#clock = null;
+    this.clear();
+  }
+
+  /** Frees the spare blocks. Those in use stay valid. */
+  clear(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#clock = null;
     while (this.#spares.length > 0) this.#freeOldest();
   }
 

@@ -31,14 +31,17 @@ export class BufferPool {
     const size = buffer.byteLength;
     if (size < POOLED_MIN_BYTES || size > this.#maxBytes) return;
     // Start over when the pool is full. Otherwise sizes that are no longer needed could occupy it for ever.
-    if (this.#freeBytes + size > this.#maxBytes) {
-      this.#free.clear();
-      this.#freeBytes = 0;
-    }
+    if (this.#freeBytes + size > this.#maxBytes) this.clear();
     this.#freeBytes += size;
     const free = this.#free.get(size);
     if (free === undefined) this.#free.set(size, [buffer]);
     else free.push(buffer);
+  }
+
+  /** Leaves the free buffers to the garbage collector. */
+  clear(): void {
+    this.#free.clear();
+    this.#freeBytes = 0;
   }
 }
 

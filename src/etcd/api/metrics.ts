@@ -33,6 +33,10 @@ export interface KeyStats {
   readonly deletes: number;
 }
 
+export interface WalStats {
+  readonly writtenBytes: number;
+}
+
 /** Traffic counters between this member and one peer. */
 export interface PeerStats {
   readonly sentBytes: number;
@@ -123,6 +127,11 @@ export class Metrics {
     this.#gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => read().keys);
     this.#counter("etcd_mvcc_put_total", "Total number of puts seen by this member.", () => read().puts);
     this.#counter("etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => read().deletes);
+  }
+
+  /** Registers the bytes written to the WAL. Despite its name, the metric is a gauge in etcd. */
+  addWal(wal: WalStats): void {
+    this.#gauge("etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.", () => wal.writtenBytes);
   }
 
   /** Registers the metrics of the memory budget, which etcd does not have. */

@@ -22,7 +22,7 @@ import { EnvironmentError, isDiskFull, isNoSpace, isSystemError, storageFailure 
 import { MEMBER_FOLDER } from "./folders.ts";
 import { whyForeignData } from "./foreign-data.ts";
 import { readInitialState, recordJoining, resolveInitialState } from "./initial-state.ts";
-import { LOG_FOLDER, memberDisk, otherLogDirectory, whyLogIsElsewhere } from "./log-directory.ts";
+import { LOG_FOLDER, memberDisk, otherLogDirectory, WAL_PATH, whyLogIsElsewhere } from "./log-directory.ts";
 import { configuredOrigins, type Origins } from "./origin.ts";
 
 export interface StorageEvents {
@@ -178,6 +178,7 @@ async function applyForceNewCluster(storage: Storage, options: StorageOptions, t
   return openStorage(options);
 }
 
+/** Reports the duration of each sync of a WAL file. */
 function timedDisk(disk: Disk, observe: (seconds: number) => void): Disk {
   const time = async (work: Promise<void>): Promise<void> => {
     const startedMs = nodeClock.monotonicMs();
@@ -192,5 +193,11 @@ function timedDisk(disk: Disk, observe: (seconds: number) => void): Disk {
     truncate: (size) => file.truncate(size),
     close: () => file.close(),
   });
-  return { ...disk, open: async (name, options) => timed(await disk.open(name, options), options.synced === true) };
+  return {
+    ...disk,
+    async open(name, options) {
+      const file = await disk.open(name, options);
+      return WAL_PATH.test(name) ? timed(file, options.synced === true) : file;
+    },
+  };
 }

@@ -8,7 +8,7 @@ import { MEMBER_FOLDER, STORE_FILE } from "./folders.ts";
 
 export const LOG_FOLDER = "wal";
 /** Matches paths in the WAL folder and in the temporary folder from which it is created. */
-const WAL_PATH = /^wal(\.tmp)?(\/|$)/;
+export const WAL_PATH: RegExp = /^wal(\.tmp)?(\/|$)/;
 
 type Directories = Pick<Config, "dataDir" | "walDir">;
 

@@ -52,7 +52,7 @@ export interface Config extends ClusterConfig {
   readonly advancesElection: boolean;
   /** Whether client call durations are measured (--metrics=extensive). */
   readonly extensiveMetrics: boolean;
-  /** Whether CPU profiles are served on the client port (--enable-pprof). */
+  /** Whether CPU profiles and the heap's size are served on the client port (--enable-pprof). */
   readonly servesProfiles: boolean;
   readonly logLevel: LogLevel;
   /** "stderr", "stdout", or a file to append to. */

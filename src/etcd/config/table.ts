@@ -248,7 +248,7 @@ export const TABLE: Readonly<Record<string, FlagRow>> = {
   ),
   debug: ignoredIfOn("use --log-level=debug"),
   metrics: supported("basic|extensive", "extensive adds gRPC latency histograms (default: basic)"),
-  "enable-pprof": switched(supported("BOOL", "serve V8 CPU profiles at /debug/pprof/cpuprofile (default: false)")),
+  "enable-pprof": switched(supported("BOOL", "serve /debug/pprof/cpuprofile and /debug/pprof/heap (default: false)")),
   "enable-distributed-tracing": ignoredIfOn(NO_TRACES),
   "distributed-tracing-address": ignored(NO_TRACES),
   "distributed-tracing-service-name": ignored(NO_TRACES),

@@ -131,11 +131,10 @@ export async function startServer(
     member,
     requests: hooks.requests ? withMethods<KvService>(requests, hooks.requests(requests, member)) : requests,
     wrapMembership: (service: ClusterService) =>
-      hooks.membership === undefined
-        ? service
-        : withMethods<ClusterService>(service, hooks.membership(service, member)),
+      hooks.membership ? withMethods<ClusterService>(service, hooks.membership(service, member)) : service,
     hooks,
     transport,
+    wal: storage.wal,
     durations,
     traffic,
   };

@@ -19,7 +19,7 @@ import type { LatencyHistograms } from "../api/latency-histograms.ts";
 import { LeaseApi } from "../api/lease.ts";
 import { serveLock } from "../api/lock.ts";
 import { serveMaintenance } from "../api/maintenance.ts";
-import { Metrics } from "../api/metrics.ts";
+import { Metrics, type WalStats } from "../api/metrics.ts";
 import { WatchApi } from "../api/watch.ts";
 import type { Config } from "../config/config.ts";
 import type { Member } from "../member/member.ts";
@@ -33,6 +33,7 @@ import { withV2 } from "../v2/http/routes.ts";
 import type { Traffic } from "../v2/http/traffic.ts";
 import { V2Service } from "../v2/service.ts";
 import { makeAuth } from "./auth.ts";
+import { serveHeap } from "./heap.ts";
 import { makeInterceptors } from "./interceptors.ts";
 import { ownProcess } from "./process-stats.ts";
 import { CpuProfiler } from "./profiler.ts";
@@ -62,6 +63,7 @@ export interface ServiceBackends {
   readonly hooks: Pick<MutationHooks, "lessor" | "passwords" | "unguardedPaths">;
   readonly requests: KvService;
   readonly transport: PeerTransport;
+  readonly wal: WalStats;
   readonly durations: LatencyHistograms;
   /** The measurements for `/v2/stats`. Null without --enable-v2. */
   readonly traffic: Traffic | null;
@@ -93,6 +95,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   metrics.addKeys(() => member.store.counts);
   metrics.addAuth(() => member.users);
   metrics.addPeers(() => transport.counts);
+  metrics.addWal(served.wal);
   metrics.addClientQueues(options.memory);
   SHARED_BLOCKS.open(options.memory.limitBytes * SPARE_SHARE, nodeClock);
   serveKv(clients, requests, callers);
@@ -110,9 +113,8 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   monitoring.http1(routeEndpoints(endpoints));
   const profiler = config.servesProfiles ? new CpuProfiler(nodeClock) : null;
   const v2 = makeV2(config, served, membership);
-  const router = v2.before(
-    routeEndpoints(new Map([...clientEndpoints(endpoints, member, ownProcess), ...(profiler?.endpoints ?? [])])),
-  );
+  const profiles = profiler === null ? [] : new Map(profiler.endpoints).set("/debug/pprof/heap", serveHeap);
+  const router = v2.before(routeEndpoints(new Map([...clientEndpoints(endpoints, member, ownProcess), ...profiles])));
   const usesCertAuth = (): boolean => config.auth.usesClientCertAuth && member.users.isEnabled;
   http.http1(
     withAccessControl(config.hasGateway ? withGateway(clients, router, usesCertAuth, member.knobs) : router, {

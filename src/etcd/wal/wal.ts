@@ -137,6 +137,7 @@ export class Wal {
   #writing: Promise<void> | null = null;
   #error: Error | null = null;
   #closed = false;
+  #writtenBytes = 0;
 
   constructor(state: WalState) {
     this.#options = state;
@@ -153,6 +154,11 @@ export class Wal {
   /** The I/O error that failed the log; null while it is healthy. */
   get error(): Error | null {
     return this.#error;
+  }
+
+  /** The size of all batches written since the log was opened. Preallocated zeros do not count. */
+  get writtenBytes(): number {
+    return this.#writtenBytes;
   }
 
   /**
@@ -274,6 +280,7 @@ export class Wal {
   #advance({ bytes, chain }: Encoded): void {
     const { file, sequence, offset, number } = this.#position;
     this.#position = { file, sequence, offset: offset + bytes.length, number: number + 1, chain };
+    this.#writtenBytes += bytes.length;
   }
 }
 

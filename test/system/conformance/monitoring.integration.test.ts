@@ -129,3 +129,25 @@ test("a request slower than --warning-unary-request-duration is logged", async (
     () => server.log,
   );
 });
+
+test("the WAL's counters follow each write, and only --enable-pprof serves the heap's size", async (context) => {
+  for (const servesHeap of [false, true]) {
+    const [clientPort = 0] = await freePorts(context, 1);
+    const server = new ServerProcess(context, { clientPort, flags: [`--enable-pprof=${servesHeap}`] });
+    server.start();
+    await server.ready();
+    assert.equal(await server.health("/debug/pprof/heap?gc=1&debug=1"), servesHeap ? 200 : 404);
+    const client = clientOf([server.endpoint]);
+    context.after(() => client.close());
+    const read = async (name: string): Promise<number> => {
+      const text = await (await fetch(`${server.clientUrl}/metrics`)).text();
+      return Number(new RegExp(`^etcd_disk_wal_${name} (\\d+)$`, "m").exec(text)?.[1]);
+    };
+    await client.kv.put({ key: new Uint8Array(1) });
+    const [bytes, syncs] = [await read("write_bytes_total"), await read("fsync_duration_seconds_count")];
+    await client.kv.put({ key: new Uint8Array(1), value: new Uint8Array(10_000).fill(1) });
+    const written = (await read("write_bytes_total")) - bytes;
+    assert.ok(written > 10_000 && written < 11_000, `${written} bytes`);
+    assert.equal(await read("fsync_duration_seconds_count"), syncs + 1);
+  }
+});
