@@ -15,6 +15,7 @@
 
 import type { App } from "../apps/model/app.ts";
 import type { BuildIdentity } from "./build.ts";
+import type { CostSettings } from "./costs.ts";
 import type { StopCause } from "./events.ts";
 import type { OperationClass } from "./operations.ts";
 import type { Role } from "./roles.ts";
@@ -49,6 +50,8 @@ export interface Plan {
   readonly clients: ClientPlan;
   /** Absent if there are none. */
   readonly apps?: readonly App[] | undefined;
+  /** Set in a plan that measures the cost of each request. Only comparisons run it, and it has no phases. */
+  readonly costs?: CostSettings | undefined;
   readonly phases: readonly Phase[];
   readonly faults: readonly PlannedFault[];
   readonly checks: readonly CheckName[];
