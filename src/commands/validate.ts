@@ -108,7 +108,12 @@ export async function validate(argument: string, options: Options): Promise<Vali
 async function validatePlan(file: string, text: string, options: Options): Promise<Validated> {
   const { target, runtime, set } = options;
   const overrides = { target, runtime, set, scale: scaleOf(options), seed: 0, thresholdFile: options.thresholds };
-  const { plan, registry } = await loadPlanOrAdvise(file, { ...overrides, ...(await pluginsOf(options)), text });
+  const { plan, registry } = await loadPlanOrAdvise(file, {
+    ...overrides,
+    ...(await pluginsOf(options)),
+    text,
+    acceptsCosts: true,
+  });
   refuseImpossible({ plan, registry });
   // Validation sends no requests, so remote endpoints do not need the user's confirmation here.
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;

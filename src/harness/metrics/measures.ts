@@ -4,6 +4,7 @@
  */
 
 import { sum } from "../../base/sum.ts";
+import { CASE_REVISIONS, type CostMetric, splitCostMetric } from "../model/costs.ts";
 import { RISE_BASE_MIN_BYTES } from "../model/growth.ts";
 import {
   type MetricName,
@@ -17,6 +18,7 @@ import {
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
+import { COST_MEASURES } from "./cost-measures.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Span } from "./intervals.ts";
 import {
@@ -452,9 +454,26 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
 
 /** The row of the table of measures for a metric's name in any spelling; undefined if there is none. */
 export function measureOf(name: string): Measure | undefined {
+  const cost = splitCostMetric(name);
+  if (cost !== null) return costRow(cost);
   const { measure = "" } = splitMetricName(standardName(name)) ?? {};
   if (percentileOf(measure) !== null) return MEASURES.percentile;
   return Object.hasOwn(MEASURES, measure) ? MEASURES[measure as MeasureName] : undefined;
+}
+
+/** A comparison measures a cost around the case's requests, so no run's samples have it. */
+function costRow({ costCase, measure }: CostMetric): Measure {
+  const revision = CASE_REVISIONS[costCase.name];
+  return {
+    ...COST_MEASURES[measure],
+    ...(revision !== undefined && { revision }),
+    better: "lower",
+    aggregation: "single value",
+    subjects: [],
+    only: "comparisons",
+    isComparable: true,
+    read: () => undefined,
+  };
 }
 
 /**

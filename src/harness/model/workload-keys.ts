@@ -12,6 +12,7 @@ const PREFIX = "workload:";
  */
 const LATER_KEYS: ReadonlyMap<string, (stored: unknown) => boolean> = new Map([
   ["apps", Array.isArray],
+  ["costs", (stored: unknown) => ["versions", "leaseKeys"].every((key) => key in Object(stored))],
   ["epochs", (stored: unknown) => ["everyMs", "keepMegabytes"].every((key) => key in Object(stored))],
   ["topology", (stored: unknown) => ["sites", "rttMs"].every((key) => key in Object(stored))],
 ]);

@@ -21,8 +21,9 @@ interface Kinds {
   readonly workloads: readonly WorkloadSpec[];
 }
 
-/** The default for a plan's `checks`: all that apply to it. */
+/** The default for a plan's `checks`: all that apply to it. A plan with `costs` records no history to check. */
 export function defaultChecks(plan: Plan, kinds: Kinds): readonly string[] {
+  if (plan.costs !== undefined) return [];
   const exercised = exercisedChecks(plan, kinds);
   const applies = (kind: CheckSpec): boolean =>
     (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true;

@@ -16,7 +16,7 @@ const USES: Readonly<Record<FileKind, string>> = {
 /** The kinds of file whose keys a parsed document has: one, unless it has mistakes. */
 export function fileKindsOf(value: unknown): readonly FileKind[] {
   if (!isFields(value)) return [];
-  const kinds: FileKind[] = "phases" in value ? ["plan"] : [];
+  const kinds: FileKind[] = "phases" in value || "costs" in value ? ["plan"] : [];
   // A plan has `members` too, but as a number.
   if (TARGET_KEYS.some((key) => key in value) || Array.isArray(value["members"])) kinds.push("target file");
   if (SUITE_KEYS.some((key) => key in value)) kinds.push("suite");

@@ -10,6 +10,7 @@ import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
+import { hasCosts, ignoredSettingErrors } from "./costs.ts";
 import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
@@ -57,7 +58,7 @@ export function parsePlan(
   kinds: PlanKinds,
   { set = [], retarget, locateUpgrade = (named) => named }: PlanEdits = {},
 ): Plan {
-  const { parser, json } = planSchemas(kinds);
+  const { parser, costParser, json } = planSchemas(kinds);
   const written = readPlanText(text, file);
   refuseOtherKind(written.value, file, "plan");
   const value = withoutExtensions(fromStoredPlan(written.value, json, kinds.targets));
@@ -73,12 +74,15 @@ export function parsePlan(
   const standard = standardize(retargeted(edited, retarget), json);
   const failure = (errors: readonly ValidationError[]): Error => locatedError(errors, applied, written, asWritten);
   if (standard.errors.length > 0) throw failure(standard.errors);
-  const parsed = parseLeniently(parser, standard.value, (path) => {
+  const workloads = kinds.workloads.map(({ name }) => name);
+  const isCostPlan = hasCosts(standard.value, workloads);
+  const ignored = isCostPlan ? ignoredSettingErrors(standard.value, json, workloads) : [];
+  if (ignored.length > 0) throw failure(ignored);
+  const parsed = parseLeniently(isCostPlan ? costParser : parser, standard.value, (path) => {
     const setting = settingAt(applied, path);
     return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
   });
   if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, json));
-  const workloads = kinds.workloads.map(({ name }) => name);
   const { seed, faults, checks, plugins: _named, ...rest } = withWorkloadKeys(parsed.data, workloads);
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
@@ -210,7 +214,13 @@ function crossChecks(plan: Plan): ValidationError[] {
 
 /** The JSON schema of a plan file, for editors. It accepts aliases, and marks them as deprecated. */
 export function planJsonSchema(kinds: PlanKinds): object {
-  return { ...forEditors(planSchemas(kinds).json), patternProperties: { "^x-": {} } };
+  const { json } = planSchemas(kinds);
+  return {
+    ...forEditors(json),
+    // A plan with `costs` has no phases.
+    required: json.required?.filter((key) => key !== "phases"),
+    patternProperties: { "^x-": {} },
+  };
 }
 
 /** The plan as concise YAML in standard spellings, which parses back to the same plan. */

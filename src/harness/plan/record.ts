@@ -25,6 +25,8 @@ import { formatTarget, type TargetSpecs } from "./target.ts";
 export function fromStoredPlan(value: unknown, schema: JsonSchema, targets: TargetSpecs): unknown {
   if (!isFields(value) || !isFields(value["target"])) return value;
   const tagged = Object.entries(withWorkloadNames(value)).map(([key, field]) => {
+    // A plan with `costs` has no phases.
+    if (key === "phases" && isDeepStrictEqual(field, [])) return [key, undefined];
     if (key === "phases") return [key, keyedByKind(withoutIdleLoad(field), "loop")];
     // No check may apply to a plan whose phases are all idle.
     if (key === "checks" && isDeepStrictEqual(field, [])) return [key, undefined];

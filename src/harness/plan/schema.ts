@@ -21,6 +21,7 @@ import {
 } from "../model/plan.ts";
 import { withKeyAliases } from "./aliases.ts";
 import type { CheckSpec } from "./checks.ts";
+import { costsSchema } from "./costs.ts";
 import { duration } from "./duration.ts";
 import { type FaultSpec, faultsSchema, type WrittenFault } from "./faults.ts";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.ts";
@@ -351,7 +352,8 @@ const planSchema = (kinds: PlanKinds) =>
     clients: clientsSchema.prefault({}).describe("Connections, timeouts, watchers and authentication."),
     ...workloadFields(kinds.workloads),
     apps: appsSchema.describe("Applications to run against the cluster. Their commands need `--trust`.").optional(),
-    phases: z.array(phaseSchema).min(1).max(50).describe("The stages of the load, which run in order."),
+    costs: costsSchema.optional(),
+    phases: z.array(phaseSchema).min(1).max(50).describe("The stages of the load, in order. Required without `costs`."),
     thresholds: z
       .array(z.string().max(THRESHOLD_MAX_LENGTH))
       .max(THRESHOLDS_MAX)
@@ -386,6 +388,8 @@ type WrittenPlan = { [Key in keyof Plan as Exclude<Key, "keys" | "seed" | "check
 
 interface PlanSchemas {
   readonly parser: z.ZodType<WrittenPlan>;
+  /** The parser of a plan with `costs`, which has no phases. */
+  readonly costParser: z.ZodType<WrittenPlan>;
   /** The plan's JSON schema in standard spellings, including faultline's own `x-` keywords. */
   readonly json: JsonSchema;
 }
@@ -397,7 +401,8 @@ export function planSchemas(kinds: PlanKinds): PlanSchemas {
   const known = SCHEMAS.get(kinds);
   if (known !== undefined) return known;
   const parser = planSchema(kinds);
-  const schemas = { parser, json: jsonSchemaOf(parser) };
+  const costParser = parser.extend({ phases: z.array(z.never()).default([]) });
+  const schemas = { parser, costParser, json: jsonSchemaOf(parser) };
   SCHEMAS.set(kinds, schemas);
   return schemas;
 }

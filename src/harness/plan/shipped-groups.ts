@@ -25,6 +25,7 @@ export const PLAN_GROUPS: readonly PlanGroup[] = [
       "mixed",
       "classes",
       "paired",
+      "costs",
       "clients",
       "objects",
       "ranges",

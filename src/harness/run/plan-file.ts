@@ -37,6 +37,8 @@ import { withTestedBuild } from "./tested-source.ts";
 
 /** Random seeds have at most six digits, so that they are easy to copy. */
 const SEED_BOUND = 1_000_000;
+const ONLY_COMPARED =
+  "has `costs`, which need two builds: pass it to `faultline compare A B --plan`, or list it under a suite's `compare`";
 
 export interface PlanFileOptions extends PlanOverrides {
   /** Values of `--set`: "PATH=VALUE". They are part of the plan, so the other overrides apply to their result. */
@@ -47,6 +49,8 @@ export interface PlanFileOptions extends PlanOverrides {
   readonly registry?: Registry | undefined;
   /** The user's consent to the plan's plugins, targets, commands, variables and flags. Default: false. */
   readonly trust?: boolean | undefined;
+  /** Whether the caller can use a plan with `costs`, which has no phases to run. Default: false. */
+  readonly acceptsCosts?: boolean | undefined;
   /** The file's content, if the caller has read it already. */
   readonly text?: string | undefined;
 }
@@ -100,6 +104,8 @@ export async function loadPlanText(
       targetToParse(target, origin, options.target ?? null, registry);
     const locateUpgrade = (target: string): string => absoluteTarget(target, folder);
     const parsed = parsePlan(text, name, randomSeed, registry, { set, retarget, locateUpgrade });
+    if (parsed.costs !== undefined && options.acceptsCosts !== true)
+      throw new PlanError(`plan ${parsed.name} ${ONLY_COMPARED}`);
     plan = withOverrides(withAppsIn(parsed, folder), overrides, registry, name);
   } catch (error) {
     // A plugin's settings schema runs inside the plan's, where it cannot be wrapped.

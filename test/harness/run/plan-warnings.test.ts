@@ -112,7 +112,7 @@ test("a fault that ends before its first flap is told how to repeat", async () =
 
 slowTest("no shipped plan has a warning", async () => {
   for (const { name } of shippedPlans()) {
-    const { plan, registry } = await loadPlanFile(name, { trust: true });
+    const { plan, registry } = await loadPlanFile(name, { trust: true, acceptsCosts: true });
     assert.deepEqual(planWarnings(plan, registry), [], name);
   }
 });

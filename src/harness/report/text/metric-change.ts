@@ -1,6 +1,7 @@
 /** Puts a metric and its change into words, for a reader who does not know the grammar of metrics' names. */
 
 import { measureOf } from "../../metrics/measures.ts";
+import { splitCostMetric } from "../../model/costs.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { HEALTHY, type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
@@ -21,6 +22,9 @@ export function metricWords(name: string): string {
   const parts = splitMetricName(standardName(name));
   const row = measureOf(name);
   if (parts === null || row === undefined) return name;
+  const cost = splitCostMetric(name);
+  if (cost !== null)
+    return `${row.label} ${cost.measure.endsWith("-latency") ? "beside" : "of"} ${cost.costCase.label}`;
   const { what, place, measure } = parts;
   const operation = OPERATION_CLASSES.find((known) => known === what);
   const subject = operation === undefined ? (SUBJECTS.get(what) ?? what) : OPERATIONS[operation].label;
@@ -46,6 +50,6 @@ export function movementText(before: number, after: number, unit: MetricUnit, ch
 /** `metricWords` with the interval, unless that is the whole run: "median put latency in steady". */
 export function metricPhrase(name: string): string {
   const { where = WHOLE_RUN } = splitMetricName(name) ?? {};
-  if (where === WHOLE_RUN || measureOf(name) === undefined) return metricWords(name);
+  if (where === WHOLE_RUN || measureOf(name) === undefined || splitCostMetric(name) !== null) return metricWords(name);
   return `${metricWords(name)} ${where === HEALTHY ? "while healthy" : `in ${where}`}`;
 }
