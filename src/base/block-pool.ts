@@ -34,15 +34,11 @@ export class BlockPool {
     this.#clock = clock;
   }
 
-  close(): void {
-    this.#clock = null;
-    this.clear();
-  }
-
   /** Frees the spare blocks. Those in use stay valid. */
-  clear(): void {
+  close(): void {
     this.#timer?.cancel();
     this.#timer = null;
+    this.#clock = null;
     while (this.#spares.length > 0) this.#freeOldest();
   }
 

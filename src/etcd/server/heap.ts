@@ -1,7 +1,6 @@
 /** Serves the size of the heap, for --enable-pprof, in the line that Go's heap profile has for it. */
-import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { SHARED_BLOCKS } from "../../base/block-pool.ts";
 import { SHARED_POOL } from "../../base/buffer-pool.ts";
 import type { Http1Request, Http1Response } from "../../grpc/http1.ts";
 import { textResponse } from "../api/endpoint.ts";
@@ -23,14 +22,16 @@ function collectGarbage(): void {
   }
   // The number of spare buffers depends on how responses happened to overlap.
   SHARED_POOL.clear();
-  SHARED_BLOCKS.clear();
   collect();
   // V8 frees dead buffers on another thread, and waits for that only when the next collection starts.
   collect();
 }
 
-/** Objects and buffers. Machine code is left out, because it grows with the warm-up and not with the data. */
+/**
+ * Objects and allocated buffers. Machine code is left out, because it grows with the warm-up and not with the data. So
+ * is mapped memory, which V8's `external_memory` would count: the store's file, and the blocks of large responses.
+ */
 function heapBytes(): number {
   const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith("code_"));
-  return spaces.reduce((bytes, space) => bytes + space.space_used_size, getHeapStatistics().external_memory);
+  return spaces.reduce((bytes, space) => bytes + space.space_used_size, process.memoryUsage().arrayBuffers);
 }
