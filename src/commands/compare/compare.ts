@@ -2,13 +2,19 @@
 
 import { calibrate } from "../../harness/bench/compare/calibrate.ts";
 import { compare } from "../../harness/bench/compare/compare.ts";
-import { calibrationDocument, saveComparison } from "../../harness/bench/compare/document.ts";
-import type { NamedTarget } from "../../harness/bench/compare/options.ts";
+import { calibrationDocument, comparisonDocument, saveComparison } from "../../harness/bench/compare/document.ts";
+import type { BisectCommand } from "../../harness/bench/compare/head.ts";
+import type { CompareOptions, NamedTarget } from "../../harness/bench/compare/options.ts";
 import { DEFAULT_SAFETY_PLAN, loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
 import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
+import { type CostComparisonRequest, compareCosts } from "../../harness/bench/costs/compare.ts";
+import { costDocument } from "../../harness/bench/costs/document.ts";
+import { prepareCosts } from "../../harness/bench/costs/prepare.ts";
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { typoWarnings } from "../../harness/metrics/threshold-typos.ts";
+import type { Plan } from "../../harness/model/plan.ts";
 import { withTarget } from "../../harness/plan/overrides.ts";
+import { isSet } from "../../harness/plan/settings.ts";
 import { readLaunchedTarget } from "../../harness/plan/target.ts";
 import type { Registry } from "../../harness/registry.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
@@ -34,7 +40,9 @@ const CALIBRATE_MS = 48 * 60_000;
 const OPTIONS = {
   a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
   b: argument("[b]", "the build under test"),
-  plan: option("<plan>", "the plan that supplies the load and its checks").default("steady"),
+  plan: option("<plan>", "the plan that supplies the load; costs measures each kind of request alone").default(
+    "steady",
+  ),
   runtime: RUNTIME,
   set: SET,
   keepFaults: toggle("measure under the plan's delays that cover its measured phase (default: no faults)"),
@@ -49,7 +57,7 @@ const OPTIONS = {
   budget: option(
     "<time>",
     "time for the verdict: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
-    timeBetween(BUDGET_MIN_MS, BUDGET_MAX_MS, BUDGET_RANGE),
+    timeBetween(60_000, BUDGET_MAX_MS, "must be between 8m and 24h, or from 1m for costs"),
   ),
   limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%' or 'put.steady.p99 3x'; repeatable"),
   thresholds: option("<file>", "a file of thresholds for B's metrics"),
@@ -62,11 +70,12 @@ const OPTIONS = {
   seed: seedOption("seeds the launch order, keys and arrival times (default: random)"),
 };
 type Options = Values<typeof OPTIONS>;
+type Line = CommandLine<typeof OPTIONS>;
 
-/** `faultline compare A B`: tests whether B regressed against A, after both have passed a safety run. */
+/** `faultline compare A B`: tests whether B regressed against A. */
 export const COMPARE: Command = defineCommand({ name: "compare", options: OPTIONS, run });
 
-async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
+async function run(options: Options, line: Line): Promise<ResultDocument> {
   if (options.calibrate) return await runCalibration(options);
   const { a, b } = options;
   if (a === undefined || b === undefined)
@@ -75,40 +84,79 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const registry = await registryOf(options);
   const builds = { a: namedTarget(a, registry), b: namedTarget(b, registry) };
   const targets = [builds.a.target, builds.b.target];
-  const request = {
+  const loading = { seed, registry, trust: options.trust };
+  const common = {
     ...builds,
-    ...(await prepareComparison(options, { seed, registry, trust: options.trust }, targets)),
     label: options.label,
-    durationMs: options.duration,
     budgetMs: options.budget ?? COMPARE_MS,
     seed,
     reportsDir: options.out,
     command: line.repeat({ seed }),
+    pluginArguments: line.words(PLUGIN_OPTIONS),
+  };
+  const costs = await prepareCosts(options, loading);
+  if (costs !== null) return await runCosts({ ...common, ...costs }, options, line);
+  requireTimeForPairs(options);
+  const request = {
+    ...common,
+    ...(await prepareComparison(options, loading, targets)),
+    durationMs: options.duration,
     runCommand: (folder: string, target: string) =>
       commandText(["run", folder, "--target", target, ...line.words(PLUGIN_OPTIONS)]),
-    pluginArguments: line.words(PLUGIN_OPTIONS),
     version: faultlineVersion(),
   };
-  const { runtime, set, keepFaults, duration } = OPTIONS;
-  const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
-  const bisect = mayHaveLineage(request.a.target, request.b.target)
-    ? (limit: string) => commandText(["bisect", options.plan, "--good", a, "--bad", b, "--limit", limit, ...settings])
-    : undefined;
-  const plans = targets.flatMap((target) =>
-    [request.plan, request.safety].map((plan) => withTarget(plan, target, request.registry)),
-  );
-  const loaded = plans.map((plan) => ({ plan, registry: request.registry }));
-  await enterPrivateNetwork(loaded, { reportsDir: options.out });
+  await enterNetworkFor([request.plan, request.safety], request);
   return await withSeriesContext("stopping", async (context) => {
     announce(context, [{ plan: request.safety, registry: request.registry }], request.budgetMs);
     for (const warning of typoWarnings(request.thresholds, request.plan)) context.progress.log(`warning: ${warning}`);
     const comparison = await compare({ ...request, ...namingTargets(context, [a, b]) });
-    return await saveComparison(comparison, options.out, bisect);
+    const document = comparisonDocument(comparison, bisectCommand(builds, options, line));
+    return await saveComparison(comparison, options.out, document);
   });
+}
+
+async function runCosts(request: CostComparisonRequest, options: Options, line: Line): Promise<ResultDocument> {
+  const otherSettings = (options.set ?? []).filter((setting) => !isSet([setting], "costs.cases"));
+  const commands = {
+    repeat: (name: string) => line.repeat({ seed: request.seed, set: [...otherSettings, `costs.cases=[${name}]`] }),
+    bisect: bisectCommand(request, options, line),
+  };
+  await enterNetworkFor([request.plan], request);
+  return await withSeriesContext("stopping", async (context) => {
+    const comparison = await compareCosts({ ...request, ...namingTargets(context, [request.a.text, request.b.text]) });
+    return await saveComparison(comparison, options.out, costDocument(comparison, commands));
+  });
+}
+
+function bisectCommand(
+  { a, b }: Pick<CompareOptions, "a" | "b">,
+  { plan }: Options,
+  line: Line,
+): BisectCommand | undefined {
+  if (!mayHaveLineage(a.target, b.target)) return undefined;
+  const { runtime, set, keepFaults, duration } = OPTIONS;
+  const settings = line.words({ runtime, set, keepFaults, duration, ...PLUGIN_OPTIONS });
+  return (limit) => commandText(["bisect", plan, "--good", a.text, "--bad", b.text, "--limit", limit, ...settings]);
+}
+
+async function enterNetworkFor(
+  plans: readonly Plan[],
+  { a, b, registry, reportsDir }: Pick<CompareOptions, "a" | "b" | "registry" | "reportsDir">,
+): Promise<void> {
+  const loaded = [a, b].flatMap(({ target }) =>
+    plans.map((plan) => ({ plan: withTarget(plan, target, registry), registry })),
+  );
+  await enterPrivateNetwork(loaded, { reportsDir });
+}
+
+/** Only costs can be compared in less time than ten pairs of runs take. */
+function requireTimeForPairs({ budget = COMPARE_MS }: Options): void {
+  if (budget < BUDGET_MIN_MS) throw new CommandError(`faultline: --budget ${BUDGET_RANGE}`);
 }
 
 /** `faultline compare --calibrate`: measures how small a regression this host can detect. */
 async function runCalibration(options: Options): Promise<ResultDocument> {
+  requireTimeForPairs(options);
   const seed = options.seed ?? randomSeed();
   const compared = await loadComparedPlan(options, { seed, ...(await pluginsOf(options)) });
   await enterPrivateNetwork([compared], { reportsDir: options.out });

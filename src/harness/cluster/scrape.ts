@@ -8,6 +8,7 @@ const NAMES = {
   cpu: "process_cpu_seconds_total",
   resident: "process_resident_memory_bytes",
   openFiles: "process_open_fds",
+  goroutines: "go_goroutines",
   watchers: "etcd_debugging_mvcc_watcher_total",
   compactRevision: "etcd_debugging_mvcc_compact_revision",
   hasLeader: "etcd_server_has_leader",
@@ -39,6 +40,7 @@ export interface Scrape {
   readonly cpuSeconds: number | undefined;
   readonly residentBytes: number | undefined;
   readonly openFiles: number | undefined;
+  readonly goroutines: number | undefined;
   readonly watchers: number | undefined;
   /** 0 before the first compaction. */
   readonly compactRevision: number | undefined;
@@ -70,6 +72,7 @@ export function parseScrape(text: string): Scrape {
     cpuSeconds: values.get(NAMES.cpu),
     residentBytes: values.get(NAMES.resident),
     openFiles: values.get(NAMES.openFiles),
+    goroutines: values.get(NAMES.goroutines),
     watchers: values.get(NAMES.watchers),
     compactRevision: text.includes(NEVER_COMPACTED) ? 0 : values.get(NAMES.compactRevision),
     role: roleOf(values),

@@ -98,6 +98,17 @@ export function processTree(pid: number, except: readonly number[] = []): readon
   return [root, ...childrenOf(pid).flatMap((child) => processTree(child, except))];
 }
 
+/**
+ * The CPU time of each living thread of a process and its descendants, by the thread's ID. Unlike `cpuSeconds`, it is
+ * not rounded to 10 ms. Empty on a system that does not keep it.
+ */
+export function threadCpuNs(pid: number): readonly (readonly [thread: string, ns: number])[] {
+  const own = procEntries(`${pid}/task`).map(
+    (thread) => [thread, Number.parseInt(procFile(pid, `task/${thread}/schedstat`), 10)] as const,
+  );
+  return [...own.filter(([, ns]) => ns > 0), ...childrenOf(pid).flatMap(threadCpuNs)];
+}
+
 /** A thread's state as a letter of proc(5); empty if it cannot be read. */
 export function threadState(pid: number, thread: string): string {
   return procFields(pid, `task/${thread}/stat`)(STATE_FIELD);

@@ -105,3 +105,8 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
     floor: 5,
   },
 };
+
+/** Whether a ratio is nearer to no change than to the limit, on a logarithmic scale. */
+export function isWellWithin(ratio: number, factor: number): boolean {
+  return ratio <= Math.sqrt(factor);
+}

@@ -67,6 +67,7 @@ export type WaiverName =
   | "different-stores"
   | "outside-profile"
   | "ungated-metric"
+  | "stalled-cost"
   | "changed-conditions"
   | "retried-run"
   | "optional-entry"

@@ -54,6 +54,8 @@ export const WAIVER_LIMITS = {
   harmlessRoundTrips: 10,
   /** A backlog may outlast the stall that caused it by this multiple of its length, up to the recovery time. */
   stallBacklogFactor: 5,
+  /** How much longer a stalled host can make one burst or job of a comparison of costs take. */
+  stalledCostFactor: 6,
   /** The share of failed requests from which a shape counts as hanging. */
   hangingShare: 0.9,
   /** The share of the deadline within which a success shows that a slow host did not hold up its member. */
@@ -429,6 +431,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
       "The metric is not a gate: its suite lacks `regressions: fail`, it has one of the optional default limits of `compare`, or `--vary` only shows it.",
     limit:
       "Thresholds, `--limit` and regressions that `compare` proves still count. `--vary` must measure some metric.",
+  },
+  "stalled-cost": {
+    shown: "an unconfirmed latency or duration while the host stalled",
+    scope: "metrics",
+    covers: ["too-few-runs"],
+    becomes: "warning",
+    needs:
+      "A comparison of costs ran out of time to confirm a latency or a duration, and a stall of the host was measured in every pair in which it exceeded its limit.",
+    limit: `It covers at most ${WAIVER_LIMITS.stalledCostFactor} times the baseline's value, and no excess that further pairs have confirmed.`,
   },
   "changed-conditions": {
     shown: "a regression that a changed host or plan may explain",

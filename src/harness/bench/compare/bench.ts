@@ -272,7 +272,7 @@ function eachWithDetails(reasons: readonly Evidence[], details: readonly string[
 }
 
 /** No fault of a benchmark stops a member, so every exit is a crash, even one after which a run would go on. */
-function crashEvidence(event: RunEvent): readonly Evidence[] {
+export function crashEvidence(event: RunEvent): readonly Evidence[] {
   if (event.kind !== "member-exited") return [];
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;
   const summary = `${event.member} crashed (${cause})`;

@@ -11,7 +11,6 @@ import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
 import { pairFields } from "../../model/released.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
-import { mustKeepPromises, whyPromisesLess } from "../../plan/concessions.ts";
 import { mergeEvidence, type SeriesRun } from "../../policy/series.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced } from "../../run/hooks.ts";
@@ -28,6 +27,7 @@ import type { CompareOptions } from "./options.ts";
 import {
   findBuild,
   mayHaveHung,
+  promiseEvidence,
   qualifyBuild,
   type ResolvedBuild,
   reasonsIn,
@@ -78,7 +78,7 @@ class ComparisonRunner {
     checkReportsDir(reportsDir);
     for (const { summary } of dropped) progress.log(`warning: ${summary}`);
     for (const text of limitWarnings(this.#options)) progress.log(`warning: ${text}`);
-    this.#comparePromises();
+    this.#evidence.push(...promiseEvidence(this.#options, this.#names));
     try {
       const options = this.#options;
       const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
@@ -109,13 +109,6 @@ class ComparisonRunner {
       if (this.#name !== "" && interruption.by !== null) rmSync(this.#folder, { recursive: true, force: true });
       throw error;
     }
-  }
-
-  #comparePromises(): void {
-    const { a, b } = this.#options;
-    const summary = whyPromisesLess(a.target, b.target, this.#names);
-    const kind = mustKeepPromises(a.target, b.target) ? "threshold" : "warning";
-    if (summary !== null) this.#evidence.push({ subject: "promise", kind, summary });
   }
 
   get #folder(): string {

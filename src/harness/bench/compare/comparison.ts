@@ -2,8 +2,10 @@
  * The result of comparing a baseline A with a build under test B. `Comparison` is stored as comparison.json, so the
  * field names here are part of that format.
  */
+import type { ProfileDifference } from "../../metrics/difference/profiles.ts";
 import type { ServerDifference } from "../../metrics/difference/server.ts";
 import type { BuildIdentity } from "../../model/build.ts";
+import type { CostSettings } from "../../model/costs.ts";
 import type { Metric } from "../../model/metric.ts";
 import type { Outcome } from "../../model/outcome.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
@@ -30,13 +32,15 @@ export interface Limit {
 /** The metrics of one run of one build, by name. */
 export type Measured = Readonly<Record<string, number>>;
 
-/** One run of each build, on new clusters, at the same time and under the same load. */
+/** One run of each build, on new clusters and under the same load. */
 export interface Pair {
   /** The build whose cluster and load were started first. */
   readonly first: "a" | "b";
   readonly seed: number;
   readonly a: Measured;
   readonly b: Measured;
+  /** For costs: the floor of each metric in which either value was raised to it. */
+  readonly floors?: Measured;
   /** The qualifiers of each metric that has any in either run. Absent up to 0.5.0. */
   readonly qualifiers?: Readonly<Record<string, readonly ValueQualifier[]>>;
   /** The same as one text for each metric. Absent in the results of releases up to 4da1c54c. */
@@ -104,6 +108,8 @@ export interface Build {
 export interface RegressionProfile {
   /** Null if the pair did not run, or measured nothing. */
   readonly server: ServerDifference | null;
+  /** For costs, which have no `server`: where the CPU time of the failed case went. */
+  readonly profile?: ProfileDifference;
   /** What is missing and why, and whatever went wrong in the pair. */
   readonly notes: readonly string[];
 }
@@ -121,7 +127,9 @@ export interface Comparison {
   readonly b: Build;
   /** From `--label`: the user's name for B. */
   readonly label?: string;
-  /** The fixed request rate of every measured run. */
+  /** The plan's `costs`, if it has them. */
+  readonly costs?: CostSettings;
+  /** The fixed request rate of every measured run. 0 for costs. */
   readonly ratePerSecond: number;
   /** The names of the delays that applied to those runs. Absent if there were none. */
   readonly keptFaults?: readonly string[];

@@ -34,9 +34,8 @@ export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.h
 export async function saveComparison(
   comparison: Comparison,
   reportsDir: string,
-  bisect?: BisectCommand,
+  document: ResultDocument = comparisonDocument(comparison),
 ): Promise<ResultDocument> {
-  const document = comparisonDocument(comparison, bisect);
   const saved = await saveResult(document, {
     folder: () => join(reportsDir, comparison.run),
     page: COMPARISON_FILES.page,
@@ -126,7 +125,7 @@ export function comparisonDocument(comparison: Comparison, bisect?: BisectComman
 /** The page needs `FLAME_STYLE`. */
 export function diagnosisSections(diagnosis: RegressionProfile | undefined): readonly ResultSection[] {
   if (diagnosis === undefined) return [];
-  const { server, notes } = redact(diagnosis);
+  const { server, notes, profile = server?.profile } = redact(diagnosis);
   const warnings = notes.map((text): Text => ({ text, style: "warning" }));
   const source = "From one more pair of runs, which is no part of the statistics. A is the baseline.";
   return [
@@ -135,13 +134,14 @@ export function diagnosisSections(diagnosis: RegressionProfile | undefined): rea
       verbose: true,
       blocks: server ? [source, ...warnings, ...costBlocks(server)] : warnings,
     },
-    { title: "Where the CPU time went", verbose: true, blocks: server?.profile ? profileBlocks(server.profile) : [] },
+    { title: "Where the CPU time went", verbose: true, blocks: profile ? profileBlocks(profile) : [] },
   ];
 }
 
 /** Leaves out the flame graph, which would be most of the file. The profiles themselves are kept beside it. */
 export function diagnosisJson(diagnosis: RegressionProfile): object {
-  const { server } = diagnosis;
+  const { server, profile } = diagnosis;
+  if (profile) return { ...diagnosis, profile: { functions: profile.functions } };
   if (!server?.profile) return diagnosis;
   return { ...diagnosis, server: { ...server, profile: { functions: server.profile.functions } } };
 }

@@ -10,7 +10,8 @@ import type { Phase, Plan } from "../../model/plan.ts";
 import type { Limit } from "./comparison.ts";
 import { metricScopeOf, steadyPlan } from "./load.ts";
 
-const FORM = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*([%x])\s*$/;
+/** A metric, a sign, an amount, and % or x. */
+export const LIMIT_FORM: RegExp = /^\s*(\S+)\s+([+-]?)\s*(\d+(?:\.\d+)?)\s*([%x])\s*$/;
 /** Noise alone can exceed a smaller factor in a few pairs in a row, so that needs the statistical test. */
 const FACTOR = { min: 2, max: LIMIT_MAX.factor } as const;
 /**
@@ -82,15 +83,13 @@ function defaultLimit(figure: string, percent: number, required = false): Limit 
   return { text: `${figure} ${percent > 0 ? "+" : ""}${percent}%`, figure, share: percent / 100, required };
 }
 
-/** Parses the limits for comparing `phase` of `plan`. Each validation error has the index of its limit in `texts`. */
-export function readLimits(
-  texts: readonly string[],
-  plan: Plan,
-  phase: Phase,
-): {
+export interface ReadLimits {
   readonly limits: readonly Limit[];
   readonly errors: readonly { readonly index: number; readonly message: string }[];
-} {
+}
+
+/** Parses the limits for comparing `phase` of `plan`. Each validation error has the index of its limit in `texts`. */
+export function readLimits(texts: readonly string[], plan: Plan, phase: Phase): ReadLimits {
   const known = comparedMetrics(plan, phase, knownMetrics);
   const seen = new Set<string>();
   const read = texts.map((text) => {
@@ -112,7 +111,7 @@ export function readLimits(
  * `known` maps the metrics of a pair's runs to their units.
  */
 function parseLimit(text: string, phase: Phase, known: ReadonlyMap<string, MetricUnit>): Limit | string {
-  const match = FORM.exec(text);
+  const match = LIMIT_FORM.exec(text);
   if (match === null)
     return `"${text}" is not a limit; expected, for example, 'put.steady.p99 +10%' or 'put.steady.p99 3x'`;
   const [, written, sign, amount, suffix] = match as unknown as readonly [string, string, string, string, string];

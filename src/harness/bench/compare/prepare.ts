@@ -24,7 +24,7 @@ import type { CompareOptions } from "./options.ts";
 export const DEFAULT_SAFETY_PLAN = "safety";
 
 /** The inputs as named on the command line. Plans are named as `loadPlanFile` expects. */
-interface ComparisonSources {
+export interface ComparisonSources {
   readonly plan: string;
   /** Values of `--set`, for `plan`. */
   readonly set?: readonly string[];
@@ -39,7 +39,7 @@ interface ComparisonSources {
   readonly duration?: number | undefined;
 }
 
-type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
+export type LoadOptions = Pick<PlanFileOptions, "seed" | "registry" | "trust">;
 type LoadedComparedPlan = ComparedPlan & Pick<CompareOptions, "registry">;
 
 /**
@@ -128,6 +128,6 @@ function longestMeasuredMs(plan: Plan, phase: Phase, limits: readonly Limit[]): 
   );
 }
 
-function refuse(source: string, errors: readonly { readonly message: string }[]): void {
+export function refuse(source: string, errors: readonly { readonly message: string }[]): void {
   if (errors.length > 0) throw new RunError(errors.map(({ message }) => `${source}: ${message}`).join("\n"), "usage");
 }

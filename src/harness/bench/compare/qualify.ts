@@ -2,6 +2,7 @@
 
 import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import { mustKeepPromises, whyPromisesLess } from "../../plan/concessions.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -117,6 +118,16 @@ export async function runAlone(
     return share;
   });
   return { ...(await bench.evaluate(folder)), flushed };
+}
+
+/** Reports what B's target file no longer promises. */
+export function promiseEvidence(
+  { a, b }: Pick<CompareOptions, "a" | "b">,
+  names: readonly [string, string],
+): readonly Evidence[] {
+  const summary = whyPromisesLess(a.target, b.target, names);
+  const kind = mustKeepPromises(a.target, b.target) ? "threshold" : "warning";
+  return summary === null ? [] : [{ subject: "promise", kind, summary }];
 }
 
 /** The record of a build that has not been run. */

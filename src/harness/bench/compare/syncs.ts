@@ -16,11 +16,16 @@ import { countsFlushes, flushedShare, flushesDone } from "./flushes.ts";
  * null unless its data is on that folder's disk and that disk counts flushes. Also returns null if a put fails: the
  * load that follows reports errors with their rate.
  */
-export async function syncsOf(cluster: Cluster, folder: string, plan: Plan): Promise<number | null> {
+export async function syncsOf(
+  cluster: Cluster,
+  folder: string,
+  plan: Plan,
+  withinMs: number = loadDurationMs(plan),
+): Promise<number | null> {
   const [member] = cluster.members;
   if (member === undefined || !hasDataOnDiskOf(folder, cluster, plan) || !countsFlushes(folder)) return null;
-  // A slow server gets fewer puts: the probe takes no longer than the load.
-  const untilMs = performance.now() + loadDurationMs(plan);
+  // A slow server gets fewer puts.
+  const untilMs = performance.now() + withinMs;
   const client = clientOf([member.directClientEndpoint], {
     tls: cluster.tls,
     prng: new Prng(plan.seed),

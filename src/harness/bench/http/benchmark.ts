@@ -15,10 +15,10 @@ import type { RequestSummary } from "../../model/samples.ts";
 import type { WaitMeter } from "../../run/observe/wait-meter.ts";
 import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/series.ts";
 import { READ_MODES, type ReadMode } from "../read-modes/options.ts";
+import { hostLimitText, nowNs, waitMeterOf } from "../stalls.ts";
 import type { BenchTarget } from "../target.ts";
 import { type OpenCluster, type OpenOptions, withOpenCluster, writeKey } from "./connect.ts";
 import { Reads, runRound } from "./round.ts";
-import { hostLimitText, nowNs, waitMeterOf } from "./stalls.ts";
 
 const ROUND_MS = 2000;
 const TIMEOUT_MS = 2000;
@@ -81,7 +81,7 @@ interface TargetResult {
 
 function measureTarget(target: BenchTarget, options: HttpOptions, context: SeriesContext): Promise<TargetResult> {
   return withOpenCluster(target, options, context, async (open) => {
-    const waits = waitMeterOf(open.cluster, target.plan);
+    const waits = waitMeterOf([open.cluster], target.plan);
     const measurements = await measureModes({ ...open, waits }, target, options, context).finally(() => waits.stop());
     const crashed = open.cluster.members.flatMap(({ name, hasCrashed }) => (hasCrashed ? name : []));
     return { measurements, crashed };

@@ -1,7 +1,7 @@
 /** Tests which stalls of the host `bench http` names. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { hostLimitText } from "../../../../src/harness/bench/http/stalls.ts";
+import { hostLimitText } from "../../../src/harness/bench/stalls.ts";
 
 const span = (from: number, to: number) => ({ startNs: from * 1e9, endNs: to * 1e9 });
 

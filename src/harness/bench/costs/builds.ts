@@ -1,0 +1,36 @@
+/** Finds a build for a comparison of costs, with the flags that the measurements need. */
+import type { LaunchedTarget, Plan, PlanFlags } from "../../model/plan.ts";
+import { variableOf } from "../../plan/effective-settings.ts";
+import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
+import { describeTarget } from "../../targets/resolve.ts";
+import type { ServerBuild } from "../../targets/target.ts";
+import type { NamedTarget } from "../compare/options.ts";
+import { type FindOptions, findBuild, type ResolvedBuild } from "../compare/qualify.ts";
+
+const BATCH_FLAG = "compaction-batch-limit";
+/** Four times the default. A batch then takes as long on a fast disk as a default one does on a slow disk. */
+const BATCH_REVISIONS = 4000;
+
+/** `allTargets` are those that are compared with each other. Rejects as `findBuild` does. */
+export function findCostBuild(
+  named: NamedTarget,
+  allTargets: readonly LaunchedTarget[],
+  options: FindOptions,
+): Promise<ResolvedBuild> {
+  const { plan, registry } = options;
+  const builds = allTargets.map((target) => describeTarget(target, registry.targets));
+  return findBuild(named, { ...options, plan: { ...plan, flags: costFlags(plan, builds) } });
+}
+
+/** Adds to the plan's flags only what all builds accept, and what the plan does not set itself. */
+export function costFlags({ flags = {}, env = {} }: Plan, builds: readonly ServerBuild[]): PlanFlags {
+  const isFree = (flag: string): boolean =>
+    [flag, `experimental-${flag}`].every((name) => !(name in flags || variableOf(name) in env));
+  const haveProfiles = builds.every(({ capabilities }) => capabilities.includes("cpu-profiles"));
+  const haveBatches = builds.every(({ dataFormat }) => dataFormat === GO_ETCD_FORMAT);
+  return {
+    ...(haveProfiles && isFree("enable-pprof") && { "enable-pprof": true }),
+    ...(haveBatches && isFree(BATCH_FLAG) && { [BATCH_FLAG]: BATCH_REVISIONS }),
+    ...flags,
+  };
+}

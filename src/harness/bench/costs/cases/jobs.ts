@@ -1,0 +1,95 @@
+/** The heavy jobs, which run beside an open loop of small requests. */
+import { GrpcError } from "../../../../grpc/status.ts";
+import { KV, Lease, Maintenance } from "../../../../proto/gen/rpc.ts";
+import type { CostJob } from "../../../model/costs.ts";
+import { isCompacted } from "../../../model/etcd-errors.ts";
+import {
+  check,
+  createWatches,
+  grantLease,
+  keysUnder,
+  prefixRange,
+  receiveEvents,
+  revisionOf,
+  WrongResponse,
+} from "../requests.ts";
+import { LEASES, putAll, SMALL_VALUE } from "../store.ts";
+import { logIn } from "./auth.ts";
+import { read } from "./kv.ts";
+import { openStream } from "./watch.ts";
+import type { Round, Send, Work } from "./work.ts";
+
+/** One login or list is over before enough small requests have met it. */
+const SERIES_LENGTH = 5;
+
+function series(send: (round: Round) => Promise<unknown>): Work["prepare"] {
+  return (round) => async () => {
+    for (let sent = 0; sent < SERIES_LENGTH; sent++) await send(round);
+  };
+}
+
+function watchHistory(round: Round): Send {
+  const { keys, firstRevision, settings } = round.store;
+  const stream = openStream(round);
+  return async () => {
+    await createWatches(stream, [{ ...keys, startRevision: firstRevision }]);
+    await receiveEvents(stream, settings.keys * settings.versions);
+  };
+}
+
+async function revokeLarge({ store, connection, prefix, afterwards }: Round): Promise<Send> {
+  const id = await grantLease(connection);
+  await putAll(connection, keysUnder(prefix, store.settings.leaseKeys), SMALL_VALUE, id);
+  afterwards(async () => {
+    const { count } = await connection.call(KV.Range, { ...prefixRange(prefix), limit: 1 });
+    check("the number of keys that remained", count, 0);
+  });
+  return () => connection.call(Lease.LeaseRevoke, { id });
+}
+
+function snapshot({ connection }: Round): Send {
+  return async () => {
+    let remaining: number | undefined;
+    for await (const { remainingBytes } of connection.stream(Maintenance.Snapshot).responsesTo({}))
+      remaining = Number(remainingBytes);
+    check("remaining_bytes, in the last response,", remaining, 0);
+  };
+}
+
+async function compact({ store, connection, afterwards }: Round): Promise<Send> {
+  const key = store.key(0);
+  const revision = revisionOf(await connection.call(KV.Range, { key }));
+  afterwards(async () => {
+    try {
+      await connection.call(KV.Range, { key, revision: store.oldRevision });
+    } catch (error) {
+      if (error instanceof GrpcError && isCompacted(error.message)) return;
+      throw error;
+    }
+    throw new WrongResponse("a compacted revision could still be read");
+  });
+  return () => connection.call(KV.Compact, { revision, physical: true });
+}
+
+function readAll(round: Round): Promise<void> {
+  return read(round, round.store.keys, round.store.settings.keys);
+}
+
+function defragment(round: Round): Send {
+  round.afterwards(() => readAll(round));
+  return () => round.connection.call(Maintenance.Defragment, {});
+}
+
+export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
+  logins: { requires: [], prepare: series(logIn) },
+  "large-lists": { requires: ["range.prefix"], prepare: series(readAll) },
+  "watch-history": { requires: ["watch.prefix", "watch.history"], prepare: watchHistory },
+  "large-revoke": { requires: [...LEASES, "lease.revoke"], prepare: revokeLarge },
+  hash: {
+    requires: ["etcd-api", "maintenance.hash-kv"],
+    prepare: series(async ({ connection }) => revisionOf(await connection.call(Maintenance.HashKV, {}))),
+  },
+  snapshot: { requires: ["etcd-api", "maintenance.snapshot"], prepare: snapshot },
+  compaction: { requires: ["etcd-api", "compact.physical", "compact.range"], prepare: compact },
+  defragment: { requires: ["etcd-api", "maintenance.defragment"], prepare: defragment },
+};

@@ -1,0 +1,31 @@
+/** What a row of the tables of cases consists of. After an edit that changes its values, raise `CASE_REVISIONS`. */
+import type { Capability } from "../../../model/capabilities.ts";
+import type { Connection } from "../connection.ts";
+import type { FilledStore } from "../store.ts";
+
+/** One series of a case's requests on one build: a warm-up or the measured burst. A job is a single request. */
+export interface Round {
+  readonly store: FilledStore;
+  /** Is logged in as the case's caller. */
+  readonly connection: Connection;
+  readonly count: number;
+  /** A prefix for the round's own keys and names. */
+  readonly prefix: string;
+  /** Registers what removes the leases, users or watches that would otherwise change the cost of later requests. */
+  readonly afterwards: (cleanUp: () => unknown) => void;
+}
+
+/** Sends the round's request with this index, and checks the response. */
+export type Send = (index: number) => Promise<unknown>;
+
+export interface Work {
+  readonly requires: readonly Capability[];
+  /** The first release of Go etcd that has the call. Default: all have it. */
+  readonly since?: string;
+  /** Default: the requests go to the leader. */
+  readonly viaFollower?: true;
+  /** The most requests of a round, if each of them is slow to prepare or makes the store grow. */
+  readonly countMax?: number;
+  /** Sets up a round, which is not measured. */
+  readonly prepare: (round: Round) => Send | Promise<Send>;
+}

@@ -1,0 +1,152 @@
+/** Turns the pairs of a comparison of costs into evidence and an outcome. It has no side effects. */
+import { assert } from "../../../base/assert.ts";
+import { groupBy } from "../../../base/group-by.ts";
+import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURE_NAMES, type CostCase } from "../../model/costs.ts";
+import { capitalize, plural } from "../../model/format.ts";
+import { decideOutcome, type Evidence, headlineOf, isFailure, statusOf, withPrefix } from "../../model/outcome.ts";
+import { evaluateSeries } from "../../policy/series.ts";
+import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
+import type { Comparison, Limit, Pair } from "../compare/comparison.ts";
+import { limitSubject } from "../compare/conclude.ts";
+import type { CostPair } from "./pair.ts";
+import { caseSubject } from "./problems.ts";
+import { byImportance, type CostResult, costResults, evaluateCosts, sentenceOf, shownValues } from "./results.ts";
+import { type Both, SIDES } from "./sides.ts";
+import { decideCost, ratiosOf } from "./verdict.ts";
+
+export interface CostFindings {
+  readonly names: Both<string>;
+  readonly cases: readonly CostCase[];
+  readonly limits: readonly Limit[];
+  readonly samples: readonly CostPair[];
+  /** What does not come from a pair, such as an interrupt. */
+  readonly evidence: readonly Evidence[];
+}
+
+/** A longer list of skipped cases is only counted in the summary. */
+const NAMED_CASES_MAX = 5;
+
+/** The cases for the next pair. None if all are decided, or if a build is broken. */
+export function openCases(findings: CostFindings): readonly CostCase[] {
+  const { cases, limits, samples } = findings;
+  const refused = samples.flatMap((sample) => sample.refused);
+  const refusals = refused.map((name) => caseSubject({ name }));
+  const isFatal = ({ kind, subject }: Evidence): boolean => statusOf(kind) !== "PASS" && !refusals.includes(subject);
+  if (problemEvidence(findings).some(isFatal)) return [];
+  const closed = [...refused, ...skippedNames(findings)];
+  const pairs = samples.map(({ pair }) => pair);
+  const results = groupBy(costResults({ judged: evaluateCosts(pairs, limits), pairs }), ({ costCase }) => costCase);
+  // An improvement is repeated once, so that noise is not reported as one.
+  const isOpen = ({ figure, factor, ratio, pairs: count }: CostResult): boolean =>
+    decideCost(ratiosOf(pairs, figure), factor) === "inconclusive" || (count === 1 && ratio < 1 / factor);
+  return cases.filter((costCase) => !closed.includes(costCase.name) && (results.get(costCase)?.some(isOpen) ?? true));
+}
+
+export function concludeCosts(
+  findings: CostFindings,
+): Pick<Comparison, "judged" | "outcome" | "headline" | "exitCode"> {
+  const { cases, limits, samples } = findings;
+  const pairs = samples.map(({ pair }) => pair);
+  const judged = evaluateCosts(pairs, limits);
+  const results = costResults({ judged, pairs });
+  const exceeded = byImportance(results.filter(({ decision }) => decision !== "pass"));
+  const measured = new Set(results.map(({ costCase }) => costCase));
+  const ofLimits = exceeded.map((result) => limitEvidence(result, pairs));
+  const blocked = exceeded.filter((_, i) => ofLimits[i]?.kind !== "warning").map(({ costCase }) => costCase);
+  const passes = [...measured]
+    .filter((costCase) => !blocked.includes(costCase))
+    .map((one): Evidence => ({ subject: caseSubject(one), kind: "pass", summary: `No regression in ${one.label}` }));
+  const problems = problemEvidence(findings);
+  const skipped = skippedNames(findings);
+  const unmeasured = cases.filter((costCase) => !measured.has(costCase) && !skipped.includes(costCase.name));
+  const outcome = decideOutcome(
+    passes.map(({ subject }) => subject),
+    [
+      ...findings.evidence,
+      ...problems,
+      ...ofLimits,
+      ...(problems.some(({ kind }) => isFailure(kind)) ? [] : unmeasuredEvidence(unmeasured)),
+      ...skipEvidence(findings),
+      ...lackEvidence(findings),
+      ...passes,
+    ],
+  );
+  assert(outcome.status !== "PASS" || (measured.size > 0 && unmeasured.length === 0), "a pass has measured its cases");
+  const decisive = exceeded.find(({ limit }) => limitSubject(limit) === outcome.reasons[0]?.subject);
+  const { a, b } = findings.names;
+  const ifPassed = `No regression in ${b} against ${a}: ${plural(measured.size, "case is within its limits", "cases are within their limits")}`;
+  const headline =
+    decisive === undefined ? headlineOf(outcome, ifPassed, "stored") : answerOf(decisive, findings.names);
+  return { judged, outcome, headline, exitCode: outcome.exitCode };
+}
+
+function answerOf(result: CostResult, { a, b }: Both<string>): string {
+  const answer = `${capitalize(sentenceOf(result))} in ${b}, compared with ${a}`;
+  return result.decision === "fail" ? answer : `${answer}, but ${plural(result.pairs, "pair")} cannot confirm that`;
+}
+
+function limitEvidence(result: CostResult, pairs: readonly Pair[]): Evidence {
+  const { limit, factor, pairsBeyond } = result;
+  const proof = `${shownValues(result).join(" to ")}; over ${factor} times in ${pairsBeyond} of ${plural(result.pairs, "pair")}`;
+  const subject = limitSubject(limit);
+  if (result.decision === "fail")
+    return { subject, kind: "regression", summary: `${capitalize(sentenceOf(result))} (${proof})` };
+  const summary = `Unconfirmed: ${sentenceOf(result)} (${proof})`;
+  const doubt: Evidence = { subject, kind: "inconclusive", cause: "too-few-runs", summary };
+  return isExplainedByStalls(result, pairs) ? waive("stalled-cost", doubt) : doubt;
+}
+
+function isExplainedByStalls({ figure, measure, factor }: CostResult, pairs: readonly Pair[]): boolean {
+  if (!COST_MEASURES[measure].isTimed) return false;
+  return pairs.every((pair) => {
+    const [ratio = 1] = ratiosOf([pair], figure);
+    const hasStalled = pair.qualifiers?.[figure]?.some(({ kind }) => kind === "host-stall") === true;
+    return ratio <= factor || (hasStalled && ratio <= WAIVER_LIMITS.stalledCostFactor);
+  });
+}
+
+/** The cases that a disrupted pair did not reach run in the next one, so its doubt is waived. */
+function problemEvidence({ samples, names }: CostFindings): readonly Evidence[] {
+  const runs = samples.map(({ problems }) => ({
+    evidence: problems.map(({ side, evidence: { source: _, ...evidence } }) => withPrefix(names[side], evidence)),
+  }));
+  return evaluateSeries("replaced-runs", runs).runs.flatMap(({ evidence }) => evidence);
+}
+
+function skippedNames({ samples }: CostFindings): readonly string[] {
+  return samples.flatMap(({ skipped }) => skipped.map(({ name }) => name));
+}
+
+/** The names of a few cases, or else their number with the names as details. */
+function listed(cases: readonly Pick<CostCase, "name">[]): { readonly text: string; readonly details?: string[] } {
+  const names = cases.map(({ name }) => name).join(", ");
+  return cases.length <= NAMED_CASES_MAX ? { text: names } : { text: plural(cases.length, "case"), details: [names] };
+}
+
+function unmeasuredEvidence(cases: readonly CostCase[]): readonly Evidence[] {
+  if (cases.length === 0) return [];
+  const { text, ...details } = listed(cases);
+  return [{ subject: "cases", kind: "inconclusive", cause: "no-result", summary: `Not measured: ${text}`, ...details }];
+}
+
+function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {
+  const skips = samples.flatMap(({ skipped }) => skipped);
+  return [...groupBy(skips, ({ side, reason }) => `${names[side]} ${reason}`)].map(([reason, cases]) => {
+    const { text, ...details } = listed(cases);
+    return { subject: "skipped cases", kind: "warning", summary: `Skipped ${text}: ${reason}`, ...details };
+  });
+}
+
+function lackEvidence({ samples, names }: CostFindings): readonly Evidence[] {
+  const bySides = groupBy(COST_MEASURE_NAMES, (measure) => {
+    const lacking = SIDES.filter((side) => samples.some(({ lacked }) => lacked[side].has(measure)));
+    return lacking.length === SIDES.length ? "both" : lacking[0];
+  });
+  return [...bySides].flatMap(([side, measures]): readonly Evidence[] => {
+    if (side === undefined) return [];
+    const labels = measures.map((measure) => COST_MEASURES[measure].label).join(", ");
+    const reason = side === "both" ? "neither build reports" : `${names[side]} does not report`;
+    return [{ subject: "measures", kind: "warning", summary: `Left out what ${reason}: ${labels}` }];
+  });
+}

@@ -1,0 +1,151 @@
+/** The result of a comparison of costs, as a document. */
+import { assert } from "../../../base/assert.ts";
+import { groupBy } from "../../../base/group-by.ts";
+import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_CASES, type CostCase } from "../../model/costs.ts";
+import { formatBytes, formatDuration, plural } from "../../model/format.ts";
+import { LIMIT_MAX } from "../../model/limit.ts";
+import { FLAME_STYLE } from "../../report/difference/flame.ts";
+import {
+  type NextStep,
+  type ResultDocument,
+  type ResultSection,
+  statusText,
+  type Text,
+  type TextBlock,
+} from "../../report/document/result.ts";
+import { factorText, hasMoved } from "../../report/text/cost.ts";
+import type { Comparison } from "../compare/comparison.ts";
+import { limitSubject } from "../compare/conclude.ts";
+import { diagnosisJson, diagnosisSections } from "../compare/document.ts";
+import type { BisectCommand } from "../compare/head.ts";
+import { buildTexts, namesOf, pairCaveats, syncText } from "../compare/text.ts";
+import { costGrid } from "./grid.ts";
+import { caseSubject } from "./problems.ts";
+import { byImportance, type CostResult, costResults, shownValues } from "./results.ts";
+
+export interface CostCommands {
+  /** Gives the command that repeats only the case of this name. */
+  readonly repeat: (name: string) => string;
+  readonly bisect?: BisectCommand | undefined;
+}
+
+/** The most regressions, and the most improvements, in the closing block. */
+const ROWS_MAX = 8;
+const CALLER_TITLES = {
+  anonymous: "Requests without authentication",
+  user: "An ordinary user's requests",
+  root: "Root's requests for users and roles",
+} as const;
+
+export function costDocument(comparison: Comparison, commands: CostCommands): ResultDocument {
+  const { run, outcome, headline, pairs, startedAt, interrupted, diagnosis } = comparison;
+  const names = namesOf(comparison);
+  const results = costResults(comparison);
+  const worse = byImportance(results.filter(({ decision }) => decision !== "pass"));
+  const better = results.filter((one) => one.ratio < 1 && hasMoved(one)).sort((a, b) => a.ratio - b.ratio);
+  const moved = [...worse, ...better];
+  const listed = [...worse.slice(0, ROWS_MAX), ...better.slice(0, ROWS_MAX)];
+  const took = formatDuration(comparison.tookMs * 1e6);
+  const [reason] = outcome.reasons;
+  const decisive = worse.find(({ limit }) => limitSubject(limit) === reason?.subject);
+  const failedCase = decisive?.costCase ?? COST_CASES.find((costCase) => caseSubject(costCase) === reason?.subject);
+  const isByLimits = outcome.reasons.every(({ subject }) => worse.some(({ limit }) => limitSubject(limit) === subject));
+  const rest = moved.length > listed.length ? `The report has ${moved.length - listed.length} more that moved. ` : "";
+  const basis = `${rest}Measured on ${plural(pairs.length, "pair")} of clusters, in ${took}.`;
+  const ofListedCases = [...new Set(listed.map(({ costCase }) => costCase))].flatMap((costCase) =>
+    results.filter((one) => one.costCase === costCase),
+  );
+  const grids = [...groupBy(results, ({ costCase }) => titleOf(costCase))].map(([title, all]) =>
+    costGrid(title, all, names),
+  );
+  return {
+    name: run,
+    outcome,
+    headline,
+    command: failedCase === undefined ? comparison.command : commands.repeat(failedCase.name),
+    targets: [comparison.a.target, comparison.b.target],
+    json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
+    ...(isByLimits && { proof: [listed.length === 0 ? null : tableOf(listed, names), basis], explainsDoubts: true }),
+    caveats: pairCaveats(listed, pairs),
+    ...(decisive && { next: stepsFor(decisive, comparison, commands) }),
+    page: {
+      about: `${run}, ${startedAt}, ${took}${interrupted ? ", interrupted" : ""}`,
+      ...(isByLimits && { proof: [costGrid("The cases that moved", ofListedCases, names)] }),
+      style: FLAME_STYLE,
+    },
+    sections: [
+      // The head of a page leaves out the details of its reasons, which name the logs.
+      { only: ["page"], blocks: (reason?.details ?? []).map((text): Text => ({ text, style: "soft" })) },
+      { title: "All that moved", verbose: true, folded: true, blocks: [tableOf(moved, names)] },
+      ...diagnosisSections(diagnosis),
+      { title: "All cases", only: ["page"], blocks: grids },
+      methodSection(comparison),
+    ],
+  };
+}
+
+function titleOf({ kind, caller }: CostCase): string {
+  if (kind === "idle") return "The idle store: its costs per second, and all that it holds";
+  return kind === "job" ? "Heavy jobs, and small requests beside them" : CALLER_TITLES[caller];
+}
+
+function tableOf(results: readonly CostResult[], names: readonly string[]): TextBlock {
+  return {
+    columns: [{ title: "case and measure", kind: "name" }, ...names, "ratio", "limit", "result"],
+    rows: results.map((result) => [
+      `${result.costCase.name}.${result.measure}`,
+      ...shownValues(result),
+      `${factorText(result.ratio)}x`,
+      `${result.factor}x`,
+      resultText(result),
+    ]),
+  };
+}
+
+function resultText({ decision }: CostResult): Text {
+  if (decision === "fail") return statusText("FAIL");
+  return decision === "pass" ? { text: "better", style: "good" } : { text: "unconfirmed", style: "warning" };
+}
+
+function stepsFor(result: CostResult, { diagnosis }: Comparison, { bisect }: CostCommands): readonly NextStep[] {
+  if (result.decision === "inconclusive") return [{ text: "Repeat this case alone, or raise `--budget`." }];
+  const { limit, figure, ratio, factor } = result;
+  const advice = `If it is intended, pass \`--limit '${figure} ${Math.min(LIMIT_MAX.factor, Math.ceil(ratio * factor))}x'\`. Otherwise find the commit`;
+  return [
+    ...(diagnosis?.profile?.functions.length ? [{ text: 'Read "Where the CPU time went" in the report.' }] : []),
+    bisect === undefined
+      ? {
+          text: `${advice}: give \`faultline bisect\` both builds as commits or releases, and \`--limit '${limit.text}'\`.`,
+        }
+      : { text: `${advice}:`, command: bisect(limit.text) },
+  ];
+}
+
+function methodSection(comparison: Comparison): ResultSection {
+  const { costs, a, b } = comparison;
+  assert(costs !== undefined, "the comparison is one of costs");
+  const [nameOfA, nameOfB] = namesOf(comparison);
+  const [buildA, buildB] = buildTexts(comparison);
+  const store = [
+    `${plural(costs.keys, "key")} of ${formatBytes(costs.valueBytes)} in ${costs.versions} versions`,
+    `${plural(costs.leases, "lease")}, one of them with ${plural(costs.leaseKeys, "key")}`,
+    plural(costs.watches, "watch", "watches"),
+    plural(costs.users, "user"),
+  ];
+  return {
+    title: "Method",
+    only: ["page"],
+    blocks: [
+      "Each case ran alone, equally often on both builds, while the other build rested. A case that was not well within its limits was repeated on new clusters. Values and ratios are medians over those pairs, so a ratio need not match the two values.",
+      {
+        facts: [
+          [nameOfA, `${buildA}; syncs: ${syncText(a)}`],
+          [nameOfB, `${buildB}; syncs: ${syncText(b)}`],
+          ["store", store.join("; ")],
+          ...Object.values(COST_MEASURES).map(({ label, definition }) => [label, definition] as const),
+        ],
+      },
+    ],
+  };
+}

@@ -1,0 +1,61 @@
+/** Measures one case on both builds: the same requests, equally often, on one build at a time. */
+import { type ActiveCase, workOf } from "./cases/catalogue.ts";
+import type { Costs } from "./readings.ts";
+import { CaseRun, type CostSide, type Pace } from "./side.ts";
+import { type Both, eachSide, inTurn, type Side, together } from "./sides.ts";
+
+/** A burst takes `cpuMs` of the cheaper build's CPU, unless the slower build would need more than `wallMs` for it. */
+const BURST = { cpuMs: 300, wallMs: 600 } as const;
+const WARM_UP = { cpuMs: 80, wallMs: 100 } as const;
+/** Three requests have a median that one slow response does not set. */
+const COUNT = { min: 3, max: 5000 } as const;
+
+/** How many requests fit the aim, at the pace of both builds. */
+export function countFor(aim: Pace, { a, b }: Both<Pace>, countMax: number = COUNT.max): number {
+  const byCpu = aim.cpuMs / Math.min(a.cpuMs, b.cpuMs);
+  const byWall = aim.wallMs / Math.max(a.wallMs, b.wallMs);
+  return Math.floor(Math.min(byCpu, byWall, countMax));
+}
+
+/** Warms both builds up in growing rounds, and returns the number of requests for a burst. */
+export async function warmUp(runs: Both<CaseRun>, costCase: ActiveCase): Promise<number> {
+  const { countMax = COUNT.max } = workOf(costCase);
+  for (let count = 1; ; ) {
+    const paces = await together((side) => runs[side].warmUp(count));
+    const next = countFor(WARM_UP, paces, countMax / 3);
+    if (next < 2 * count) return Math.max(COUNT.min, countFor(BURST, paces, countMax));
+    count = next;
+  }
+}
+
+/** Calls `use` with the case's connection to each build, and closes both. Rejects with `SideFailure`. */
+export async function withCase<Result>(
+  sides: Both<CostSide>,
+  costCase: ActiveCase,
+  use: (runs: Both<CaseRun>) => Promise<Result>,
+): Promise<Result> {
+  const runs = eachSide((side) => new CaseRun(sides[side], costCase));
+  try {
+    return await use(runs);
+  } finally {
+    runs.a.close();
+    runs.b.close();
+  }
+}
+
+/** Rejects with `SideFailure`. */
+export async function measureCase(sides: Both<CostSide>, costCase: ActiveCase, first: Side): Promise<Both<Costs>> {
+  const costs = await withCase(sides, costCase, async (runs) => {
+    const isJob = costCase.kind === "job";
+    const count = isJob ? 1 : await warmUp(runs, costCase);
+    const sends = await together((side) => runs[side].prepare(count));
+    await together((side) => sides[side].meter.rest());
+    const measured = await inTurn(first, (side) =>
+      isJob ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count),
+    );
+    await together((side) => runs[side].cleanUp());
+    return measured;
+  });
+  const remains = await together((side) => sides[side].remains());
+  return eachSide((side) => ({ ...costs[side], values: { ...costs[side].values, ...remains[side] } }));
+}

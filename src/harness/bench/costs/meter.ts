@@ -1,0 +1,93 @@
+/** Reads a cluster's counters, its heap, and whether it is at rest. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { sum } from "../../../base/sum.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { Scrape } from "../../cluster/scrape.ts";
+import { threadCpuNs } from "../../host/pid.ts";
+import { pidsOf } from "../../run/observe/host-meter.ts";
+import { type Overhead, overheadOf, type Reading, type Values } from "./readings.ts";
+
+const HTTP_TIMEOUT_MS = 30_000;
+/** Forces a collection, and has the runtime's statistics as text. */
+const HEAP_PATH = "/debug/pprof/heap?gc=1&debug=1";
+const IDLE_MS = 2000;
+/** A cluster rests once it uses less than `cores` in one window. One that never does is measured as it is. */
+const REST = { cores: 0.15, windowMs: 25, waitMs: 2000 } as const;
+/** The scheduler updates a running thread's time every few milliseconds. /metrics counts in steps of 10 ms. */
+const CPU_RESOLUTION_NS = { scheduler: 5e6, metrics: 100e6 } as const;
+
+export class CostMeter {
+  readonly #cluster: Cluster;
+  /** The last CPU time of every thread, so that one that exits does not take its time with it. */
+  readonly #threadsNs = new Map<string, number>();
+  #restingCores: number = REST.cores;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** The CPU time of the store's processes. Undefined unless they run on this Linux host. */
+  cpuNs(): number | undefined {
+    for (const pid of pidsOf(this.#cluster).members)
+      for (const [thread, ns] of threadCpuNs(pid)) this.#threadsNs.set(thread, ns);
+    return this.#threadsNs.size === 0 ? undefined : sum([...this.#threadsNs.values()]);
+  }
+
+  /** Reads the counters directly around `work`. The CPU time leaves out the scrapes wherever it can. */
+  async around(work: () => Promise<unknown>): Promise<readonly [Reading, Reading]> {
+    const first = await this.scrape();
+    const before = { atMs: performance.now(), values: { ...first, cpu: this.cpuNs() ?? first.cpu } };
+    await work();
+    const atMs = performance.now();
+    const cpu = this.cpuNs();
+    const last = await this.scrape();
+    return [before, { atMs, values: { ...last, cpu: cpu ?? last.cpu } }];
+  }
+
+  /** Must be called while the cluster gets no requests. */
+  async overhead(): Promise<Overhead> {
+    const long = await this.around(() => sleep(IDLE_MS));
+    const brief = await this.around(() => Promise.resolve());
+    const overhead = overheadOf(brief, long, CPU_RESOLUTION_NS[this.cpuNs() === undefined ? "metrics" : "scheduler"]);
+    this.#restingCores = REST.cores + (overhead.perSecond.cpu ?? 0) / 1e9;
+    return overhead;
+  }
+
+  /** Waits until the members have finished the work that outlasts a response, as a follower's does. */
+  async rest(): Promise<void> {
+    const untilMs = performance.now() + REST.waitMs;
+    let ns = this.cpuNs() ?? 0;
+    let beforeNs: number;
+    do {
+      beforeNs = ns;
+      await sleep(REST.windowMs);
+      ns = this.cpuNs() ?? 0;
+    } while (ns - beforeNs > this.#restingCores * REST.windowMs * 1e6 && performance.now() < untilMs);
+  }
+
+  /** A total without one of the members would look like less work, so it is then missing. */
+  async scrape(): Promise<Values> {
+    const cluster = this.#cluster;
+    const scrapes = await Promise.all(cluster.members.map(({ name }) => cluster.scrape(name, HTTP_TIMEOUT_MS)));
+    const total = (read: (scrape: Scrape) => number | undefined, scale = 1): number | undefined => {
+      const values = scrapes.flatMap((scrape) => (scrape && read(scrape)) ?? []);
+      return values.length === scrapes.length ? scale * sum(values) : undefined;
+    };
+    return {
+      cpu: total(({ cpuSeconds }) => cpuSeconds, 1e9),
+      allocated: total(({ counters }) => counters?.allocatedBytes),
+      "peer-bytes": total(({ counters }) => counters?.peerSentBytes),
+      "wal-bytes": total(({ counters }) => counters?.walBytes),
+      syncs: total(({ walFsync }) => walFsync?.count),
+      goroutines: total(({ goroutines }) => goroutines),
+      "open-files": total(({ openFiles }) => openFiles),
+    };
+  }
+
+  /** The member's heap after a forced collection. Undefined if it does not serve that. */
+  async heapBytes(member: string): Promise<number | undefined> {
+    const response = await this.#cluster.httpGet(member, HEAP_PATH, HTTP_TIMEOUT_MS);
+    const bytes = /^# HeapAlloc = (\d+)$/m.exec(response?.body.toString("latin1") ?? "")?.[1];
+    return bytes === undefined ? undefined : Number(bytes);
+  }
+}

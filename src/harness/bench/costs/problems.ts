@@ -1,0 +1,88 @@
+/** Decides what a failed request means for a comparison of costs. It has no side effects. */
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
+import { isUnimplemented } from "../../cluster/unimplemented.ts";
+import type { CostCase } from "../../model/costs.ts";
+import { classifyError, type ErrorClass } from "../../model/etcd-errors.ts";
+import type { Classification, Evidence } from "../../model/outcome.ts";
+import { type Both, SIDES, type Side, type StoreError } from "./sides.ts";
+
+/** What a slow disk or an election causes in a correct store. */
+const TRANSIENT: readonly ErrorClass[] = ["timeout", "backpressure", "lost-leader", "dropped-proposal"];
+
+/** Something that went wrong on one build. Its summary does not name the build. */
+export interface Problem {
+  readonly side: Side;
+  readonly evidence: Evidence;
+}
+
+export interface Skip {
+  readonly name: string;
+  readonly side: Side;
+  /** The words that follow the build's name, such as "has no follower". */
+  readonly reason: string;
+}
+
+export interface Interpretation {
+  readonly problems: readonly Problem[];
+  readonly skip?: Skip;
+  /** Whether both clusters are still fit for the other cases. Another pair would then only repeat the error. */
+  readonly isRefusal: boolean;
+}
+
+export interface Circumstances {
+  /** The case that failed, or the step that all cases need. */
+  readonly step: Pick<CostCase, "name" | "label">;
+  /** Whether the step sets up the store, so that nothing can be measured without it. */
+  readonly isSetUp: boolean;
+  /** Whether B is another build of A's store, and so must not lose a call. */
+  readonly isSameStore: boolean;
+  readonly hasHostStalled: boolean;
+}
+
+export function caseSubject({ name }: Pick<CostCase, "name">): string {
+  return `case ${name}`;
+}
+
+export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circumstances): Interpretation {
+  const { step, isSetUp, isSameStore } = circumstances;
+  const failed = SIDES.flatMap((side) => (errors[side] === undefined ? [] : { side, error: errors[side] }));
+  const problem = (side: Side, classification: Classification, what: string): Problem => ({
+    side,
+    evidence: {
+      ...classification,
+      subject: caseSubject(step),
+      summary: `${step.label} ${what}: ${errors[side]?.message}`,
+    },
+  });
+  const disruptions = failed.flatMap(({ side, error }) => {
+    const disruption = disruptionOf(error, circumstances);
+    return disruption === null ? [] : problem(side, ...disruption);
+  });
+  if (disruptions.length > 0) return { problems: disruptions, isRefusal: false };
+
+  const skip = (side: Side): Interpretation => ({
+    problems: [],
+    skip: { name: step.name, side, reason: `responds "${errors[side]?.message}"` },
+    isRefusal: true,
+  });
+  if (errors.a === undefined) {
+    if (!isSetUp && !isSameStore && isUnimplemented(errors.b)) return skip("b");
+    return { problems: [problem("b", unavailable(step), "was refused")], isRefusal: true };
+  }
+  if (!isSetUp && (errors.b === undefined || isUnimplemented(errors.a))) return skip("a");
+  // An error of both builds, such as a full store, is no regression. But it leaves the case untested.
+  return { problems: [problem("a", { kind: "inconclusive", cause: "no-result" }, "was refused")], isRefusal: true };
+}
+
+/** Null if the store has refused the request, and works otherwise. */
+function disruptionOf(error: StoreError, { step, hasHostStalled }: Circumstances): [Classification, string] | null {
+  if (!(error instanceof GrpcError)) return [{ kind: "violation" }, "got a wrong response"];
+  if (error.code === StatusCode.DEADLINE_EXCEEDED && !hasHostStalled) return [unavailable(step), "got no response"];
+  const isTransient = error.code === StatusCode.DEADLINE_EXCEEDED || TRANSIENT.includes(classifyError(error.message));
+  if (!isTransient && error.code !== StatusCode.UNAVAILABLE) return null;
+  return [{ kind: "inconclusive", cause: hasHostStalled ? "host-stall" : "missing-data" }, "failed"];
+}
+
+function unavailable({ name }: Circumstances["step"]): Classification & Pick<Evidence, "failures"> {
+  return { kind: "liveness", failures: [{ kind: "liveness", cause: "unavailable", stuck: name }] };
+}

@@ -1,0 +1,98 @@
+/** Turns readings of a cluster's counters into costs per request. It has no side effects. */
+import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import type { CostMeasureName } from "../../model/costs.ts";
+
+const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
+export const GAUGES = ["heap", "goroutines", "open-files"] as const;
+
+/** What a store does not report is undefined. */
+export type Values = { readonly [Name in CostMeasureName]?: number | undefined };
+
+/** Totals over all members. */
+export interface Reading {
+  readonly atMs: number;
+  readonly values: Values;
+}
+
+/** What a cluster spends without any request. */
+export interface Overhead {
+  readonly perSecond: Values;
+  /** What one reading of the counters itself adds to them. */
+  readonly perReading: Values;
+  /** The least CPU time between two readings that their clock can measure. */
+  readonly cpuResolutionNs: number;
+}
+
+/** One build's values in one case. */
+export interface Costs {
+  readonly values: Values;
+  /** The least value that the measurement could tell from zero, if it knows one. */
+  readonly resolution: Values;
+}
+
+/** The error of each counter over a burst, apart from the idle rate: a heartbeat more, or the scrape's buffers. */
+const BURST_ERROR = { allocated: 1e6, "peer-bytes": 1000, "wal-bytes": 200, syncs: 2 } as const;
+
+function valuesOf<Name extends CostMeasureName>(names: readonly Name[], read: (name: Name) => number): Values {
+  const entries = names.map((name) => [name, read(name)] as const);
+  return Object.fromEntries(entries.filter(([, value]) => Number.isFinite(value)));
+}
+
+/** NaN if either reading lacks the value, so that all that is derived from it is missing too. */
+function rise(before: Values, after: Values, name: CostMeasureName): number {
+  return (after[name] ?? Number.NaN) - (before[name] ?? Number.NaN);
+}
+
+/** Solves for both parts of the overhead, from two idle intervals of different lengths. */
+export function overheadOf(
+  brief: readonly [Reading, Reading],
+  long: readonly [Reading, Reading],
+  cpuResolutionNs: number,
+): Overhead {
+  const secondsOf = ([from, to]: typeof brief): number => (to.atMs - from.atMs) / 1000;
+  const riseIn = ([from, to]: typeof brief, name: CostMeasureName): number => rise(from.values, to.values, name);
+  const rate = (name: CostMeasureName): number =>
+    Math.max(0, (riseIn(long, name) - riseIn(brief, name)) / (secondsOf(long) - secondsOf(brief)));
+  return {
+    perSecond: valuesOf(COUNTERS, rate),
+    perReading: valuesOf(COUNTERS, (name) => Math.max(0, riseIn(long, name) - rate(name) * secondsOf(long))),
+    cpuResolutionNs,
+  };
+}
+
+/** The costs of one second without requests. */
+export function idleCosts({ perSecond, cpuResolutionNs }: Overhead): Costs {
+  return { values: perSecond, resolution: { ...BURST_ERROR, cpu: cpuResolutionNs } };
+}
+
+/** The costs of each of the `count` requests between two readings. */
+export function burstCosts(before: Reading, after: Reading, count: number, overhead: Overhead): Costs {
+  const seconds = (after.atMs - before.atMs) / 1000;
+  const idle = (name: CostMeasureName): number => (overhead.perSecond[name] ?? Number.NaN) * seconds;
+  const net = (name: CostMeasureName): number =>
+    rise(before.values, after.values, name) - idle(name) - (overhead.perReading[name] ?? Number.NaN);
+  const errors = { ...BURST_ERROR, cpu: overhead.cpuResolutionNs };
+  return {
+    values: valuesOf(COUNTERS, (name) => net(name) / count),
+    // The idle rate is an estimate, so a cost that is smaller than what was subtracted for it is noise.
+    resolution: valuesOf(COUNTERS, (name) => Math.max(errors[name], idle(name)) / count),
+  };
+}
+
+/** What a case has left behind. */
+export function remainsOf(before: Values, after: Values): Values {
+  return valuesOf(GAUGES, (name) => rise(before, after, name));
+}
+
+/** Both builds' values as they enter a pair: raised to a common floor. Null if either build lacks the measure. */
+export function floored(
+  measure: CostMeasureName,
+  ofA: Costs,
+  ofB: Costs,
+): { readonly a: number; readonly b: number; readonly floor: number } | null {
+  const a = ofA.values[measure];
+  const b = ofB.values[measure];
+  if (a === undefined || b === undefined) return null;
+  const floor = Math.max(COST_MEASURES[measure].floor, ofA.resolution[measure] ?? 0, ofB.resolution[measure] ?? 0);
+  return { a: Math.max(a, floor), b: Math.max(b, floor), floor };
+}

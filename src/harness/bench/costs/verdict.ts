@@ -1,0 +1,41 @@
+/**
+ * Decides the limit on one cost. The bursts on one pair of clusters share its leader, heap and page layout, so each
+ * pair counts once, and an excess must repeat on fresh clusters.
+ */
+import { assert } from "../../../base/assert.ts";
+import { isWellWithin } from "../../metrics/cost-measures.ts";
+import { LARGE } from "../compare/changes.ts";
+import type { Decision, Pair } from "../compare/comparison.ts";
+
+const CONFIRMING_PAIRS = 5;
+/** Of this many pairs, either `CONFIRMING_PAIRS` exceed a limit or most are within it. */
+export const COST_PAIRS_MAX: number = 2 * CONFIRMING_PAIRS - 1;
+
+/** B's value over A's, in each pair that has the metric. */
+export function ratiosOf(pairs: readonly Pair[], metric: string): readonly number[] {
+  return pairs.flatMap(({ a, b }) => {
+    const [before, after] = [a[metric], b[metric]];
+    return before === undefined || after === undefined ? [] : after / before;
+  });
+}
+
+/** "inconclusive" asks for another pair. */
+export function decideCost(ratios: readonly number[], factor: number): Decision {
+  assert(
+    ratios.every((ratio) => ratio > 0 && Number.isFinite(ratio)),
+    "the floors keep both values above zero",
+  );
+  const [first] = ratios;
+  if (first === undefined) return "inconclusive";
+  const beyond = ratios.filter((ratio) => ratio > factor);
+  const large = beyond.filter((ratio) => ratio > LARGE.factor).length;
+  const within = ratios.length - beyond.length;
+
+  if (beyond.length > within)
+    return beyond.length >= CONFIRMING_PAIRS || large >= LARGE.pairs ? "fail" : "inconclusive";
+  // Whatever the first pair has shown, it takes two others to outweigh it. So one outlier acquits nothing.
+  if (within >= 2 && within > beyond.length) return "pass";
+  // A case may have repeated for another of its measures. A small excess in that pair does not reopen this limit.
+  const isCleared = isWellWithin(first, factor) && beyond.length <= 1 && large === 0;
+  return isCleared ? "pass" : "inconclusive";
+}

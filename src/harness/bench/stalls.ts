@@ -1,0 +1,33 @@
+/** Measures what the host withholds from the members during a benchmark that is not a run. */
+import { nodeClock } from "../../env/node/clock.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { waitCounters } from "../host/wait-counters.ts";
+import { lengthOf, type Span } from "../metrics/intervals.ts";
+import { stallsWithin, wasLimitedByHost } from "../metrics/limits.ts";
+import { SpanSet } from "../metrics/span-set.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Starvation } from "../model/samples.ts";
+import { hostLimit, limitText } from "../report/text/limit.ts";
+import { pidsOf } from "../run/observe/host-meter.ts";
+import { WaitMeter } from "../run/observe/wait-meter.ts";
+
+/** The clock of the meter and of the rounds. */
+export function nowNs(): number {
+  return performance.now() * 1e6;
+}
+
+/** Measures until it is stopped. It leaves out the disk, whose test syncs would disturb the members. */
+export function waitMeterOf(clusters: readonly Cluster[], { resources }: Plan): WaitMeter {
+  const counters = waitCounters(() => {
+    const all = clusters.map(pidsOf);
+    return { members: all.flatMap(({ members }) => members), helpers: all.flatMap(({ helpers }) => helpers) };
+  });
+  return new WaitMeter({ clock: nodeClock, nowNs, counters, syncNs: () => 0, hasCpuLimit: resources.cpus !== null });
+}
+
+/** Null unless the stalls limited these rounds. */
+export function hostLimitText(starvation: readonly Starvation[], rounds: readonly Span[]): string | null {
+  const stalls = stallsWithin(starvation, rounds);
+  const stalledNs = lengthOf(new SpanSet(stalls).spans);
+  return wasLimitedByHost({ durationNs: lengthOf(rounds), stalledNs }) ? limitText([hostLimit(stalls)]) : null;
+}
