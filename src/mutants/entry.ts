@@ -45,7 +45,7 @@ if (typeof started === "string") {
 /** Returns the reason if there is no such mutant. */
 function hooksOf(name: string): MutationHooks | string {
   if (name === "healthy") return {};
-  if (name === "slower") return slower(cpuMicros);
+  if (name === "slower") return slower(cpuMicros, nowMicros);
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
   return (
     unavailableOf(name, nodeClock) ??
@@ -94,6 +94,10 @@ function clockControl(path: string): ClockControl {
     },
     hostNs: () => Number(process.hrtime.bigint()),
   };
+}
+
+function nowMicros(): number {
+  return nodeClock.monotonicMs() * 1000;
 }
 
 function cpuMicros(): number {

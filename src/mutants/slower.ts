@@ -8,21 +8,30 @@ const SHARE = 0.1;
  * pause, not a slowdown.
  */
 const BURN_MICROS = { min: 50, max: 1000 } as const;
+/** Two readings of the clock in a busy loop are further apart only if the thread has lost its core between them. */
+const STEP_MAX_MICROS = 20;
 
-/** Burns the extra CPU time in the request path. `cpuMicros` returns the CPU time that the process has used so far. */
-export function slower(cpuMicros: () => number): MutationHooks {
+/**
+ * Burns the extra CPU time in the request path. `cpuMicros` returns the CPU time that the process has used so far, and
+ * `nowMicros` reads a monotonic clock. The busy loop is timed by that clock, because the process's CPU time would
+ * count the work of the compiler, the collector and the disk threads as burned.
+ */
+export function slower(cpuMicros: () => number, nowMicros: () => number): MutationHooks {
   /** The CPU time at the first request, so that startup is not counted. */
   let begun: number | null = null;
   let burned = 0;
   const burn = (): void => {
-    const now = cpuMicros();
-    begun ??= now;
-    const deficit = (now - begun - burned) * SHARE - burned;
+    const used = cpuMicros();
+    begun ??= used;
+    const deficit = (used - begun - burned) * SHARE - burned;
     if (deficit < BURN_MICROS.min) return;
-    const end = now + Math.min(deficit, BURN_MICROS.max);
-    let used = now;
-    while (used < end) used = cpuMicros();
-    burned += used - now;
+    const goal = burned + Math.min(deficit, BURN_MICROS.max);
+    let before = nowMicros();
+    while (burned < goal) {
+      const now = nowMicros();
+      burned += Math.min(now - before, STEP_MAX_MICROS);
+      before = now;
+    }
   };
   const burning =
     <Args extends unknown[], Response>(serve: (...args: Args) => Response) =>
