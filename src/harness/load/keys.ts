@@ -3,6 +3,7 @@
 import { assert } from "../../base/assert.ts";
 import { prefixEnd } from "../../base/bytes.ts";
 import type { Prng } from "../../base/prng.ts";
+import { HOT_KEYS_SHARE, HOT_OPERATIONS_SHARE, ZIPF_EXPONENT } from "../model/key-distribution.ts";
 import type { KeySpace } from "../model/plan.ts";
 
 const encoder = new TextEncoder();
@@ -76,12 +77,6 @@ export function decimal(bytes: Uint8Array, start: number, end: number): number {
 
 /** Picks the key index for a phase's operation. `sequence` counts the phase's operations from 0. */
 export type KeyPicker = (prng: Prng, sequence: number) => number;
-
-/** YCSB's Zipfian exponent (Cooper et al., SoCC 2010). */
-const ZIPF_EXPONENT = 0.99;
-/** The defaults of YCSB's hotspot distribution. */
-const HOT_KEYS_SHARE = 0.2;
-const HOT_OPERATIONS_SHARE = 0.8;
 
 /**
  * `sequential` cycles through the keys in order. `hot` sends 80 % of the operations to the first 20 % of the keys.

@@ -1,17 +1,20 @@
 /** Estimates from a plan alone how many samples a metric will have. In doubt, the estimate is high. */
 
 import { sum } from "../../base/sum.ts";
+import { upperHalfShare } from "../model/key-distribution.ts";
 import { HEALTHY, type MetricName, OPEN_LOOP, WHOLE_RUN } from "../model/metric.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
+import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/operations.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import { isSide } from "../model/sides.ts";
-import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
+import { isWorkloadSubject } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, lengthOf } from "./intervals.ts";
 import { coversRelists, intervalsByName } from "./known.ts";
 import { hasOpenLoopInterval } from "./open-loop.ts";
 import { SpanSet } from "./span-set.ts";
 import { listsPerStorm, workloadRate } from "./workload-rates.ts";
+
+type Subject = Pick<MetricName, "what" | "place">;
 
 /** The faults that are certain to take their time, and that of the recovery, from the interval `healthy`. */
 export interface PlannedDisruptions {
@@ -41,39 +44,47 @@ export function expectedIntervals(
 
 /** The requests or watch events of a latency metric in these intervals. Infinite if a closed loop sends any. */
 export function expectedSamples(metric: MetricName, intervals: readonly Interval[], plan: Plan): number {
-  if (isWorkloadSubject(metric.what)) return expectedTimings(metric.what, metric, intervals, plan);
-  return sum(
-    intervals.map((interval) => {
-      const { loop } = interval.phase;
-      const perRequest = samplesPerRequest(metric, interval.phase, plan);
-      if (perRequest === 0) return 0;
-      if (loop.kind === "closed") return Number.POSITIVE_INFINITY;
-      return (perRequest * Math.max(loop.ratePerSecond, loop.to ?? 0) * lengthOf([interval])) / 1e9;
-    }),
-  );
-}
-
-function expectedTimings(
-  subject: WorkloadSubject,
-  metric: MetricName,
-  intervals: readonly Interval[],
-  plan: Plan,
-): number {
-  const periodic = sum(intervals.map((one) => (workloadRate(subject, plan, one.phase) * lengthOf([one])) / 1e9));
+  const periodic = sum(intervals.map((one) => (samplesPerSecond(metric, one.phase, plan) * lengthOf([one])) / 1e9));
   if (!coversRelists(metric, plan)) return periodic;
   const storms = Math.max(1, intervals.filter(({ faults }) => faults.length > 0).length);
   return periodic + storms * listsPerStorm(plan);
 }
 
-function samplesPerRequest({ what, place }: MetricName, { mix, ask = "any" }: Phase, plan: Plan): number {
-  const isWatch = what.startsWith("watch");
-  const classes = OPERATION_CLASSES.filter((name) =>
-    isWatch ? OPERATIONS[name].request !== "get" : what === "request" || what === name,
-  );
-  const weight = sum(classes.map((name) => mix[name] ?? 0));
-  if (weight === 0) return 0;
-  const share = weight / sum(Object.values(mix));
-  if (isWatch) return share * plan.clients.watchersPerMember * plan.members;
+/** The rate of a metric's samples in a phase, without relists. Infinite if a closed loop sends any. */
+export function samplesPerSecond(metric: Subject, phase: Phase, plan: Plan): number {
+  if (isWorkloadSubject(metric.what)) return workloadRate(metric.what, plan, phase);
+  const { loop } = phase;
+  const perRequest = samplesPerRequest(metric, phase, plan);
+  if (perRequest === 0) return 0;
+  return loop.kind === "closed" ? Number.POSITIVE_INFINITY : perRequest * Math.max(loop.ratePerSecond, loop.to ?? 0);
+}
+
+/** The samples that one request of the phase's mix yields on average. 0 for a workload, which keeps its own pace. */
+export function samplesPerRequest({ what, place }: Subject, { mix, ask = "any" }: Phase, plan: Plan): number {
+  if (what.startsWith("watch")) return writtenShare(mix) * watchersPerPut(plan);
+  const share = shareOf(mix, (name) => what === "request" || what === name);
   const isOneOfEqualMembers = place !== undefined && !isSide(place) && ask === "any" && plan.topology === undefined;
   return isOneOfEqualMembers ? share / plan.members : share;
+}
+
+function shareOf(mix: Phase["mix"], counts: (name: OperationClass) => boolean): number {
+  const weight = sum(OPERATION_CLASSES.filter(counts).map((name) => mix[name] ?? 0));
+  return weight === 0 ? 0 : weight / sum(Object.values(mix));
+}
+
+/** The share of the requests that write a value. The events of deletes are not timed. */
+function writtenShare(mix: Phase["mix"]): number {
+  const puts = shareOf(mix, (name) => OPERATIONS[name].request === "put" && !OPERATIONS[name].conditional);
+  const updates = shareOf(mix, (name) => name === "update");
+  if (updates === 0) return puts;
+  // An update's comparison fails if the last write of its key was unconditional.
+  const writes = shareOf(mix, (name) => OPERATIONS[name].request !== "get");
+  return puts + (updates * shareOf(mix, (name) => OPERATIONS[name].conditional)) / writes;
+}
+
+/** Without `watchedKeys`, every second watcher of a member covers only the upper half of the keys. */
+function watchersPerPut({ clients: { watchersPerMember, watchedKeys = null }, keys, members }: Plan): number {
+  if (watchedKeys !== null) return members * watchersPerMember * Math.min(1, watchedKeys / keys.count);
+  const ofUpperHalf = Math.floor(watchersPerMember / 2);
+  return members * (watchersPerMember - ofUpperHalf + ofUpperHalf * upperHalfShare(keys));
 }

@@ -1,5 +1,6 @@
 /** Derives the steps of a search from a plan: which phase and thresholds apply, and how long a step takes. */
 
+import { samplesPerRequest } from "../../metrics/expected-samples.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { thresholdsForPart } from "../../metrics/open-loop.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
@@ -7,7 +8,6 @@ import { typoWarnings } from "../../metrics/threshold-typos.ts";
 import { parseThreshold, readThresholds } from "../../metrics/thresholds.ts";
 import { maxValueBytes } from "../../model/data-set.ts";
 import { percentileOf, splitMetricName, standardName } from "../../model/metric.ts";
-import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
 import type { Phase, Plan, PlannedFault } from "../../model/plan.ts";
 import type { Threshold } from "../../model/threshold.ts";
 import { defaultChecks } from "../../plan/checks.ts";
@@ -127,7 +127,7 @@ export class Design {
     ];
     [this.#load, this.#kinds, this.#stepMs] = [load, kinds, stepMs];
     const { thresholds } = readThresholds({ ...part, thresholds: this.thresholds });
-    this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, phase.mix, plan.members)));
+    this.#requestsNeeded = Math.max(...thresholds.map((threshold) => requestsFor(threshold, load)));
     const min = Math.max(Math.min(RATE_MIN, maxRate), Math.ceil((this.#requestsNeeded * 1000) / stepMaxMs));
     this.range = { min, max: Math.min(maxRate, Math.floor((REQUESTS_MAX * 1000) / stepMs)) };
     if (min > this.range.max)
@@ -191,12 +191,13 @@ export class Design {
 }
 
 /** The number of requests in a step that gives a threshold enough samples. */
-function requestsFor({ figure }: Threshold, mix: Phase["mix"], members: number): number {
+function requestsFor({ figure }: Threshold, { plan, phase }: Load): number {
   const { what = "", place, measure = "" } = splitMetricName(standardName(figure)) ?? {};
-  const weightOf = (names: readonly string[]): number =>
-    OPERATION_CLASSES.reduce((sum, name) => sum + (names.includes(name) ? (mix[name] ?? 0) : 0), 0);
-  const puts = OPERATION_CLASSES.filter((name) => OPERATIONS[name].request === "put");
-  const share = weightOf(what.startsWith("watch") ? puts : [what]) / weightOf(OPERATION_CLASSES) || 1;
-  const samples = percentileOf(measure) === null ? 0 : samplesNeeded(measure) * (place === undefined ? 1 : members);
-  return Math.ceil((samples * SAMPLES_MARGIN.factor + SAMPLES_MARGIN.extra) / share);
+  const perRequest = samplesPerRequest({ what }, phase, plan) || 1;
+  // A side of a fault may be a single member.
+  const parts = place === undefined ? 1 : plan.members;
+  const samples = percentileOf(measure) === null ? 0 : samplesNeeded(measure) * parts;
+  // The events of one put come together, so many watchers do not make their number less random.
+  const extra = SAMPLES_MARGIN.extra * Math.max(1, perRequest);
+  return Math.ceil((samples * SAMPLES_MARGIN.factor + extra) / perRequest);
 }

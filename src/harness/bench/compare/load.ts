@@ -1,13 +1,11 @@
 /** The plans that a comparison derives from its `ComparedPlan`: their phases, rates and durations. */
 
-import { sum } from "../../../base/sum.ts";
+import { samplesPerSecond } from "../../metrics/expected-samples.ts";
 import { planMetrics } from "../../metrics/known.ts";
 import { samplesNeeded } from "../../metrics/percentiles.ts";
-import { workloadRate } from "../../metrics/workload-rates.ts";
 import { withNames } from "../../model/fault-names.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { isIdle, type Phase, type Plan } from "../../model/plan.ts";
-import { isWorkloadSubject } from "../../model/timings.ts";
 
 const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
 /**
@@ -48,8 +46,7 @@ export function capacityPlan(plan: Plan, phase: Phase, measuredMs: number): Plan
 
 /** The phase at a fixed rate and without faults. Its metrics are those that limits and thresholds can refer to. */
 export function steadyPlan(plan: Plan, phase: Phase, ratePerSecond: number, durationMs: number): Plan {
-  const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
-  return { ...plan, phases: [{ ...phase, loop: { kind: "open", ratePerSecond, arrivals }, durationMs }], faults: [] };
+  return { ...plan, phases: [{ ...atRate(phase, ratePerSecond), durationMs }], faults: [] };
 }
 
 /**
@@ -83,13 +80,14 @@ export function measuredMs(plan: Plan, phase: Phase, ratePerSecond: number, metr
 
 /** The time in which the load gives a metric `margin` times the samples that it needs. 0 if their rate is unknown. */
 export function samplingMs(plan: Plan, phase: Phase, ratePerSecond: number, metric: string, margin = 1): number {
-  const total = sum(Object.values(phase.mix));
-  const weights: Readonly<Record<string, number>> = { ...phase.mix, request: total };
   const { what = "", measure = "" } = splitMetricName(standardName(metric)) ?? {};
-  const rate = isWorkloadSubject(what)
-    ? workloadRate(what, plan, phase)
-    : (ratePerSecond * (weights[what] ?? 0)) / total;
+  const rate = samplesPerSecond({ what }, atRate(phase, ratePerSecond), plan);
   return rate === 0 ? 0 : (1000 * margin * samplesNeeded(measure)) / rate;
+}
+
+function atRate(phase: Phase, ratePerSecond: number): Phase {
+  const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
+  return { ...phase, loop: { kind: "open", ratePerSecond, arrivals } };
 }
 
 function closedLoop(kind: keyof typeof CONCURRENCY, { faults }: Plan, phase: Phase, measuredMs: number): Phase {
