@@ -126,6 +126,7 @@ test("a plan that could have no relist, or not tell it from a fault or the first
     ["clients.watchersPerMember=0", /watchersPerMember=0: must be at least 1 with `kubernetes.relistAfter`/],
     ["phases.0.measured=true", /measured=true: must be false without `kubernetes.listEvery`/],
     ["kubernetes.listDeadline=6m", /listDeadline=6m: must be at most 5m/],
+    ["kubernetes.paceLists=true", /paceLists=true: has no effect without `listEvery`/],
     ["faults.0.name=relist", /name=relist: is the name of the interval/],
   ] as const) {
     const { code, stdout, stderr } = await faultlineInProcess("validate", "relist-storm", "--set", setting);

@@ -1,4 +1,5 @@
 /** The workload `kubernetes` against a small server, with phases that the test ends. */
+
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { type TestContext, test } from "node:test";
@@ -17,6 +18,7 @@ import type { WatchEnd } from "../../../../src/harness/load/watch.ts";
 import { relistSpans } from "../../../../src/harness/metrics/intervals.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { LOAD_ENDED_REASON } from "../../../../src/harness/model/history.ts";
+import { eventually } from "../../../support/etcd-server.ts";
 import { TinyServer } from "../tiny-server.ts";
 
 const LONG_MS = 60_000;
@@ -27,7 +29,7 @@ const WITHOUT_RELIST_PAUSE: Clock = {
 };
 
 /** One API server. Its member has the first six keys, and the last once the API server has tried to compact. */
-async function start(t: TestContext, count: number, settings: Partial<KubernetesPlan>) {
+async function start(t: TestContext, count: number, settings: Partial<KubernetesPlan>, clock = WITHOUT_RELIST_PAUSE) {
   const server = new TinyServer();
   const contexts: WorkloadContext[] = [];
   const probe: WorkloadKind = {
@@ -67,7 +69,7 @@ async function start(t: TestContext, count: number, settings: Partial<Kubernetes
     { ...SETTINGS, ...settings },
     {
       ...context,
-      clock: WITHOUT_RELIST_PAUSE,
+      clock,
       watchers: settings.relistAfterMs === undefined ? [] : [watcher],
       onEvent(event) {
         events.push(event);
@@ -146,6 +148,30 @@ for (const [keys, reported] of [
     await workload.during?.(0, ended.signal);
     assert.equal(events.filter(({ kind }) => kind === "list-unanswered").length, reported);
   });
+
+test("paced lists keep their schedule on a slow store, and catch up after a stall", async (t) => {
+  let nowMs = 0;
+  const clock = { ...nodeClock, monotonicMs: () => nowMs };
+  const { server, workload } = await start(t, 7, { listEveryMs: 1000, paceLists: true }, clock);
+  const ended = new AbortController();
+  t.after(() => ended.abort());
+  const roundsMs = [1000, 3000, 0, 0, 400, 0];
+  const startsMs: number[] = [];
+  server.onRange = ({ countOnly }, response) => {
+    if (!countOnly) return response;
+    startsMs.push(nowMs);
+    nowMs += roundsMs.shift() ?? 0;
+    return response;
+  };
+  const running = workload.during?.(0, ended.signal);
+  nowMs = 500;
+  await eventually(() => startsMs.length >= 5, "five rounds");
+  nowMs = 5500;
+  await eventually(() => startsMs.length >= 6, "the sixth round");
+  ended.abort();
+  await running;
+  assert.deepEqual(startsMs, [500, 1500, 4500, 4500, 4500, 5500]);
+});
 
 test("a store without RangeStream is listed in pages, not in one response", async (t) => {
   const { context, events, runUntil } = await start(t, 7, { relistAfterMs: 0, streamRelists: true });

@@ -41,6 +41,8 @@ export interface KubernetesPlan {
   readonly pageKeys: number;
   /** Default: no periodic lists. */
   readonly listEveryMs?: number | undefined;
+  /** Whether `listEveryMs` counts from the start of a list instead of its end. Default: false. */
+  readonly paceLists?: boolean | undefined;
   /** For how long an API server retries a watch without a leader before it lists again. Default: forever. */
   readonly relistAfterMs?: number | undefined;
   /** Default: the plan's request timeout. */
@@ -101,6 +103,8 @@ export class ApiServer {
   readonly #lists: ListClient;
   readonly #allKeys: ListQuery;
   #periodicLists: Promise<void> = Promise.resolve();
+  /** When the next periodic list is due, with `paceLists`. */
+  #listDueMs = 0;
   /** The revision at the previous compaction round, which is the target of the next compaction. */
   #nextCompaction = 0;
   #compactionDueMs = Number.NEGATIVE_INFINITY;
@@ -257,15 +261,42 @@ export class ApiServer {
   }
 
   async #listPeriodically(everyMs: number): Promise<void> {
+    const { plan, clock, index } = this.#options;
+    // The half turn keeps a list from being due just as a phase ends, when chance would decide whether it is sent.
+    this.#listDueMs = clock.monotonicMs() + ((index + 0.5) * everyMs) / plan.apiServers;
     // A round that has outlasted its phase carries its loop into this one, and the new loop then finds it over.
     this.#periodicLists = this.#periodicLists.then(() =>
-      this.#repeat(
-        everyMs,
-        (connection) => this.#list(connection),
-        () => this.#countMissedList(),
-      ),
+      plan.paceLists === true ? this.#listOnSchedule(everyMs) : this.#listWithPauses(everyMs),
     );
-    if (!outlastsPhases(this.#options.plan)) await this.#periodicLists;
+    if (!outlastsPhases(plan)) await this.#periodicLists;
+  }
+
+  #listWithPauses(everyMs: number): Promise<void> {
+    return this.#repeat(
+      everyMs,
+      (connection) => this.#list(connection),
+      () => this.#countMissedList(),
+    );
+  }
+
+  async #listOnSchedule(everyMs: number): Promise<void> {
+    while (this.#running) {
+      const lateMs = this.#options.clock.monotonicMs() - this.#listDueMs;
+      if (lateMs < 0) {
+        await this.#wait(Math.min(POLL_MS, Math.ceil(-lateMs)));
+        continue;
+      }
+      this.#countMissedList();
+      const { connection } = this.#link;
+      if (connection === null) {
+        // The lists that an outage has cost count as errors, so they are not made up for.
+        this.#listDueMs += Math.floor(lateMs / everyMs) * everyMs;
+        await this.#wait(POLL_MS);
+      } else {
+        this.#listDueMs += everyMs;
+        await this.#list(connection);
+      }
+    }
   }
 
   async #list(connection: Connection): Promise<void> {

@@ -32,6 +32,12 @@ const settings: z.ZodType<KubernetesPlan> = z
     listEvery: duration
       .describe("Pause between an API server's periodic lists. Required without `relistAfter`.")
       .optional(),
+    paceLists: z
+      .boolean()
+      .describe(
+        "`listEvery` counts from start to start, and late lists catch up within their phase, so a slower store gets as many. The API servers take turns. Default: false.",
+      )
+      .optional(),
     relistAfter: durationOrZero
       .describe(
         "An API server lists all keys again if its watch was cancelled for lack of a leader for this long, or for a compacted revision. Default: never.",
@@ -64,6 +70,8 @@ const settings: z.ZodType<KubernetesPlan> = z
         context.addIssue({ code: "custom", path: [name], message: `must be at least ${LIST_MIN_MS}ms` });
     if (listEvery === undefined && relistAfter === undefined)
       context.addIssue({ code: "custom", path: ["listEvery"], message: "required without `relistAfter` (a duration)" });
+    if (rest.paceLists && listEvery === undefined)
+      context.addIssue({ code: "custom", path: ["paceLists"], message: "has no effect without `listEvery`" });
     for (const name of ["relistBackoff", "streamRelists"] as const)
       if (rest[name] && relistAfter === undefined)
         context.addIssue({ code: "custom", path: [name], message: "has no effect without `relistAfter`" });
