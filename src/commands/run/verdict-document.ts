@@ -3,13 +3,12 @@
 import { join } from "node:path";
 import { findingLines } from "../../harness/checks/findings.ts";
 import { plural } from "../../harness/model/format.ts";
-import { issueUrl } from "../../harness/model/known-bug.ts";
 import { traitNotes, traitsOf } from "../../harness/model/store-traits.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkCaveats } from "../../harness/report/run/caveats.ts";
-import { checkText, fixSteps, knownBugText, verdictHead } from "../../harness/report/run/verdict-head.ts";
+import { checkText, fixSteps, knownBugLines, verdictHead } from "../../harness/report/run/verdict-head.ts";
 import { uploadedPack } from "../../harness/run/pack/file.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -25,7 +24,7 @@ interface VerdictContext {
 
 export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
   const head = verdictHead(verdict, "--verbose lists all");
-  const bugs = (verdict.knownBugs ?? []).flatMap((bug) => [knownBugText(bug, verdict), issueUrl(bug.bug)]);
+  const bugs = knownBugLines(verdict);
   return {
     ...head,
     name: verdict.run,

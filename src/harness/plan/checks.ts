@@ -1,4 +1,5 @@
 /** The plan's side of checks: which apply by default, and whether a listed one applies. */
+import { isDeepStrictEqual } from "node:util";
 import { OPERATION_CLASSES, OPERATIONS, type Operation, type OperationClass } from "../model/operations.ts";
 import type { Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
@@ -28,6 +29,10 @@ export function defaultChecks(plan: Plan, kinds: Kinds): readonly string[] {
   const applies = (kind: CheckSpec): boolean =>
     (kind.whyNotApplicable?.(plan) ?? null) === null && kind.isIdle?.(plan) !== true;
   return kinds.checks.filter((kind) => exercised.includes(kind.name) || applies(kind)).map(({ name }) => name);
+}
+
+export function hasDefaultChecks(plan: Plan, kinds: Kinds): boolean {
+  return isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds));
 }
 
 export function checkErrors(plan: Plan, kinds: Kinds): readonly ValidationError[] {

@@ -1,6 +1,5 @@
 /** Parses, validates and writes plans. */
 
-import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { appErrors } from "../apps/plan/apps.ts";
 import { readThresholds } from "../metrics/thresholds.ts";
@@ -8,7 +7,7 @@ import { FINAL_PHASE } from "../model/history.ts";
 import { memberCount, type Plan } from "../model/plan.ts";
 import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
-import { checkErrors, defaultChecks } from "./checks.ts";
+import { checkErrors, defaultChecks, hasDefaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
 import { hasCosts, ignoredSettingErrors } from "./costs.ts";
 import { PlanError } from "./error.ts";
@@ -225,6 +224,10 @@ export function planJsonSchema(kinds: PlanKinds): object {
 
 /** The plan as concise YAML in standard spellings, which parses back to the same plan. */
 export function planText(plan: Plan, kinds: PlanKinds, options?: PlanYamlOptions): string {
-  const hasDefaultChecks = isDeepStrictEqual(plan.checks, defaultChecks(plan, kinds));
-  return planYaml(hasDefaultChecks ? { ...plan, checks: [] } : plan, planSchemas(kinds).json, kinds.targets, options);
+  return planYaml(
+    hasDefaultChecks(plan, kinds) ? { ...plan, checks: [] } : plan,
+    planSchemas(kinds).json,
+    kinds.targets,
+    options,
+  );
 }

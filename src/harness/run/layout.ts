@@ -62,7 +62,7 @@ export interface Recording {
   close(): Promise<void>;
 }
 
-interface FinishedRecording {
+export interface FinishedRecording {
   readonly samples: Samples;
   /** The account of requests, unless it has been stored with the history. */
   readonly account?: readonly AccountEntry[];

@@ -7,8 +7,6 @@ import { assert } from "../../base/assert.ts";
 import { Prng } from "../../base/prng.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { ExternalCluster } from "../cluster/external-cluster.ts";
-import { identifyStore } from "../cluster/implementation.ts";
-import { withKnownBugs } from "../diagnosis/known-bugs.ts";
 import { inspectEnvironment } from "../host/environment.ts";
 import { requireSockets } from "../host/open-files.ts";
 import { thisProcess } from "../host/owner.ts";
@@ -18,31 +16,13 @@ import { makeSparse } from "../host/sparse.ts";
 import { sweep } from "../host/sweep.ts";
 import { LoadError } from "../load/kind.ts";
 import { WATCH_CONNECTIONS_MAX } from "../load/watchers.ts";
-import type { RunEvent } from "../model/events.ts";
 import { EXIT, isFullDisk } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
-import type { MemberProfile } from "../model/profile.ts";
 import { hasProxies } from "../model/proxies.ts";
-import type { Verdict } from "../model/verdict.ts";
-import { planText } from "../plan/plan.ts";
-import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
-import { writeProfiles } from "../stored/profiles/files.ts";
-import { QuotedSecrets } from "../stored/quoted-secrets.ts";
-import {
-  RUN_FILES,
-  writeAccount,
-  writeAppRecords,
-  writeEvents,
-  writePlan,
-  writePlanText,
-  writeSamples,
-  writeServer,
-  writeVerdict,
-} from "../stored/run-files.ts";
-import { markFinished, markUnfinished } from "../stored/unfinished.ts";
-import { environmentOf, headerOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
+import { RUN_FILES } from "../stored/run-files.ts";
+import { environmentOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
 import { type Precautions, takePrecautions } from "./external/precautions.ts";
 import { checkReportsDir, makeRunFolder } from "./folder.ts";
 import { throwIfInterrupted, unlessForced } from "./hooks.ts";
@@ -55,13 +35,13 @@ import { partsRequiring } from "./launch/requirements.ts";
 import { withCluster } from "./launch/with-cluster.ts";
 import type { Recording } from "./layout.ts";
 import { startRecording } from "./layouts.ts";
-import { type LoadResult, runLoad } from "./observe/load.ts";
-import { recordMissingCalls } from "./observe/missing-calls.ts";
+import type { LoadContext } from "./observe/load.ts";
 import { Profiler, requireProfiledPhase } from "./observe/profiler.ts";
 import type { RunOptions, RunResult } from "./options.ts";
-import { writePack } from "./pack/file.ts";
+import { inspectStore, type ProfiledLoad, runProfiledLoad } from "./start.ts";
 import { atTestedCommits } from "./tested-source.ts";
 import { toWriteError } from "./write-error.ts";
+import { RunWriter } from "./writer.ts";
 
 /** What the user is told after stopping a run by force. */
 export const FORCED_STOP_AFTERMATH = "unsaved results are lost";
@@ -90,15 +70,13 @@ class Run {
   #command = "";
   /** Null until the load begins. */
   #recording: Recording | null = null;
-  readonly #quotedSecrets = new QuotedSecrets();
-  /** Appends to the events that outlive a kill. Null before the load and after the verdict. */
-  #storeEvent: ((event: RunEvent) => void) | null = null;
-  #profiles: readonly MemberProfile[] = [];
+  /** Null until the folder exists. */
+  #writer: RunWriter | null = null;
 
   constructor(options: RunOptions) {
     this.#options = options;
     this.#journal = new Journal(options.progress, (event) => {
-      this.#storeEvent?.(event);
+      this.#writer?.storeEvent(event);
       if (this.#decided.signal.aborted || options.trial?.endsAt(event) !== true) return;
       this.#decided.abort();
       this.#journal.note("the trial ends here, so its checks are incomplete");
@@ -128,16 +106,17 @@ class Run {
     const runtime = isExternal(plan.target) ? await this.#sweepOnly() : await this.#findRuntime(plan.target);
     const run = inPod?.run ?? makeRunFolder(reportsDir, `${plan.name}-${plan.seed}`, journal.startedAt);
     this.#folder = join(reportsDir, run);
+    const writer = new RunWriter(this.#folder, this.#options);
+    this.#writer = writer;
     const members = `${plural(plan.members, "member")} ${runtime === null ? "of an external cluster" : `of ${runtime.label}`}`;
     progress.log(`${run}: ${runtime === null ? "connecting to" : "launching"} ${members}, seed ${plan.seed}`);
     const asked = { plan, registry, command: this.#options.command(this.#folder) };
     const tested = atTestedCommits(asked, runtime?.identity, runtime?.builds.others);
     this.#command = tested.command;
     let subject: SystemUnderTest;
-    let load: LoadResult;
+    let load: ProfiledLoad;
     try {
-      writePlan(this.#folder, tested.plan);
-      writePlanText(this.#folder, planText(tested.plan, registry));
+      writer.writePlan(tested.plan, registry);
       // The probe's writes reveal a full disk before the load starts. A launch makes that probe too.
       if (runtime === null) inspectEnvironment(this.#folder);
       const prng = new Prng(plan.seed);
@@ -145,7 +124,7 @@ class Run {
       [subject, load] = await withCluster(
         target,
         interruption,
-        async (up) => [up, await this.#load(run, up, prng)] as const,
+        async (up) => [up, await this.#load(run, up, prng, writer)] as const,
       );
     } catch (error) {
       // Ignore errors from closing the history, so that the original error is reported.
@@ -155,28 +134,25 @@ class Run {
     if (interruption.by !== null)
       journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });
     progress.log("checking the history and writing the report");
-    return await this.#conclude(subject, load);
+    return await this.#conclude(subject, load, writer);
   }
 
-  async #load(run: string, subject: SystemUnderTest, prng: Prng): Promise<LoadResult> {
+  async #load(run: string, subject: SystemUnderTest, prng: Prng, writer: RunWriter): Promise<ProfiledLoad> {
     const { plan, registry, progress, interruption, inPod, profile = false } = this.#options;
     const journal = this.#journal;
     if (isExternal(plan.target)) journal.note(`all keys of this run have the prefix ${subject.plan.keys.prefix}`);
     const { session, onAppOutput } = this.#options;
     subject.apps?.onEvent((event) => {
       if (event.kind !== "output") return;
-      this.#quotedSecrets.addOutput(this.#folder, event.bytes.toString());
+      writer.noteSecretsIn(event.bytes.toString());
       onAppOutput?.(event.bytes);
     });
-    const implementation = await identifyStore(plan.target, registry.targets, subject.cluster);
-    await recordMissingCalls(this.#options, subject.cluster, journal);
+    const headerOf = await inspectStore(this.#options, subject, journal);
     const precautions = await this.#takePrecautions(subject);
-    let profiler: Profiler | null = null;
     try {
       const note = (text: string): void => journal.note(text);
-      if (profile)
-        profiler = await Profiler.open({ cluster: subject.cluster, phases: plan.phases, clock: nodeClock, note });
-      return await runLoad({
+      const profiling = { cluster: subject.cluster, phases: plan.phases, clock: nodeClock, note };
+      const context: LoadContext = {
         ...subject,
         registry,
         prng,
@@ -187,35 +163,31 @@ class Run {
         diskFolder: isExternal(plan.target) || inPod !== undefined ? undefined : this.#folder,
         session: session && ((given) => session({ ...given, folder: this.#folder })),
         precautions,
-        isProfiled: profile,
         isTrial: this.#options.trial !== undefined,
         recordsSnapshots: this.#options.recordsSnapshots,
-        onEvent: (event, cluster) => {
-          profiler?.happened(event);
-          this.#options.onEvent?.(event, cluster);
-        },
+        onEvent: this.#options.onEvent,
         healthyPeriod: () => this.#recording?.healthyPeriod(),
         opened: (driver, meter, readings) => {
           this.#options.onLoad?.({ run, plan, meter });
-          this.#startStoringEvents(run, subject);
-          const header = { ...headerOf(run, plan, registry, driver, subject), implementation };
+          this.#startStoringEvents(run, subject, writer);
           const soFar = () => ({ ...readings(), unsent: 0, realTimeNs: 0, saturated: [] });
           const recorded = this.#recorded(subject);
           this.#recording = startRecording({
             folder: this.#folder,
             plan,
             registry,
-            header,
+            header: headerOf(run, driver),
             recorder: driver.recorder,
             journal,
             logs: subject.logs,
             noPage: this.#options.noPage,
             onProgress: (text) => progress.status(text),
             measure: () => measurementsOf(run, { ...recorded, load: soFar() }),
-            onCustom: (records) => this.#quotedSecrets.addOutput(this.#folder, records),
+            onCustom: (records) => writer.noteSecretsIn(records),
           });
         },
-      });
+      };
+      return await runProfiledLoad(context, profile ? await Profiler.open(profiling) : null);
     } catch (error) {
       // A workload fails to open if the guard stops it.
       const reason = precautions?.guard?.reason ?? null;
@@ -223,7 +195,6 @@ class Run {
     } finally {
       this.#recording?.endLoad();
       await precautions?.guard?.stop();
-      this.#profiles = (await profiler?.stop()) ?? [];
     }
   }
 
@@ -237,7 +208,7 @@ class Run {
     return { ...this.#options, version: faultlineVersion(), command, subject, journal: this.#journal };
   }
 
-  #startStoringEvents(run: string, subject: SystemUnderTest): void {
+  #startStoringEvents(run: string, subject: SystemUnderTest, writer: RunWriter): void {
     const header = {
       format: 1,
       run,
@@ -246,14 +217,7 @@ class Run {
       environment: environmentOf({ ...this.#options, version: faultlineVersion(), subject }),
       harness: thisProcess(),
     } as const;
-    const unfinished = { header, events: this.#journal.events };
-    // The report of a killed run is written by another process, which must know what to redact.
-    this.#quotedSecrets.addOutput(this.#folder, unfinished);
-    const append = markUnfinished(this.#folder, unfinished);
-    this.#storeEvent = (event) => {
-      this.#quotedSecrets.addOutput(this.#folder, event);
-      append(event);
-    };
+    writer.markUnfinished({ header, events: this.#journal.events });
   }
 
   #connection(run: string): Connection {
@@ -267,57 +231,17 @@ class Run {
     return { access, keyPrefix, log: (text) => this.#journal.note(text) };
   }
 
-  async #conclude(subject: SystemUnderTest, load: LoadResult): Promise<RunResult> {
-    const { recorder } = load.driver;
-    const folder = this.#folder;
-    let verdict: Verdict | null = null;
+  async #conclude(subject: SystemUnderTest, load: ProfiledLoad, writer: RunWriter): Promise<RunResult> {
+    assert(this.#recording !== null, "a run's history begins with its load");
+    let result: RunResult | undefined;
     try {
-      assert(this.#recording !== null, "a run's history begins with its load");
       const finished = await this.#recording.finish({ ...this.#recorded(subject), load });
-      const { samples, account, records } = finished;
-      // Defer write errors until the verdict, which is computed from memory, can be reported with them.
-      const writeErrors = [...finished.writeErrors];
-      const { events } = this.#journal;
-      this.#quotedSecrets.addOutput(folder, [load.appRecords, recorder.lists().custom, events, samples]);
-      try {
-        writeEvents(folder, events);
-        if (account !== undefined) writeAccount(folder, account);
-        writeAppRecords(folder, load.appRecords);
-        writeSamples(folder, samples);
-        writeServer(folder, load.server);
-        writeProfiles(folder, this.#profiles);
-      } catch (error) {
-        writeErrors.push(error);
-      }
-      verdict = finished.check();
-      this.#options.progress.end();
-      if (writeErrors.length > 0) throw writeErrors[0];
-      await this.#quotedSecrets.finish(folder, verdict);
-      writeVerdict(folder, verdict);
-      this.#storeEvent = null;
-      markFinished(folder);
-      // The diagnosis needs the members' logs, which `logOf` hides until the run is finished.
-      verdict = await withKnownBugs(folder, verdict);
-      if (verdict.knownBugs !== undefined) {
-        this.#quotedSecrets.addOutput(folder, verdict.knownBugs);
-        writeVerdict(folder, verdict);
-      }
-      const leases = await readLeaseEvidence(folder, records);
-      const { noPage = false, noPageOfPass = false } = this.#options;
-      const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);
-      const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
-      if (verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
-      return { samples, server: load.server, verdict, leases, reportPath };
+      result = await writer.conclude(finished, load, this.#journal.events);
+      if (result.verdict.exitCode === EXIT.pass && !this.#options.keep) this.#removeData();
+      return result;
     } catch (error) {
-      throw toWriteError(error, folder, verdict);
+      throw toWriteError(error, this.#folder, result?.verdict ?? null);
     }
-  }
-
-  async #writeReport(leases: LeaseEvidence | null): Promise<string> {
-    const { writeReport } = await import("../report/run/write.ts");
-    const path = await writeReport(this.#folder, leases);
-    await writePack(this.#folder, (text) => this.#options.progress.log(text));
-    return path;
   }
 
   #removeData(): void {

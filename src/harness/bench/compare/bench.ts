@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { shellLine } from "../../../base/shell-word.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { identifyStore } from "../../cluster/implementation.ts";
 import { faultlineVersion } from "../../host/package.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
@@ -21,30 +20,34 @@ import {
   withDetails,
 } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
-import type { MemberProfile } from "../../model/profile.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { StalenessSummary } from "../../model/verdict.ts";
+import { hasDefaultChecks } from "../../plan/checks.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { crashWith } from "../../policy/identify.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
+import { knownBugLines } from "../../report/run/verdict-head.ts";
 import { RunError } from "../../run/error.ts";
 import { checkRecorded } from "../../run/evaluate/evaluate.ts";
-import { headerOf, samplesOfRun } from "../../run/evaluate/samples.ts";
+import { samplesOfRun } from "../../run/evaluate/samples.ts";
 import { makeRunFolder } from "../../run/folder.ts";
 import { type Interruption, type Progress, throwIfInterrupted } from "../../run/hooks.ts";
 import { Journal } from "../../run/journal.ts";
 import type { SystemUnderTest } from "../../run/launch/launch.ts";
 import type { Runtime } from "../../run/launch/model.ts";
 import type { ClusterTarget } from "../../run/launch/with-cluster.ts";
-import { type LoadResult, runLoad } from "../../run/observe/load.ts";
 import { Profiler } from "../../run/observe/profiler.ts";
+import { inspectStore, type ProfiledLoad, runProfiledLoad } from "../../run/start.ts";
 import { toWriteError } from "../../run/write-error.ts";
+import { RunWriter } from "../../run/writer.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { type EvaluatedRun, keepFailedRun } from "./failed-run.ts";
 import { capacityIn, capacityQualifiersIn, measuringOnly, samplesOfLoop } from "./samples.ts";
+
+const SILENT: Progress = { log: () => {}, status: () => {}, end: () => {} };
 
 export interface BenchResult {
   /** Why the run is not a valid measurement: a violation, a crash, a liveness failure, or something inconclusive. */
@@ -84,9 +87,8 @@ export interface BenchBuild {
 
 interface EndedLoad {
   readonly subject: SystemUnderTest;
-  readonly load: LoadResult;
+  readonly load: ProfiledLoad;
   readonly header: HistoryHeader;
-  readonly profiles: readonly MemberProfile[];
 }
 
 /** Throws `RunError` after the first signal. */
@@ -99,7 +101,7 @@ export class Bench implements ClusterTarget {
   readonly folder: string;
   readonly via: Runtime;
   readonly plan: Plan;
-  readonly journal: Journal = new Journal(statusOnly(() => {}));
+  readonly journal: Journal = new Journal(SILENT);
   readonly #options: BenchOptions;
   readonly #profilerNotes: string[] = [];
   /** Null until the load has ended, and if a crash kept it from running. */
@@ -125,35 +127,30 @@ export class Bench implements ClusterTarget {
   async load(subject: SystemUnderTest, status: (text: string) => void, inStep?: () => Promise<void>): Promise<void> {
     const { journal } = this;
     const { registry, interruption } = this.#options;
-    const prng = new Prng(subject.plan.seed);
-    const implementation = await identifyStore(subject.plan.target, registry.targets, subject.cluster);
+    const { plan } = subject;
+    const loaded = { plan, registry, hasDefaultChecks: hasDefaultChecks(plan, registry) };
+    const headerOf = await inspectStore(loaded, subject, journal);
     const profiler = this.#options.profile ? await this.#openProfiler(subject) : null;
     const context = {
       ...subject,
-      prng,
+      prng: new Prng(plan.seed),
       journal,
       signal: interruption.signal,
-      progress: statusOnly(status),
+      progress: { ...SILENT, status },
       registry,
       inStep,
-      onEvent: (event: RunEvent) => profiler?.happened(event),
       diskFolder: this.folder,
       // Builds differ in what a scrape costs them, which must not show in their CPU per request.
       scrapeEveryMs: 10_000,
     };
-    let load: LoadResult;
-    let profiles: readonly MemberProfile[];
     try {
-      load = await runLoad(context);
+      const load = await runProfiledLoad(context, profiler);
+      this.#ended = { subject, load, header: headerOf(plan.name, load.driver) };
     } catch (error) {
       if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
-      return;
     } finally {
-      profiles = (await profiler?.stop()) ?? [];
       stopComparingIfInterrupted(this.#options);
     }
-    const header = { ...headerOf(subject.plan.name, subject.plan, registry, load.driver, subject), implementation };
-    this.#ended = { subject, load, header, profiles };
   }
 
   /**
@@ -181,7 +178,7 @@ export class Bench implements ClusterTarget {
     if (reasons.length === 0) this.#remove(RUN_FILES.logs);
     const [span] = measuredIntervals(measuringOnly("open", plan), events, durationNs);
     const buckets = samples.timeline?.buckets ?? [];
-    const { profiles } = this.#ended;
+    const { server, profiles } = load;
     return {
       ...kept,
       reasons: eachWithDetails(reasons, details),
@@ -191,7 +188,7 @@ export class Bench implements ClusterTarget {
       capacityQualifiers: capacityQualifiersIn(closed),
       staleness: evaluated.verdict.staleness,
       durationMs,
-      observed: span && { span, events, buckets, server: load.server, topology: plan.topology, profiles },
+      observed: span && { span, events, buckets, server, topology: plan.topology, profiles },
       profilerNotes: this.#profilerNotes,
     };
   }
@@ -225,8 +222,9 @@ export class Bench implements ClusterTarget {
       const run = makeRunFolder(runsDir, `${this.plan.name}-${this.plan.seed}`, this.journal.startedAt);
       const folder = join(runsDir, run);
       const command = shellLine("faultline", ["run", folder, ...pluginArguments]);
-      const report = await keepFailedRun(folder, { ...evaluated, command }, this.#logs);
-      return { run, details: [`report: ${report}`, `repeat this run: ${command}`] };
+      const writer = new RunWriter(folder, { progress: SILENT });
+      const { verdict, reportPath } = await keepFailedRun(writer, { ...evaluated, command }, this.#logs);
+      return { run, details: [...knownBugLines(verdict), `report: ${reportPath}`, `repeat this run: ${command}`] };
     } catch (error) {
       const known = toWriteError(error, runsDir, evaluated.verdict);
       if (!(known instanceof RunError)) throw error;
@@ -277,8 +275,4 @@ export function crashEvidence(event: RunEvent): readonly Evidence[] {
   const cause = event.reason ?? event.signal ?? `exit code ${event.code}`;
   const summary = `${event.member} crashed (${cause})`;
   return [{ ...ABOUT_RUN, kind: "crash", summary, failures: [crashWith(event.reason)] }];
-}
-
-function statusOnly(status: (text: string) => void): Progress {
-  return { log: () => {}, status, end: () => {} };
 }

@@ -5,52 +5,42 @@ import { basename, join } from "node:path";
 import type { HistoryHeader } from "../../model/history.ts";
 import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
-import { planText } from "../../plan/plan.ts";
 import type { Recorded } from "../../run/evaluate/samples.ts";
-import { writePack } from "../../run/pack/file.ts";
+import type { RunResult } from "../../run/options.ts";
+import type { ProfiledLoad } from "../../run/start.ts";
 import { atTestedCommits } from "../../run/tested-source.ts";
 import { HistoryLog } from "../../run/whole/log.ts";
+import type { RunWriter } from "../../run/writer.ts";
 import { addSecretsOfPlan } from "../../secrets/known.ts";
-import { QuotedSecrets } from "../../stored/quoted-secrets.ts";
-import {
-  RUN_FILES,
-  writeAccount,
-  writeEvents,
-  writePlan,
-  writePlanText,
-  writeSamples,
-  writeServer,
-  writeVerdict,
-} from "../../stored/run-files.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
 
 export interface EvaluatedRun extends Recorded {
+  readonly load: ProfiledLoad;
   readonly header: HistoryHeader;
   readonly samples: Samples;
   readonly verdict: Verdict;
 }
 
 /**
- * Writes the run into the empty `folder`, and moves the members' `logs` there. Resolves with the path of its report.
- * Rejects with `HistoryError` and system errors.
+ * Writes the run into the writer's empty folder, and moves the members' `logs` there. Rejects with `RunError`,
+ * `HistoryError` and system errors.
  */
-export async function keepFailedRun(folder: string, evaluated: EvaluatedRun, logs: string): Promise<string> {
+export async function keepFailedRun(writer: RunWriter, evaluated: EvaluatedRun, logs: string): Promise<RunResult> {
+  const { folder } = writer;
   const { registry, load, journal, header, samples, verdict } = evaluated;
   const { plan, command } = atTestedCommits(evaluated, samples.environment.build);
   const { recorder } = load.driver;
   const run = basename(folder);
   addSecretsOfPlan(plan);
-  writePlan(folder, plan);
-  writePlanText(folder, planText(plan, registry));
+  writer.writePlan(plan, registry);
   // `end` rejects with any write error.
   await new HistoryLog(folder, { ...header, run }, recorder, () => undefined).end();
-  writeEvents(folder, journal.events);
-  writeAccount(folder, recorder.account.entries);
-  writeSamples(folder, { ...samples, run, command });
-  writeServer(folder, load.server);
   if (existsSync(logs)) renameSync(logs, join(folder, RUN_FILES.logs));
-  await new QuotedSecrets().finish(folder, [recorder.lists().custom, journal.events, samples, verdict]);
-  writeVerdict(folder, { ...verdict, run });
-  await writePack(folder, (text) => journal.note(text));
-  const { writeReport } = await import("../../report/run/write.ts");
-  return await writeReport(folder);
+  const finished = {
+    samples: { ...samples, run, command },
+    account: recorder.account.entries,
+    writeErrors: [],
+    check: () => ({ ...verdict, run }),
+  };
+  return await writer.conclude(finished, load, journal.events);
 }

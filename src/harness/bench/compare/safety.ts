@@ -5,6 +5,7 @@ import type { Verdict } from "../../model/verdict.ts";
 import { amended } from "../../model/wording.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
+import { knownBugLines } from "../../report/run/verdict-head.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
 import { resultOf, Series, type SeriesContext } from "../../run/series/series.ts";
@@ -38,7 +39,7 @@ export async function runSafety(
     const part = {
       subject,
       summary: `${subject}: ${verdict.headline}`,
-      details: [`report: ${reportPath}`, `repeat this run: ${samples.command}`],
+      details: [...knownBugLines(verdict), `report: ${reportPath}`, `repeat this run: ${samples.command}`],
       durationMs: end.tookMs,
     };
     const evidence = evidenceOfPart(part, detailedOutcome(verdict, samples));

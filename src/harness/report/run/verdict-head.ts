@@ -3,7 +3,7 @@ import { findingLines } from "../../checks/findings.ts";
 import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
-import { type KnownBug, matchText } from "../../model/known-bug.ts";
+import { issueUrl, type KnownBug, matchText } from "../../model/known-bug.ts";
 import { type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
@@ -38,6 +38,13 @@ export function knownBugText(bug: KnownBug, { outcome }: Verdict): string {
   const subject =
     first === undefined || bug.symptoms.length === failures ? "This" : `Of these failures, "${failureText(first)}"`;
   return `${subject} ${matchText(bug)}: ${bug.summary}`;
+}
+
+/** Each known bug that the run matches, followed by the address of its issue if it has one. */
+export function knownBugLines(verdict: Verdict): readonly string[] {
+  return (verdict.knownBugs ?? [])
+    .flatMap((bug) => [knownBugText(bug, verdict), issueUrl(bug.bug)])
+    .filter((line) => line !== null);
 }
 
 /** Names the release that has the fixes of all known bugs that have one. */

@@ -1,12 +1,17 @@
 /** Runs the commands on stores whose target files declare what they lack and promise. */
+
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { capacityPlan } from "../../../../src/harness/bench/compare/load.ts";
+import { findBuild, runAlone } from "../../../../src/harness/bench/compare/qualify.ts";
+import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { faultline } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "declarations-"));
 after(() => rmSync(FOLDER, { recursive: true }));
@@ -37,6 +42,17 @@ function planOf(seconds: number, more: object = {}): string {
   const phases = [{ name: "a", open: { ratePerSecond: 60 }, duration: `${seconds}s`, mix: { put: 1 } }];
   return write("plan", { seed: 1, clients: { watchersPerMember: 0 }, phases, ...more });
 }
+
+test("a comparison's runs also leave out the default check for a store without HashKV", async () => {
+  const { plan, registry } = await loadPlanFile(planOf(1, { target: write("plain", { roles: BEHIND_FRONT }) }), {
+    trust: true,
+  });
+  const { progress, interruption } = new FakeContext();
+  const options = { plan, registry, environment: process.env, reportsDir: FOLDER, progress, interruption };
+  const build = await findBuild({ text: "plain", target: plan.target }, options);
+  const run = await runAlone(join(FOLDER, "alone"), build, capacityPlan(plan, plan.phases[0], 1), () => {}, options);
+  deepEqual(run.reasons, []);
+});
 
 test("a store without HashKV passes without the default check, and conformance says what to declare", async () => {
   const plain = write("plain", { roles: BEHIND_FRONT });

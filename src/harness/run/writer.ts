@@ -1,0 +1,117 @@
+/** Writes a run's folder, apart from its history: the plan first, and the evidence, verdict and report at the end. */
+
+import { join } from "node:path";
+import { withKnownBugs } from "../diagnosis/known-bugs.ts";
+import type { RunEvent } from "../model/events.ts";
+import { EXIT } from "../model/exit.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Verdict } from "../model/verdict.ts";
+import { planText } from "../plan/plan.ts";
+import type { Registry } from "../registry.ts";
+import { type LeaseEvidence, readLeaseEvidence } from "../report/run/lease-evidence.ts";
+import { writeProfiles } from "../stored/profiles/files.ts";
+import { QuotedSecrets } from "../stored/quoted-secrets.ts";
+import {
+  RUN_FILES,
+  writeAccount,
+  writeAppRecords,
+  writeEvents,
+  writePlan,
+  writePlanText,
+  writeSamples,
+  writeServer,
+  writeVerdict,
+} from "../stored/run-files.ts";
+import { markFinished, markUnfinished, type UnfinishedRun } from "../stored/unfinished.ts";
+import type { FinishedRecording } from "./layout.ts";
+import type { RunOptions, RunResult } from "./options.ts";
+import { writePack } from "./pack/file.ts";
+import type { ProfiledLoad } from "./start.ts";
+import { toWriteError } from "./write-error.ts";
+
+type WriterOptions = Pick<RunOptions, "progress" | "noPage" | "noPageOfPass">;
+
+export class RunWriter {
+  readonly folder: string;
+  readonly #options: WriterOptions;
+  readonly #quotedSecrets = new QuotedSecrets();
+  /** Appends to the events that outlive a kill. Null before the load and after the verdict. */
+  #appendEvent: ((event: RunEvent) => void) | null = null;
+
+  constructor(folder: string, options: WriterOptions) {
+    this.folder = folder;
+    this.#options = options;
+  }
+
+  /** Throws system errors. */
+  writePlan(plan: Plan, registry: Registry): void {
+    writePlan(this.folder, plan);
+    writePlanText(this.folder, planText(plan, registry));
+  }
+
+  /** Stores the secrets that `output` quotes, so that a report which another process writes can redact them. */
+  noteSecretsIn(output: unknown): void {
+    this.#quotedSecrets.addOutput(this.folder, output);
+  }
+
+  /** From now until the verdict, `storeEvent` keeps the events for the report of a killed run. */
+  markUnfinished(unfinished: UnfinishedRun): void {
+    this.noteSecretsIn(unfinished);
+    this.#appendEvent = markUnfinished(this.folder, unfinished);
+  }
+
+  storeEvent(event: RunEvent): void {
+    if (this.#appendEvent === null) return;
+    this.noteSecretsIn(event);
+    this.#appendEvent(event);
+  }
+
+  /** Stores the evidence, the verdict with any known bugs, and the report. Rejects with what `toWriteError` returns. */
+  async conclude(finished: FinishedRecording, load: ProfiledLoad, events: readonly RunEvent[]): Promise<RunResult> {
+    const { folder } = this;
+    const { progress, noPage = false, noPageOfPass = false } = this.#options;
+    const { samples, account, records } = finished;
+    let verdict: Verdict | null = null;
+    try {
+      // Defer write errors until the verdict, which is computed from memory, can be reported with them.
+      const writeErrors = [...finished.writeErrors];
+      this.noteSecretsIn([load.appRecords, load.driver.recorder.lists().custom, events, samples]);
+      try {
+        writeEvents(folder, events);
+        if (account !== undefined) writeAccount(folder, account);
+        writeAppRecords(folder, load.appRecords);
+        writeSamples(folder, samples);
+        writeServer(folder, load.server);
+        writeProfiles(folder, load.profiles);
+      } catch (error) {
+        writeErrors.push(error);
+      }
+      verdict = finished.check();
+      progress.end();
+      if (writeErrors.length > 0) throw writeErrors[0];
+      await this.#quotedSecrets.finish(folder, verdict);
+      writeVerdict(folder, verdict);
+      this.#appendEvent = null;
+      markFinished(folder);
+      // The diagnosis needs the members' logs, which `logOf` hides until the run is finished.
+      verdict = await withKnownBugs(folder, verdict);
+      if (verdict.knownBugs !== undefined) {
+        this.noteSecretsIn(verdict.knownBugs);
+        writeVerdict(folder, verdict);
+      }
+      const leases = await readLeaseEvidence(folder, records);
+      const needsReport = !noPage && (verdict.exitCode !== EXIT.pass || !noPageOfPass);
+      const reportPath = needsReport ? await this.#writeReport(leases) : join(folder, RUN_FILES.report);
+      return { samples, server: load.server, verdict, leases, reportPath };
+    } catch (error) {
+      throw toWriteError(error, folder, verdict);
+    }
+  }
+
+  async #writeReport(leases: LeaseEvidence | null): Promise<string> {
+    const { writeReport } = await import("../report/run/write.ts");
+    const path = await writeReport(this.folder, leases);
+    await writePack(this.folder, (text) => this.#options.progress.log(text));
+    return path;
+  }
+}
