@@ -17,6 +17,7 @@ import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { agingOf } from "./aging.ts";
 import { mutantOf } from "./catalogue.ts";
 import { type ClockControl, controlledClock } from "./controlled-clock.ts";
+import { costlyKeepAlive } from "./costly-keepalive.ts";
 import { delayedOf } from "./delayed.ts";
 import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
@@ -46,6 +47,7 @@ if (typeof started === "string") {
 function hooksOf(name: string): MutationHooks | string {
   if (name === "healthy") return {};
   if (name === "slower") return slower(cpuMicros, nowMicros);
+  if (name === "costly-keepalive") return costlyKeepAlive(nodeClock);
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
   return (
     unavailableOf(name, nodeClock) ??

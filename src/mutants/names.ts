@@ -78,6 +78,7 @@ export const MUTANT_NAMES = [
   "low-capacity",
   "slow-txn-range",
   "slow-put-tail",
+  "costly-keepalive",
   "late-loss",
   "leak",
   "tiny-knobs",

@@ -83,12 +83,13 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "hanging-promotion": null,
   "remove-unknown": "bugs/etcd-15619",
   "update-promotes": "bugs/etcd-21736",
-  // The next five mutants are correct and available, only slow: `faultline compare` detects them.
+  // The next six mutants are correct and available, only slow: `faultline compare` detects them.
   slower: null,
   "high-latency": null,
   "low-capacity": null,
   "slow-txn-range": null,
   "slow-put-tail": null,
+  "costly-keepalive": null,
   // The next two mutants need ten minutes of the plan `soak`, which .ci/nightly gives them.
   "late-loss": null,
   leak: null,

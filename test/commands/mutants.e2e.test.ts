@@ -40,6 +40,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...Object.keys(AGING),
     ...Object.keys(RESTORE_MUTANTS),
     "slower",
+    "costly-keepalive",
     "tiny-knobs",
   ];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());

@@ -1,6 +1,7 @@
 /** Assembles a member's client-facing gRPC and HTTP services, and its background auto-compaction. */
 import { SHARED_BLOCKS } from "../../base/block-pool.ts";
 import type { MemberId } from "../../base/ids.ts";
+import { withMethods } from "../../base/with-methods.ts";
 import { nodeClock } from "../../env/node/clock.ts";
 import { gunzip } from "../../env/node/gzip.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -60,7 +61,7 @@ export interface ServiceBackends {
   readonly member: Member;
   /** Lets a mutant substitute a faulty Cluster service. */
   readonly wrapMembership: (service: ClusterService) => ClusterService;
-  readonly hooks: Pick<MutationHooks, "lessor" | "passwords" | "unguardedPaths">;
+  readonly hooks: Pick<MutationHooks, "lessor" | "leases" | "passwords" | "unguardedPaths">;
   readonly requests: KvService;
   readonly transport: PeerTransport;
   readonly wal: WalStats;
@@ -86,11 +87,7 @@ export function makeServices(config: Config, served: ServiceBackends, trace: Tra
   });
   const http = config.listenHttpUrls.length === 0 ? clients : new GrpcServer({ ...options, ...connectionLimit });
   const monitoring = new GrpcServer({ ...options, maxBodyBytes: options.maxRequestBytes });
-  const leases = new LeaseService(hooks.lessor?.(member) ?? member, {
-    clock: nodeClock,
-    electionMs: config.electionMs,
-    checkQuota: () => requests.checkLeaseQuota(),
-  });
+  const leases = makeLeases(config, served);
   metrics.addLeases(leases);
   metrics.addKeys(() => member.store.counts);
   metrics.addAuth(() => member.users);
@@ -171,4 +168,13 @@ function membershipOf(config: Config, member: Member, transport: PeerTransport):
   const connectedSince = (peer: MemberId): number | null => transport.connectedSinceMs(peer);
   const { strictReconfigCheck: isStrict, learnersMax } = config;
   return new ClusterService({ member, clock: nodeClock, connectedSince, isStrict, learnersMax });
+}
+
+function makeLeases({ electionMs }: Config, { member, requests, hooks }: ServiceBackends): LeaseService {
+  const service = new LeaseService(hooks.lessor?.(member) ?? member, {
+    clock: nodeClock,
+    electionMs,
+    checkQuota: () => requests.checkLeaseQuota(),
+  });
+  return hooks.leases ? withMethods<LeaseService>(service, hooks.leases(service)) : service;
 }

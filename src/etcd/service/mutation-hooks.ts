@@ -9,6 +9,7 @@ import type { MemberOptions } from "../member/options.ts";
 import type { AuthServiceOptions } from "./auth.ts";
 import type { ClusterService } from "./cluster.ts";
 import type { KvService } from "./kv.ts";
+import type { LeaseService } from "./lease.ts";
 
 /** Each hook wraps or replaces one component as the server is assembled. */
 export interface MutationHooks {
@@ -24,6 +25,8 @@ export interface MutationHooks {
   readonly requests?: (requests: ClientRequests, member: Member) => ClientRequests;
   /** Wraps the member as seen by the lease service. */
   readonly lessor?: (member: Member) => Member;
+  /** Replaces methods of the Lease service. Unused in the simulator. */
+  readonly leases?: (service: LeaseService) => Partial<LeaseService>;
   /** Replaces methods of the Cluster service. Unused in the simulator. */
   readonly membership?: (service: ClusterService, member: Member) => Partial<ClusterService>;
   /** Wraps the hashing and comparing of passwords. Unused in the simulator. */
