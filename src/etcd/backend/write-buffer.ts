@@ -176,6 +176,14 @@ export class WriteBuffer implements BucketReader {
     return operations >= FULL_AT * this.#options.maxOperations || bytes >= FULL_AT * this.#options.maxBytes;
   }
 
+  /**
+   * Backpressure for background work, which must leave the room up to `isFull` to the apply loop. If the next commit
+   * has enough changes already, returns a promise for the end of what delays it, and otherwise null.
+   */
+  whenRoom(): Promise<void> | null {
+    return this.#isDue() ? (this.#defragmenting ?? this.#commit) : null;
+  }
+
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     if (this.#aside !== null && bucket === "key") this.#aside.add(key, value);
     else this.#pending.add({ bucket, key, value });

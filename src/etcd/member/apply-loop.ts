@@ -349,7 +349,7 @@ export class ApplyLoop {
     }
   }
 
-  /** Removes compacted revisions in slices, yielding to requests and waiting whenever the write buffer is full. */
+  /** Removes compacted revisions in slices, yielding to requests and leaving them room in the write buffer. */
   #removeCompacted(): void {
     if (this.#isCompacting) return;
     this.#isCompacting = true;
@@ -357,8 +357,9 @@ export class ApplyLoop {
     const step = (): void => {
       this.#isCompacting = !this.#isHeld && !this.#isStopped && this.store.compactStep();
       if (!this.#isCompacting) return;
-      if (storage.buffer.isFull) void storage.buffer.commit().then(() => soon(step));
-      else soon(step);
+      const room = storage.buffer.whenRoom();
+      if (room === null) soon(step);
+      else void room.then(() => soon(step));
     };
     soon(step);
   }

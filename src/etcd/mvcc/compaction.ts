@@ -1,9 +1,11 @@
 /**
  * MVCC compaction. It takes effect for readers at once: the revision is recorded in `meta`, and older revisions can no
- * longer be read. Obsolete versions are then removed from the index and the storage in bounded steps, by a walk over
- * the keys in order, so no list of versions to keep is needed. A key's versions are removed oldest first, so a crash
- * leaves the readable contents intact, and the walk restarts afterwards. Before the walk, the same steps hash the store
- * for `CompactionHashes`.
+ * longer be read. The rest happens in bounded steps, which hash the store for `CompactionHashes`, walk the index to
+ * find the keys with obsolete versions, and remove those versions from the index and the storage.
+ *
+ * Versions are removed in the order of their revisions, which is the storage's order. In the order of their keys, each
+ * commit would rewrite pages all over the file, and the WAL's syncs would wait behind those writes. A key's versions
+ * are removed oldest first, so a crash leaves the readable contents intact, and the walk restarts afterwards.
  *
  * A long read pins the versions that are readable when it starts. Earlier compactions remove none of those and keep
  * running, so overlapping readers cannot starve a compaction.
@@ -16,6 +18,7 @@ import type { Knobs } from "../knobs.ts";
 import { CompactionHashes } from "./compaction-hashes.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
+import { RemovalQueue } from "./removal-queue.ts";
 import { mainOf, revisionKey } from "./revision-key.ts";
 import { KEY_BUCKET, type StoreStorage } from "./storage.ts";
 
@@ -25,8 +28,19 @@ export type StepLimits = Knobs["compactionStep"];
 
 /** Two, so that a small store is hashed within one step: the second slice finds its end. */
 const HASH_SLICES_PER_STEP = 2;
+/** Shortening a key's history moves the rest of it, so a long history loses this share at once. */
+const REMOVED_SHARE = 1 / 256;
 const SCHEDULED = Buffer.from("scheduledCompactRev");
 const FINISHED = Buffer.from("finishedCompactRev");
+
+/** A compaction in progress. */
+interface Walk {
+  readonly revision: Revision;
+  /** The next key to examine, or null after the last. */
+  from: string | null;
+  /** Its slots stay valid, because only a compaction removes keys from the index. */
+  readonly queue: RemovalQueue;
+}
 
 interface Waiter {
   readonly revision: number;
@@ -42,8 +56,7 @@ export class Compaction {
   #names: KeyIndex;
   #scheduled: Revision;
   #finished: Revision;
-  /** The compaction's walk over all keys, if one is in progress: its revision and the next key to examine. */
-  #walk: { readonly revision: Revision; from: string } | null = null;
+  #walk: Walk | null = null;
   /** One pin per long-running reader, holding the compacted revision at the time the reader started. */
   readonly #pins = new Set<{ readonly revision: Revision }>();
   /** Whether a call to `step` is already scheduled. */
@@ -107,9 +120,12 @@ export class Compaction {
       this.#isStepScheduled = true;
       return true;
     }
-    this.#walk ??= { revision: this.#removable, from: "" };
-    if (!this.#advance(this.#walk, limits)) {
-      this.#finished = this.#walk.revision;
+    this.#walk ??= { revision: this.#removable, from: "", queue: new RemovalQueue() };
+    const walk = this.#walk;
+    if (walk.from !== null) walk.from = this.#examine(walk, walk.from, limits.keys);
+    if (walk.from === null) this.#removeOldest(walk, limits.changes);
+    if (walk.from === null && walk.queue.isEmpty) {
+      this.#finished = walk.revision;
       this.#walk = null;
       this.#storage.put("meta", FINISHED, revisionKey(this.#finished, 0, false));
     }
@@ -155,32 +171,30 @@ export class Compaction {
     this.#onWork();
   }
 
-  /** Advances the walk by one step. Returns false when it has reached the last key. */
-  #advance(walk: { readonly revision: Revision; from: string }, limits: StepLimits): boolean {
+  /** Queues those of the next `keys` keys that have obsolete versions. Returns the key after them, or null. */
+  #examine({ revision, queue }: Walk, from: string, keys: number): string | null {
     const { table } = this.#names;
-    const removals: { readonly slot: Slot; readonly count: number }[] = [];
-    let { keys: keysLeft, changes: changesLeft } = limits;
-    let last: string | null = null;
-    this.#names.ascend(walk.from, null, (slot) => {
-      if (keysLeft === 0 || changesLeft === 0) {
-        last = table.name(slot);
-        return false;
-      }
-      keysLeft--;
-      const obsolete = table.obsoleteAt(slot, walk.revision);
-      if (obsolete === 0) return true;
-      const count = Math.min(obsolete, changesLeft);
-      removals.push({ slot, count });
-      changesLeft -= count;
-      if (count === obsolete) return true;
-      // This key has more obsolete versions: resume at it in the next step.
-      last = table.name(slot);
-      return false;
+    let left = keys;
+    let next: string | null = null;
+    this.#names.ascend(from, null, (slot) => {
+      if (left-- === 0) next = table.name(slot);
+      else if (table.obsoleteAt(slot, revision) > 0) queue.add(slot, table.oldest(slot));
+      return next === null;
     });
-    for (const { slot, count } of removals) this.#drop(slot, count);
-    if (last === null) return false;
-    walk.from = last;
-    return true;
+    return next;
+  }
+
+  #removeOldest({ revision, queue }: Walk, changes: number): void {
+    const { table } = this.#names;
+    let left = changes;
+    while (left > 0 && !queue.isEmpty) {
+      const slot = queue.take();
+      const obsolete = table.obsoleteAt(slot, revision);
+      const count = Math.min(obsolete, left, Math.ceil(table.changes(slot) * REMOVED_SHARE));
+      this.#drop(slot, count);
+      left -= count;
+      if (count < obsolete) queue.add(slot, table.oldest(slot));
+    }
   }
 
   #drop(slot: Slot, count: number): void {

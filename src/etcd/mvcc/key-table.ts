@@ -142,6 +142,11 @@ export class KeyTable {
     return newestOf(this.#chunkOf(slot), slot & POSITION_MASK);
   }
 
+  oldest(slot: Slot): KeyVersion {
+    const past = this.#pastOf(slot);
+    return past === null ? this.newest(slot) : changeOf(past, 0);
+  }
+
   /** The array that holds the location of the key's newest value, at `locationAt(slot)`. A change clears it. */
   locations(slot: Slot): Uint32Array {
     const chunk = this.#chunkOf(slot);

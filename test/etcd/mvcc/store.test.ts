@@ -330,3 +330,20 @@ test("a stored value whose revision differs from the index is never returned", (
   assert.throws(() => store.encoded(ALL, slice), /a stored value has the revision of its key/);
   assert.throws(() => store.scan(ALL, slice, () => {}), /a stored value has the revision of its key/);
 });
+
+test("a compaction removes versions in the storage's order, whatever the order of their keys", (context) => {
+  const buckets = new MemoryBuckets();
+  const store = new MvccStore(buckets);
+  for (let n = 0; n < 400; n++) {
+    store.put(bytes(`k${(n * 37) % 100}`), bytes("value"), 0n);
+    if (n % 10 === 9) store.commit();
+  }
+  const obsolete = buckets.range("key", { limit: 300 }).map(({ key }) => keyName(key));
+  const { mock } = context.mock.method(buckets, "delete");
+  store.compact(store.revision);
+  while (store.compactStep({ keys: 7, changes: 11 })) {}
+  assert.deepEqual(
+    mock.calls.map(({ arguments: [, key] }) => keyName(key)),
+    obsolete,
+  );
+});

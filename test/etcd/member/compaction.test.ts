@@ -1,0 +1,24 @@
+/** Writes beside a compaction. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { isEtcdError } from "../../../src/etcd/errors.ts";
+import { KNOBS } from "../../../src/etcd/knobs.ts";
+import { PutRequest } from "../../../src/proto/gen/etcdserverpb.ts";
+import { MemberCluster } from "../../support/members.ts";
+
+test("a compaction that waits for the disk leaves room for writes, and then finishes", async () => {
+  const knobs = { ...KNOBS, compactionStep: { keys: 10, changes: 10 } };
+  const cluster = new MemberCluster(1, { member: { knobs } });
+  const { requests, member, log } = await cluster.serving();
+  const put = PutRequest.create({ key: Buffer.from("key") });
+  await cluster.responseTo(Promise.all(Array.from({ length: 300 }, () => requests.put(put))));
+  const release = log.holdCommits();
+  const compacted = requests.compact({ revision: member.store.revision, physical: true });
+  await cluster.advance(200);
+  assert.ok(log.buffer.range("key", {}).length > 100, "the compaction waits");
+  assert.ok(!isEtcdError(await cluster.responseTo(requests.put(put))));
+  release();
+  assert.ok(!isEtcdError(await cluster.responseTo(compacted)));
+  assert.equal(log.buffer.range("key", {}).length, 2);
+  await cluster.stop();
+});
