@@ -44,7 +44,7 @@ import { applyAuth, applyLogin } from "./auth.ts";
 import { applyCompaction } from "./compaction.ts";
 import type { MakeHeader } from "./header.ts";
 import { applyLeaseCheckpoint, applyLeaseGrant, applyLeaseRevoke } from "./lease.ts";
-import { authorizeCommand, authorizeRevocation } from "./permission.ts";
+import { authorizeCommand, authorizeLease } from "./permission.ts";
 import { READ_MAX_BYTES, ReadBudget } from "./read-budget.ts";
 import { SliceMeter, type Slices } from "./slices.ts";
 import { applyTxn } from "./txn.ts";
@@ -178,7 +178,7 @@ export class Applier {
     const { leaseRevoke, header } = command;
     assert(leaseRevoke !== null, "a sliced command is a deletion, a transaction or a revocation");
     const result =
-      (yield* authorizeRevocation(this.#options, header ?? ANONYMOUS, leaseRevoke.id, state.meter)) ??
+      authorizeLease(this.#options, header ?? ANONYMOUS, "write", leaseRevoke.id) ??
       (yield* applyLeaseRevoke(state, leaseRevoke, makeHeader));
     return isEtcdError(result) ? { kind: "refused", error: result } : { kind: "leaseRevoke", response: result };
   }

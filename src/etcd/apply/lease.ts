@@ -10,7 +10,7 @@ import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
 import type { Leases } from "../lease/leases.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
-import { type Slices, sortInSlices } from "./slices.ts";
+import type { Slices } from "./slices.ts";
 import { deleteSlice, type WriteState } from "./write.ts";
 
 export function applyLeaseGrant(
@@ -31,7 +31,7 @@ export function* applyLeaseRevoke(
 ): Slices<LeaseRevokeResponse | EtcdError> {
   const { store, leases, meter } = state;
   if (leases.get(id) === null) return ETCD_ERRORS.leaseNotFound;
-  for (const key of yield* sortInSlices(leases.attachedTo(id), (a, b) => (a < b ? -1 : 1), meter)) {
+  for (const key of leases.attachedTo(id)) {
     if (meter.isFull) yield;
     deleteSlice(state, { from: key, to: `${key}\0` }, null);
   }

@@ -11,11 +11,10 @@ import type {
   TxnRequest,
 } from "../../proto/gen/etcdserverpb.ts";
 import type { Users } from "../auth/users.ts";
-import type { EtcdError } from "../errors.ts";
+import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { LeasesView } from "../lease/leases.ts";
 import { ANONYMOUS, type Caller } from "../model.ts";
 import { keyRange } from "../mvcc/key.ts";
-import type { SliceMeter, Slices } from "./slices.ts";
 
 export interface AuthState {
   readonly users: Users;
@@ -27,7 +26,7 @@ interface Keys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Checks any command but a lease revocation, for which there is `authorizeRevocation`. */
+/** Checks any command but a lease revocation, for which there is `authorizeLease`. */
 export function authorizeCommand(state: AuthState, command: InternalRaftRequest): EtcdError | null {
   if (!state.users.isEnabled) return null;
   const caller = command.header ?? ANONYMOUS;
@@ -46,8 +45,8 @@ export function authorizeTxn(state: AuthState, caller: Caller, request: TxnReque
 }
 
 /**
- * `allowedLeases` holds the leases checked so far. Checking one walks all its keys, which thousands of puts must not
- * repeat.
+ * `allowedLeases` holds the leases checked so far. Checking one may walk all the caller's permissions, which thousands
+ * of puts must not repeat.
  */
 function authorizeOperations(
   state: AuthState,
@@ -86,24 +85,7 @@ export function authorizeInverted(state: AuthState, caller: Caller, request: Req
   }
 }
 
-/** Revoking a lease requires write access to all its attached keys. */
-export function* authorizeRevocation(
-  { users, leases }: AuthState,
-  caller: Caller,
-  id: bigint,
-  meter: SliceMeter,
-): Slices<EtcdError | null> {
-  if (users.checkAdmin(caller) === null) return null;
-  for (const key of leases.attachedTo(id)) {
-    if (meter.isFull) yield;
-    meter.spend(1, 0);
-    const error = users.check(caller, "write", { from: key, to: `${key}\0` });
-    if (error !== null) return error;
-  }
-  return null;
-}
-
-/** Using or renewing a lease requires write access to all its attached keys, and listing them requires read access. */
+/** Using, renewing or revoking a lease requires write access to all its keys, and listing them requires read access. */
 export function authorizeLease(
   { users, leases }: AuthState,
   caller: Caller,
@@ -111,7 +93,10 @@ export function authorizeLease(
   id: bigint,
 ): EtcdError | null {
   if (users.checkAdmin(caller) === null) return null;
-  return firstError(leases.attachedTo(id), (key) => users.check(caller, access, { from: key, to: `${key}\0` }));
+  const permitted = users.permitted(caller, access);
+  // As in etcd, the caller is not checked if the lease has no keys.
+  if (isEtcdError(permitted)) return leases.isCovered(id, () => null) ? null : permitted;
+  return leases.isCovered(id, (key) => permitted.rangeOf(key)) ? null : ETCD_ERRORS.permissionDenied;
 }
 
 function authorizeOperation(

@@ -1,4 +1,5 @@
 /** Interval sets for permission checks. */
+import { partitionPoint } from "../../base/partition-point.ts";
 import { isEmptyRange, type KeyRange } from "../mvcc/key.ts";
 import { PermissionTree } from "./permission-tree.ts";
 
@@ -24,17 +25,14 @@ export class KeyRanges {
 
   /** Whether every key of the range is covered. For an empty range, whether its start key is. */
   cover({ from, to }: KeyRange): boolean {
-    // Binary search for the last range that starts at or before `from`.
-    let [low, high] = [0, this.#ranges.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((this.#ranges[middle] as KeyRange).from <= from) low = middle + 1;
-      else high = middle;
-    }
-    const found = this.#ranges[low - 1];
-    if (found === undefined) return false;
-    if (found.to === null) return true;
-    return to !== null && to <= found.to && from < found.to;
+    const found = this.rangeOf(from);
+    return found !== null && (found.to === null || (to !== null && to <= found.to));
+  }
+
+  /** The widest covered range that contains the key, or null. */
+  rangeOf(key: string): KeyRange | null {
+    const found = this.#ranges[partitionPoint(this.#ranges, ({ to }) => to !== null && to <= key)];
+    return found !== undefined && found.from <= key ? found : null;
   }
 
   /** Whether Go etcd allows this range, whose end precedes its start. */

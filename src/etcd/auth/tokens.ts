@@ -2,6 +2,7 @@
 import type { Clock } from "../../env/clock.ts";
 import type { EtcdError } from "../errors.ts";
 import type { Caller } from "../model.ts";
+import { SetMap } from "./set-map.ts";
 import type { UserWatcher } from "./users.ts";
 
 /** Maps the token that a client got at login to its user. */
@@ -44,6 +45,7 @@ export class SimpleTokens implements Tokens, UserWatcher {
   readonly #revision: () => number;
   /** Logins by token, in order of expiry. */
   readonly #logins = new Map<string, Login>();
+  readonly #tokensByUser = new SetMap();
 
   /** `revision` returns the current auth revision. */
   constructor(clock: Clock, ttlMs: number, revision: () => number) {
@@ -65,6 +67,7 @@ export class SimpleTokens implements Tokens, UserWatcher {
   loggedIn(username: string, token: string): void {
     const nowMs = this.#clock.monotonicMs();
     this.#expireTokens(nowMs);
+    this.#tokensByUser.add(username, token);
     const revision = this.#revision;
     this.#add(token, nowMs, {
       username,
@@ -76,12 +79,13 @@ export class SimpleTokens implements Tokens, UserWatcher {
   }
 
   loggedOut(name: string | null): void {
-    for (const [token, { caller }] of this.#logins)
-      if (name === null || caller.username === name) this.#revoke(token, caller);
+    const tokens = name === null ? this.#logins.keys() : this.#tokensByUser.get(name);
+    for (const token of tokens) this.#revoke(token, (this.#logins.get(token) as Login).caller);
   }
 
   #revoke(token: string, caller: TokenCaller): void {
     this.#logins.delete(token);
+    this.#tokensByUser.delete(caller.username, token);
     caller.username = "";
     caller.isRevoked = true;
   }

@@ -5,14 +5,16 @@
  *
  * Only the applier calls the mutating methods (`enable`, `addUser`, ...). They return null on success, or an error.
  */
+
 import { PermissionType, Role, User } from "../../proto/gen/authpb.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
-import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import { type Caller, ROOT } from "../model.ts";
 import { isEmptyRange, type KeyRange, keyRange } from "../mvcc/key.ts";
 import { type AuthBucket, authKey, authRange, NAME_MAX_BYTES } from "./buckets.ts";
 import { KeyRanges } from "./key-ranges.ts";
+import { SetMap } from "./set-map.ts";
 
 /** The auth bucket of the store. */
 export type UserStorage = Pick<BucketReader, "range"> & {
@@ -44,12 +46,15 @@ const ALL_KEYS: Permission = {
   key: new Uint8Array(0),
   rangeEnd: new Uint8Array(1),
 };
+const UNRESTRICTED = new KeyRanges([{ from: "", to: null }]);
 
 export class Users {
   #storage: UserStorage | null;
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, Role>();
-  /** Cache of each user's merged permissions, cleared on every change. */
+  /** The names of the users that have each role. */
+  readonly #holders = new SetMap();
+  /** Cache of each user's merged permissions, until the user or one of its roles changes. */
   readonly #access = new Map<string, Readonly<Record<Access, KeyRanges>>>();
   readonly #listeners = new Set<ChangeListener>();
   #isEnabled = false;
@@ -81,11 +86,12 @@ export class Users {
     this.#storage = storage;
     this.#users.clear();
     this.#roles.clear();
+    this.#holders.clear();
     this.#access.clear();
     const rows = (bucket: AuthBucket): ReturnType<UserStorage["range"]> => storage.range(BUCKET, authRange(bucket));
     for (const { value } of rows("authUsers")) {
       const user = User.decode(value);
-      this.#users.set(textOf(user.name), user);
+      this.#setUser(textOf(user.name), user);
     }
     for (const { value } of rows("authRoles")) {
       const role = Role.decode(value);
@@ -130,15 +136,21 @@ export class Users {
   }
 
   /** Returns null if the caller may read or write the whole range, or else the error. */
-  check({ username, authRevision, isRevoked }: Caller, access: Access, range: KeyRange): EtcdError | null {
-    if (!this.#isEnabled) return null;
+  check(caller: Caller, access: Access, range: KeyRange): EtcdError | null {
+    const permitted = this.permitted(caller, access);
+    if (isEtcdError(permitted)) return permitted;
+    return permitted.cover(range) ? null : ETCD_ERRORS.permissionDenied;
+  }
+
+  /** The keys that the caller may read or write, or the error that it gets for any key. */
+  permitted({ username, authRevision, isRevoked }: Caller, access: Access): KeyRanges | EtcdError {
+    if (!this.#isEnabled) return UNRESTRICTED;
     if (isRevoked) return ETCD_ERRORS.invalidAuthToken;
     if (authRevision === 0) return ETCD_ERRORS.userEmpty;
     if (authRevision < this.#revision) return ETCD_ERRORS.authOldRevision;
     const user = this.#users.get(username);
     if (user === undefined) return ETCD_ERRORS.permissionDenied;
-    if (user.roles.includes(ROOT)) return null;
-    return this.#accessOf(username, user)[access].cover(range) ? null : ETCD_ERRORS.permissionDenied;
+    return user.roles.includes(ROOT) ? UNRESTRICTED : this.#accessOf(username, user)[access];
   }
 
   /** Returns an error only for a range that `check` allows, whose end precedes its start, and that Go etcd denies. */
@@ -214,7 +226,8 @@ export class Users {
 
   deleteUser(name: string): EtcdError | null {
     if (this.#isEnabled && name === ROOT) return ETCD_ERRORS.invalidAuthManagement;
-    if (!this.#users.delete(name)) return ETCD_ERRORS.userNotFound;
+    if (!this.#users.has(name)) return ETCD_ERRORS.userNotFound;
+    this.#setUser(name, null);
     this.#storage?.delete(BUCKET, authKey("authUsers", name));
     this.#watcher?.loggedOut(name);
     return this.#changed();
@@ -258,7 +271,8 @@ export class Users {
     if (this.#isEnabled && name === ROOT) return ETCD_ERRORS.invalidAuthManagement;
     if (!this.#roles.delete(name)) return ETCD_ERRORS.roleNotFound;
     this.#storage?.delete(BUCKET, authKey("authRoles", name));
-    for (const [user, each] of this.#users) if (each.roles.includes(name)) this.#saveUser(user, without(each, name));
+    for (const holder of this.#holders.get(name))
+      this.#saveUser(holder, without(this.#users.get(holder) as User, name));
     return this.#changed();
   }
 
@@ -290,19 +304,28 @@ export class Users {
     return this.#changed();
   }
 
+  /** Replaces a user in memory, or deletes it if `user` is null. */
+  #setUser(name: string, user: User | null): void {
+    for (const role of this.#users.get(name)?.roles ?? []) this.#holders.delete(role, name);
+    for (const role of user?.roles ?? []) this.#holders.add(role, name);
+    if (user === null) this.#users.delete(name);
+    else this.#users.set(name, user);
+    this.#access.delete(name);
+  }
+
   #saveUser(name: string, user: User): void {
-    this.#users.set(name, user);
+    this.#setUser(name, user);
     this.#storage?.put(BUCKET, authKey("authUsers", name), User.encode(user));
   }
 
   #saveRole(name: string, role: Role): void {
     this.#roles.set(name, role);
+    for (const holder of this.#holders.get(name)) this.#access.delete(holder);
     this.#storage?.put(BUCKET, authKey("authRoles", name), Role.encode(role));
   }
 
   #changed(): null {
     this.#revision++;
-    this.#access.clear();
     const bytes = Buffer.alloc(8);
     bytes.writeBigUInt64BE(BigInt(this.#revision));
     this.#storage?.put(BUCKET, REVISION, bytes);
@@ -316,7 +339,10 @@ function textOf(bytes: Uint8Array): string {
 
 /** Sorts by UTF-8 bytes, as etcd does. */
 function sorted(names: Iterable<string>): readonly string[] {
-  return [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
+  const all = [...names];
+  // Without surrogates, JavaScript's own order is the same, and needs no buffers.
+  if (!all.some((name) => /[\ud800-\udfff]/.test(name))) return all.sort();
+  return all.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }
 
 function isTooLong(name: string): boolean {

@@ -13,6 +13,7 @@ import { hex } from "../../base/ids.ts";
 import { Lease as StoredLease } from "../../proto/gen/leasepb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";
 import { ETCD_ERRORS, type EtcdError } from "../errors.ts";
+import { SortedKeys } from "./sorted-keys.ts";
 
 export interface Lease {
   /** A signed 64-bit id, as in the API. Never 0, which means "no lease". */
@@ -36,6 +37,9 @@ export interface LeaseWatcher {
   revoked(id: bigint): void;
 }
 
+/** Returns a range that contains the key, or null. Its end is exclusive, and null if it is unbounded. */
+type RangeOf = (key: string) => { readonly to: string | null } | null;
+
 /** Read-only view of the leases. */
 export interface LeasesView {
   readonly size: number;
@@ -43,8 +47,8 @@ export interface LeasesView {
   list(): Iterable<Lease>;
   /** The keys attached to a lease (as `keyName` strings), in byte order. */
   keysOf(id: bigint): readonly string[];
-  /** Like `keysOf`, in no particular order and without a copy. */
-  attachedTo(id: bigint): Iterable<string>;
+  /** Whether every key of a lease lies in some range. The cost follows the number of ranges, not of keys. */
+  isCovered(id: bigint, rangeOf: RangeOf): boolean;
 }
 
 export const NO_LEASE = 0n;
@@ -56,13 +60,13 @@ const LOAD_BATCH = 1_000;
 
 interface LeaseRecord {
   lease: Lease;
-  readonly keys: Set<string>;
+  readonly keys: SortedKeys;
 }
 
 /** How the entry that is being applied has changed a lease's keys so far. */
 interface Staged {
   readonly joined: Set<string>;
-  readonly left: string[];
+  readonly left: SortedKeys;
 }
 
 export class Leases implements LeasesView {
@@ -96,7 +100,7 @@ export class Leases implements LeasesView {
         const { id, ttl, remainingTtl } = StoredLease.decode(value);
         this.#records.set(id, {
           lease: { id, ttlSeconds: ttl, remainingSeconds: remainingTtl > 0 ? remainingTtl : null },
-          keys: new Set(),
+          keys: new SortedKeys(),
         });
         last = key;
         read++;
@@ -119,13 +123,22 @@ export class Leases implements LeasesView {
   }
 
   keysOf(id: bigint): readonly string[] {
-    return [...this.attachedTo(id)].sort();
+    const keys = [...this.attachedTo(id)];
+    const staged = this.#staged.get(id);
+    return staged === undefined ? keys : [...keys.filter((key) => !staged.joined.has(key)), ...staged.left].sort();
   }
 
+  /** The keys of a lease in byte order, counting staged changes. The caller may detach each key that it receives. */
   attachedTo(id: bigint): Iterable<string> {
-    const keys = this.#records.get(id)?.keys ?? [];
+    return this.#records.get(id)?.keys ?? [];
+  }
+
+  isCovered(id: bigint, rangeOf: RangeOf): boolean {
+    const keys = this.#records.get(id)?.keys ?? new SortedKeys();
     const staged = this.#staged.get(id);
-    return staged === undefined ? keys : [...keys].filter((key) => !staged.joined.has(key)).concat(staged.left);
+    if (staged === undefined) return areCovered(keys, rangeOf);
+    const skipJoined: RangeOf = (key) => (staged.joined.has(key) ? { to: `${key}\0` } : null);
+    return areCovered(staged.left, rangeOf) && areCovered(keys, (key) => rangeOf(key) ?? skipJoined(key));
   }
 
   /** Whether any key is attached to a lease, counting staged changes. */
@@ -142,7 +155,7 @@ export class Leases implements LeasesView {
     if (ttlSeconds > TTL_MAX_SECONDS) return ETCD_ERRORS.leaseTtlTooLarge;
     if (this.#records.has(id)) return ETCD_ERRORS.leaseExists;
     const lease: Lease = { id, ttlSeconds, remainingSeconds: null };
-    this.#records.set(id, { lease, keys: new Set() });
+    this.#records.set(id, { lease, keys: new SortedKeys() });
     this.#persist(lease);
     this.#watcher?.granted(lease);
     return null;
@@ -193,7 +206,7 @@ export class Leases implements LeasesView {
     if (before === id) return;
     if (before !== NO_LEASE) {
       const { joined, left } = this.#stagedOf(before);
-      if (!joined.delete(key)) left.push(key);
+      if (!joined.delete(key)) left.add(key);
     }
     if (id !== NO_LEASE) this.#stagedOf(id).joined.add(key);
     this.attach(key, id);
@@ -208,7 +221,7 @@ export class Leases implements LeasesView {
   #stagedOf(id: bigint): Staged {
     let staged = this.#staged.get(id);
     if (staged === undefined) {
-      staged = { joined: new Set(), left: [] };
+      staged = { joined: new Set(), left: new SortedKeys() };
       this.#staged.set(id, staged);
     }
     return staged;
@@ -218,6 +231,16 @@ export class Leases implements LeasesView {
     const value = StoredLease.encode({ id, ttl: ttlSeconds, remainingTtl: remainingSeconds ?? 0 });
     this.#storage?.put(BUCKET, bucketKey(id), value);
   }
+}
+
+function areCovered(keys: SortedKeys, rangeOf: RangeOf): boolean {
+  let key = keys.firstFrom("");
+  while (key !== null) {
+    const range = rangeOf(key);
+    if (range === null) return false;
+    key = range.to === null ? null : keys.firstFrom(range.to);
+  }
+  return true;
 }
 
 function bucketKey(id: bigint): Uint8Array {

@@ -163,9 +163,9 @@ test("the keys of a lease are checked once, however many puts of a transaction n
   }
   const caller = { username: "user", authRevision: users.revision };
   const puts = Array.from({ length: 100 }, (_, i) => putOp(`a${i}`, { lease: 1n }));
-  const attachedTo = context.mock.method(leases, "attachedTo");
+  const isCovered = context.mock.method(leases, "isCovered");
   assert.equal(authorizeTxn({ users, leases }, caller, txnOf(puts)), null);
-  assert.equal(attachedTo.mock.callCount(), 1);
+  assert.equal(isCovered.mock.callCount(), 1);
   const foreign = txnOf([...puts, putOp("a", { lease: 2n })]);
   assert.equal(authorizeTxn({ users, leases }, caller, foreign), ETCD_ERRORS.permissionDenied);
 });

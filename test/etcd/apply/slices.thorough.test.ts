@@ -178,7 +178,7 @@ test("a sliced range costs the same read budget as a small one", () => {
   assert.deepEqual(kinds, ["txn", "over-budget"]);
 });
 
-test("a revocation checks the caller's permission for every key, in slices, before it deletes any", () => {
+test("a revocation checks the caller's permission for every key, in one turn, before it deletes any", () => {
   const machine = filled(10, 1, { keys: 2, bytes: 100, scannedKeys: 100 });
   const { users } = machine;
   for (const name of ["root", "user"]) {
@@ -193,6 +193,6 @@ test("a revocation checks the caller's permission for every key, in slices, befo
   let pauses = 0;
   const header = { id: 1n, username: "user", authRevision: users.revision };
   const outcome = machine.apply({ leaseRevoke: { id: LEASE }, header }, () => pauses++);
-  assert.deepEqual([outcome, pauses], [{ kind: "refused", error: ETCD_ERRORS.permissionDenied }, 5]);
+  assert.deepEqual([outcome, pauses], [{ kind: "refused", error: ETCD_ERRORS.permissionDenied }, 0]);
   assert.deepEqual(machine.visible, before);
 });

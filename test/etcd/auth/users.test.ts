@@ -223,3 +223,23 @@ test("an inverted range is denied where Go etcd denies it, but never when a log 
   assert.equal(isAllowed("cmx", "m", "a"), true);
   assert.equal(isAllowed("cm", "m", "a", "root"), true);
 });
+
+test("a user's merged permissions are not computed again when other users and roles change", () => {
+  const users = withAuthEnabled(permission(PermissionType.READ, "a"));
+  const permitted = (): unknown => users.permitted({ username: "user", authRevision: users.revision }, "read");
+  const before = permitted();
+  assert.ok(before instanceof KeyRanges);
+  users.addUser("other", null);
+  users.addRole("other");
+  users.grantRole("other", "other");
+  users.grantPermission("other", permission(PermissionType.READ, "b"));
+  users.deleteRole("other");
+  users.deleteUser("other");
+  assert.equal(permitted(), before);
+});
+
+test("names are listed in the order of their UTF-8 bytes", () => {
+  const users = new Users(null);
+  for (const name of ["\u{10000}", "\uffee", "a"]) users.addRole(name);
+  assert.deepEqual(users.roleNames, ["a", "\uffee", "\u{10000}"]);
+});

@@ -45,18 +45,18 @@ interface AuthNode {
  * Three members with the users "root" and "user". "user" may read and write the prefix "a", and read the prefix "b".
  */
 class World {
-  readonly cluster: MemberCluster = new MemberCluster(3);
+  readonly cluster: MemberCluster;
   readonly leases: readonly LeaseService[];
   members: readonly AuthNode[] = [];
 
-  constructor() {
+  constructor(cluster: MemberCluster) {
+    this.cluster = cluster;
     const options = { clock: this.cluster.clock, electionMs: ELECTION_MS, checkQuota: () => null };
     this.leases = this.cluster.nodes.map(({ member }) => new LeaseService(member, options));
   }
 
-  static async start(): Promise<World> {
-    const world = new World();
-    const { cluster } = world;
+  static async start(cluster: MemberCluster = new MemberCluster(3)): Promise<World> {
+    const world = new World(cluster);
     await cluster.serving();
     world.members = cluster.nodes.map((node) => world.withAuth(node));
     const [{ auth }] = world.members as [AuthNode];
@@ -366,4 +366,51 @@ test("a password hash that is not base64 is refused, and the old password stays"
   await set("user", `${Buffer.from("hash of new").toString("base64")}\n`);
   await world.logIn(first, "user", "new");
   await world.cluster.stop();
+});
+
+test("a user's right to a lease follows later keys and permissions, also through a snapshot and a restart", async () => {
+  const cluster = new MemberCluster(3, { member: { snapshotCount: 20, catchUpEntries: 10 } });
+  const world = await World.start(cluster);
+  const { leading, lagging, leases, root } = await withLagging(world);
+  const [{ node }, asRoot, id] = [lagging, leading.callers.of(root), 7n];
+  const write = (key: string, lease: bigint) => world.done(leading.node.requests.put(put(key, { lease }), asRoot));
+  const assertDenied = async (service: LeaseService, isDenied: boolean): Promise<void> => {
+    const { appliedIndex } = leading.node.member.status;
+    await cluster.until(() => node.member.status.appliedIndex >= appliedIndex, "the follower has caught up");
+    const user = { username: "user", authRevision: node.member.users.revision };
+    for (const pending of [
+      service.keepAlive({ id }, user),
+      service.timeToLive({ id, keys: true }, user),
+      service.list(user),
+      node.requests.put(put("a", { lease: id }), user),
+      ...(isDenied ? [service.revoke({ id }, user)] : []),
+    ]) {
+      if (isDenied) assert.equal(await world.answer<object>(pending), ETCD_ERRORS.permissionDenied);
+      else await world.done<object>(pending);
+    }
+  };
+  cluster.heal();
+  await world.done(leases.grant({ id, ttl: 600 }));
+  await write("a", id);
+  await assertDenied(leases, false);
+
+  cluster.isolate(node);
+  const snapshots = cluster.snapshotsDelivered;
+  for (let count = 0; count < 100; count++) await write("x", id);
+  cluster.heal();
+  await assertDenied(leases, true);
+  assert.ok(cluster.snapshotsDelivered > snapshots);
+
+  cluster.restart(node);
+  const options = { clock: cluster.clock, electionMs: ELECTION_MS, checkQuota: () => null };
+  const restarted = new LeaseService(node.member, options);
+  await assertDenied(restarted, true);
+  const perm = { permType: PermissionType.READWRITE, ...keys("x", "") };
+  await world.done(leading.auth.change({ authRoleGrantPermission: { name: "role", perm } }, asRoot, CALL));
+  await assertDenied(restarted, false);
+  await world.done(leading.auth.change({ authRoleRevokePermission: { role: "role", ...keys("x", "") } }, asRoot, CALL));
+  await assertDenied(restarted, true);
+  await write("x", 0n);
+  await assertDenied(restarted, false);
+  await cluster.stop();
 });
