@@ -58,6 +58,12 @@ export function hasCosts(written: unknown, workloads: readonly string[]): boolea
   return isFields(written) && written["costs"] != null && !workloads.includes("costs");
 }
 
+/** A misplaced `users` or `valueBytes` was not meant for `costs` if the plan lacks that key. */
+export function adviceSchema(written: unknown, schema: JsonSchema): JsonSchema {
+  if (isFields(written) && "costs" in written) return schema;
+  return { ...schema, properties: { ...schema.properties, costs: {} } };
+}
+
 /**
  * One error for all the settings that the cases would ignore, in a plan with `costs` in plan syntax. A default is
  * allowed, because plan.json spells it out.

@@ -9,7 +9,7 @@ import { withWorkloadKeys } from "../model/workload-keys.ts";
 import { forEditors, standardize } from "./aliases.ts";
 import { checkErrors, defaultChecks, hasDefaultChecks } from "./checks.ts";
 import { parseLeniently } from "./coerce.ts";
-import { hasCosts, ignoredSettingErrors } from "./costs.ts";
+import { adviceSchema, hasCosts, ignoredSettingErrors } from "./costs.ts";
 import { PlanError } from "./error.ts";
 import { faultErrors, plannedFaults, withUpgradeTargets } from "./faults.ts";
 import { refuseOtherKind } from "./file-kind.ts";
@@ -81,7 +81,7 @@ export function parsePlan(
     const setting = settingAt(applied, path);
     return setting === undefined ? written.source(path) : setting.source(path.slice(setting.path.length));
   });
-  if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, json));
+  if (!parsed.success) throw failure(validationErrorsOf(parsed.error.issues, adviceSchema(standard.value, json)));
   const { seed, faults, checks, plugins: _named, ...rest } = withWorkloadKeys(parsed.data, workloads);
   const { pluginFiles: plugins = [] } = kinds;
   const withoutChecks = {
