@@ -1,11 +1,15 @@
 /** `faultline bisect`: its options, and the question that they ask. */
 
+import { assert } from "../base/assert.ts";
 import { readLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
+import { readCostLimits } from "../harness/bench/costs/limits.ts";
+import { CASE_REVISIONS, type CostSettings, splitCostMetric } from "../harness/model/costs.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
 import { bisect } from "../harness/reproduce/bisect/bisect.ts";
+import type { CostQuestion } from "../harness/reproduce/bisect/cost.ts";
 import { saveBisection } from "../harness/reproduce/bisect/document.ts";
 import { type FailureQuestion, failureInRun } from "../harness/reproduce/bisect/failure.ts";
 import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
@@ -63,13 +67,12 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   const plugins = await pluginsOf(options);
   const good = readLaunchedTarget(options.good, plugins.registry.targets, "faultline: --good");
   const bad = readLaunchedTarget(options.bad, plugins.registry.targets, "faultline: --bad");
-  const loaded = await loadPlanFile(options.plan, { ...plugins, runtime, set, seed, target: bad });
+  const loaded = await loadPlanFile(options.plan, { ...plugins, runtime, set, seed, target: bad, acceptsCosts: true });
   const request = {
     ...loaded,
     good,
     bad,
-    question:
-      limit === undefined ? failureQuestion(loaded.plan, options) : regressionQuestion(limit, loaded.plan, options),
+    question: questionOf(loaded.plan, options),
     budgetMs: options.budget,
     reportsDir: options.out,
     resume,
@@ -84,6 +87,14 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   });
 }
 
+function questionOf(plan: Plan, options: Options): FailureQuestion | RegressionQuestion | CostQuestion {
+  const { limit, check } = options;
+  if (limit !== undefined && check !== undefined)
+    throw new CommandError("faultline: follow either --check or --limit, not both");
+  if (plan.costs !== undefined) return costQuestion(plan.costs, options);
+  return limit === undefined ? failureQuestion(plan, options) : regressionQuestion(limit, plan, options);
+}
+
 function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }: Options): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
   if (keepFaults) throw new CommandError("faultline: --keep-faults needs --limit; a failure keeps all of its faults");
@@ -93,11 +104,27 @@ function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }
 }
 
 function regressionQuestion(text: string, plan: Plan, options: Options): RegressionQuestion {
-  if (options.check !== undefined) throw new CommandError("faultline: follow either --check or --limit, not both");
   const phase = comparedPhase(plan);
   if (phase === null) throw new CommandError(`${options.plan}: ${NO_COMPARED_PHASE}`);
   const { limits, errors } = readLimits([text], plan, phase);
   const [limit] = limits;
   if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
   return { limit, phase, durationMs: options.duration, keepFaults: options.keepFaults };
+}
+
+function costQuestion(settings: CostSettings, { limit: text, duration, keepFaults }: Options): CostQuestion {
+  if (text === undefined)
+    throw new CommandError(
+      "faultline: a plan with `costs` needs the --limit that failed in `compare`, such as 'cost.keepalive.cpu 1.7x'",
+    );
+  if (duration !== undefined || keepFaults)
+    throw new CommandError(
+      `faultline: ${keepFaults ? "--keep-faults" : "--duration"} does not apply to a plan with \`costs\``,
+    );
+  const { limits, errors } = readCostLimits([text], settings);
+  const [limit] = limits;
+  if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
+  const { costCase } = splitCostMetric(limit.figure) ?? {};
+  assert(costCase !== undefined, "the limit is on a cost");
+  return { limit, costCase, revision: CASE_REVISIONS[costCase.name] };
 }

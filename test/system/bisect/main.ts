@@ -51,6 +51,11 @@ const PROOFS: Readonly<Record<string, () => void>> = {
     assert.match(text, new RegExp(`^the first bad commit is \\w+ ${WASTED_CPU.subject} `));
     assert.equal(diagnosis.server.profile.functions[0].name, SLOW_FUNCTION);
   },
+  cost() {
+    const ends = ["--good", "etcd@3.5.12", "--bad", "etcd@3.5.14"];
+    const { text } = faultline(0, "bisect", "costs", ...ends, "--limit", "cost.keepalive.peer-bytes 1.5x");
+    assert.match(text, /^the first bad release is 3\.5\.13 /);
+  },
   release() {
     const { text } = faultline(0, "bisect", "bugs/etcd-14571", "--bad", "etcd@3.5.5", "--good", "etcd@3.5.7");
     assert.match(text, /^the first fixed release is 3\.5\.6 /);

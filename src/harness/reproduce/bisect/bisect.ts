@@ -4,7 +4,9 @@ import { createHash } from "node:crypto";
 import { join } from "node:path";
 import { sum } from "../../../base/sum.ts";
 import { comparedPlan } from "../../bench/compare/compared-plan.ts";
+import type { NamedTarget } from "../../bench/compare/options.ts";
 import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
+import { findCostBuild } from "../../bench/costs/builds.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -19,6 +21,7 @@ import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { type Lineage, lineageOf } from "../../targets/lineage.ts";
 import type { Revision } from "../../targets/revision.ts";
+import { type CostQuestion, CostSymptom } from "./cost.ts";
 import { type FailureQuestion, FailureSymptom } from "./failure.ts";
 import { type BisectionRecord, type Observation, observationsOf, resumeRecord, saveRecord } from "./record.ts";
 import { type RegressionQuestion, RegressionSymptom } from "./regression.ts";
@@ -28,7 +31,7 @@ import { type Explanation, resultText, type Session, type Symptom, searchFor } f
 interface BisectOptions extends LoadedPlan, SeriesContext {
   readonly good: LaunchedTarget;
   readonly bad: LaunchedTarget;
-  readonly question: FailureQuestion | RegressionQuestion;
+  readonly question: FailureQuestion | RegressionQuestion | CostQuestion;
   /** The search starts no run or build after this time. */
   readonly budgetMs: number;
   readonly reportsDir: string;
@@ -67,10 +70,7 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   const { series, folder, record } = session;
   progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);
   for (const { summary } of dropped) progress.log(`warning: ${summary}`);
-  const symptom: Symptom =
-    "limit" in question
-      ? new RegressionSymptom(session, question, options.pluginArguments)
-      : new FailureSymptom(session, question, options.pluginArguments);
+  const symptom = symptomOf(session, question, options.pluginArguments);
   const run = async (revision: Revision): Promise<boolean> => {
     if (series.isInterrupted || series.leftMs <= 0) return false;
     const observation = await observe(revision, symptom, session).catch((error: unknown) => {
@@ -91,13 +91,19 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   return { session, lineage, symptom, result, explanation, dropped };
 }
 
-/** A failure is followed with the whole plan, and a metric with the part of it that `compare` would run. */
+function symptomOf(session: Session, question: BisectOptions["question"], pluginArguments: readonly string[]): Symptom {
+  if ("costCase" in question) return new CostSymptom(session, question, pluginArguments);
+  if ("phase" in question) return new RegressionSymptom(session, question, pluginArguments);
+  return new FailureSymptom(session, question, pluginArguments);
+}
+
+/** The metric of a phase is followed with the part of the plan that `compare` would run. */
 function narrowed({
   plan,
   question,
   registry,
 }: BisectOptions): Pick<BisectOptions & Bisection, "plan" | "question" | "dropped"> {
-  if (!("limit" in question)) return { plan, question };
+  if (!("phase" in question)) return { plan, question };
   const { phase, ...compared } = comparedPlan(plan, question.phase, registry, question.keepFaults);
   return { ...compared, question: { ...question, phase } };
 }
@@ -128,11 +134,14 @@ async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions)
   const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
   // The run of a failure prepares its own faults and applications, and needs only the program from here.
   const launched = "limit" in options.question ? plan : { ...plan, faults: [], apps: undefined };
+  const ends = [good, bad].map((end) => lineage.targetOf(end));
+  const find = (named: NamedTarget): Promise<ResolvedBuild> =>
+    plan.costs === undefined ? findBuild(named, { ...options, plan: launched }) : findCostBuild(named, ends, options);
   const builds = new Map<string, ResolvedBuild>();
   const build = async (revision: Revision): Promise<ResolvedBuild> => {
     const target = lineage.targetOf(revision);
     const text = formatTarget(target, registry.targets);
-    const found = builds.get(revision.id) ?? (await findBuild({ text, target }, { ...options, plan: launched }));
+    const found = builds.get(revision.id) ?? (await find({ text, target }));
     builds.set(revision.id, found);
     return found;
   };

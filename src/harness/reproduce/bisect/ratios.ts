@@ -1,7 +1,9 @@
 /** The statistics of a metric's bisection, in which each build is measured in pairs with the good end. */
+
 import { evaluateLimits, isLarge } from "../../bench/compare/changes.ts";
 import type { Limit, Pair } from "../../bench/compare/comparison.ts";
 import { plannedLooks } from "../../bench/compare/schedule.ts";
+import { decideCost } from "../../bench/costs/verdict.ts";
 import { median } from "../../stats/median.ts";
 import type { Observation } from "./record.ts";
 import type { Symptom } from "./symptom.ts";
@@ -20,6 +22,16 @@ export function differenceOf(badEnd: readonly Observation[], limit: Limit): Symp
     const [result] = evaluateLimits(pairs.slice(0, count), [limit], new Map(), LOOKS.length);
     if (result?.decision === "fail") return "accepted";
     if (result?.decision === "pass" || count === LOOKS.at(-1)) return "absent";
+  }
+  return "open";
+}
+
+/** Like `differenceOf`, by the rule for a cost. */
+export function costDifferenceOf(badEnd: readonly Observation[], { share }: Limit): Symptom["difference"] {
+  const ratios = measured(badEnd).map(({ a, b }) => b / a);
+  for (let count = 1; count <= ratios.length; count++) {
+    const decision = decideCost(ratios.slice(0, count), 1 + share);
+    if (decision !== "inconclusive") return decision === "fail" ? "accepted" : "absent";
   }
   return "open";
 }

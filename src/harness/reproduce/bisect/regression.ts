@@ -4,26 +4,23 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import type { BenchResult } from "../../bench/compare/bench.ts";
-import type { Limit } from "../../bench/compare/comparison.ts";
-import { diagnose, diagnoseAfter } from "../../bench/compare/diagnose.ts";
+import type { Limit, RegressionProfile } from "../../bench/compare/comparison.ts";
+import { diagnose } from "../../bench/compare/diagnose.ts";
 import { type Duet, runDuet } from "../../bench/compare/duet.ts";
 import { capacityPlan, fixedRate, MEASURED_MS, measuredMs, pairPlan } from "../../bench/compare/load.ts";
 import { pairedMetrics } from "../../bench/compare/metrics.ts";
-import { type FindOptions, type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
-import { measureOf } from "../../metrics/measures.ts";
+import { type ResolvedBuild, runAlone } from "../../bench/compare/qualify.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
-import { formatChange, formatMetric, plural } from "../../model/format.ts";
 import { isFailure, withPrefix } from "../../model/outcome.ts";
 import type { Phase } from "../../model/plan.ts";
 import { inWording, worded } from "../../model/wording.ts";
 import { RunError } from "../../run/error.ts";
 import { resultOf } from "../../run/series/series.ts";
-import { median } from "../../stats/median.ts";
-import { type Revision, testedAs } from "../../targets/revision.ts";
-import { countRegressed, differenceOf, measured, medianLogRatio } from "./ratios.ts";
-import { type Observation, observationsOf } from "./record.ts";
-import type { Location } from "./search.ts";
-import type { Explanation, Session, Symptom } from "./symptom.ts";
+import type { Revision } from "../../targets/revision.ts";
+import { PairedSymptom } from "./paired.ts";
+import { differenceOf } from "./ratios.ts";
+import type { Observation } from "./record.ts";
+import type { Symptom } from "./symptom.ts";
 
 export interface RegressionQuestion {
   readonly limit: Limit;
@@ -41,34 +38,17 @@ interface PlannedPair extends Omit<Duet, "status"> {
 type Side = Pick<BenchResult, "reasons" | "run">;
 type DiscardedPair = Extract<Observation, { kind: "inconclusive" }>;
 
-/** A change that explains less of the whole regression than this is probably not its only cause. */
-const SOLE_CAUSE_SHARE = 2 / 3;
-
-export class RegressionSymptom implements Symptom {
-  readonly kind = "regression";
-  readonly name: string;
-  readonly #session: Session;
-  readonly #question: RegressionQuestion;
-  readonly #options: FindOptions;
-
-  /** The plan of `session` and the phase of `question` are those of a `ComparedPlan`. */
-  constructor(session: Session, question: RegressionQuestion, pluginArguments: readonly string[]) {
-    const { series, plan, registry, folder } = session;
-    this.name = question.limit.text;
-    this.#session = session;
-    this.#question = question;
-    this.#options = { ...series.context, plan, registry, reportsDir: folder, pluginArguments };
+/** The plan of its session and the phase of its question are those of a `ComparedPlan`. */
+export class RegressionSymptom extends PairedSymptom<RegressionQuestion> {
+  override get difference(): Symptom["difference"] {
+    return differenceOf(this.pairsOf(this.session.bad), this.question.limit);
   }
 
-  get difference(): Symptom["difference"] {
-    return differenceOf(this.#pairsOf(this.#session.bad), this.#question.limit);
-  }
-
-  async observe(revision: Revision): Promise<Observation> {
-    const { series, good } = this.#session;
+  override async observe(revision: Revision): Promise<Observation> {
+    const { series, good } = this.session;
     const duet = await this.#duetOf(good, revision);
     const runs = resultOf(
-      await series.run(`pair ${series.runs + 1}`, ({ status }) => runDuet({ ...duet, status }, this.#options)),
+      await series.run(`pair ${series.runs + 1}`, ({ status }) => runDuet({ ...duet, status }, this.options)),
     );
     const discarded = discardedPair(runs.a, runs.b);
     if (discarded !== null) return this.#withOneRun(revision, discarded, [runs.a, runs.b]);
@@ -76,62 +56,31 @@ export class RegressionSymptom implements Symptom {
     const a = this.#valueIn(runs.a);
     const b = this.#valueIn(runs.b);
     if (a > 0 && b > 0) return { kind: "measured", a, b, ...(waived.length > 0 && { waived }) };
-    return { kind: "inconclusive", reason: `${this.#question.limit.figure} was not measured; try a longer --duration` };
+    return { kind: "inconclusive", reason: `${this.question.limit.figure} was not measured; try a longer --duration` };
   }
 
-  countShown(observations: readonly Observation[]): number {
-    return countRegressed(observations, this.#pairsOf(this.#session.bad));
-  }
-
-  summarize(observations: readonly Observation[]): string {
-    return `${changeText(medianLogRatio(observations))} in ${plural(measured(observations).length, "pair")}`;
-  }
-
-  levels(observations: readonly Observation[]): string | null {
-    const pairs = measured(observations);
-    const unit = measureOf(this.#question.limit.figure)?.unit;
-    if (pairs.length === 0 || unit === undefined) return null;
-    const level = (side: "a" | "b"): string => formatMetric({ value: median(pairs.map((pair) => pair[side])), unit });
-    return `${level("a")} to ${level("b")}`;
-  }
-
-  async explain(location: Location): Promise<Explanation> {
-    const good = testedAs(location.good);
-    const bad = testedAs(location.bad);
-    const { series } = this.#session;
-    const whole = medianLogRatio(this.#pairsOf(this.#session.bad));
-    const step = medianLogRatio(this.#pairsOf(bad)) - medianLogRatio(this.#pairsOf(good));
-    const sizes = `This change accounts for ${changeText(step)} of the ${changeText(whole)} between the ends.`;
-    const advice =
-      step / whole < SOLE_CAUSE_SHARE ? " Other changes may contribute: bisect each side of this one." : "";
-    const diagnosis = await diagnoseAfter(series, async (status) =>
-      diagnose({ ...(await this.#duetOf(good, bad)), status }, this.#options),
-    );
-    return { text: `${sizes}${advice} In the report's tables, A is its good side and B its bad side.`, diagnosis };
+  protected override async profile(a: Revision, b: Revision, status: Duet["status"]): Promise<RegressionProfile> {
+    return await diagnose({ ...(await this.#duetOf(a, b)), status }, this.options);
   }
 
   /** Removes the pair's failed runs, except the first of this build, which is enough to see what it does. */
   #withOneRun(revision: Revision, { run, ...discarded }: DiscardedPair, sides: readonly Side[]): Observation {
-    const kept = this.#pairsOf(revision).some((earlier) => "run" in earlier) ? undefined : run;
+    const kept = this.pairsOf(revision).some((earlier) => "run" in earlier) ? undefined : run;
     for (const side of sides)
       if (side.run !== undefined && side.run !== kept)
-        rmSync(join(this.#session.folder, side.run), { recursive: true, force: true });
+        rmSync(join(this.session.folder, side.run), { recursive: true, force: true });
     return kept === undefined ? discarded : { ...discarded, run: kept };
   }
 
-  #pairsOf({ id }: Revision): readonly Observation[] {
-    return observationsOf(this.#session.record, id);
-  }
-
   async #duetOf(a: Revision, b: Revision): Promise<PlannedPair> {
-    const { plan, series, folder, record, good, bad } = this.#session;
-    const { limit, phase, durationMs } = this.#question;
+    const { plan, series, folder, record, good, bad } = this.session;
+    const { limit, phase, durationMs } = this.question;
     record.ratePerSecond ??= fixedRate(phase, [await this.#capacityOf(good), await this.#capacityOf(bad)]);
     const rate = record.ratePerSecond;
     const seed = series.nextSeed();
     return {
       folder,
-      builds: { a: await this.#session.build(a), b: await this.#session.build(b) },
+      builds: { a: await this.session.build(a), b: await this.session.build(b) },
       load: { ...pairPlan(plan, phase, rate, durationMs ?? measuredMs(plan, phase, rate, [limit.figure])), seed },
       first: new Prng(seed).pick(["a", "b"] as const),
       percentiles: percentilesIn([limit]),
@@ -139,12 +88,12 @@ export class RegressionSymptom implements Symptom {
   }
 
   async #capacityOf(end: Revision): Promise<number> {
-    const { plan, series, folder } = this.#session;
-    const { phase, durationMs = MEASURED_MS } = this.#question;
-    const build = await this.#session.build(end);
+    const { plan, series, folder } = this.session;
+    const { phase, durationMs = MEASURED_MS } = this.question;
+    const build = await this.session.build(end);
     const status = (state: string): void => series.context.progress.status(`capacity of ${end.title}: ${state}`);
     const load = capacityPlan(plan, phase, durationMs);
-    const { capacityPerSecond, reasons } = await runAlone(folder, build, load, status, this.#options);
+    const { capacityPerSecond, reasons } = await runAlone(folder, build, load, status, this.options);
     for (const { kind, summary, details = [] } of reasons.filter((reason) => isFailure(reason.kind))) {
       const text = [`capacity run of ${end.title}: ${summary}`, ...details].join("\n  ");
       // A build can be fast by being wrong, and every other build is measured against the ends.
@@ -157,8 +106,8 @@ export class RegressionSymptom implements Symptom {
 
   /** 0 if the run lacks the metric. */
   #valueIn(run: BenchResult): number {
-    const { limit, phase } = this.#question;
-    return pairedMetrics(run, this.#session.plan, phase).find(({ name }) => name === limit.figure)?.value ?? 0;
+    const { limit, phase } = this.question;
+    return pairedMetrics(run, this.session.plan, phase).find(({ name }) => name === limit.figure)?.value ?? 0;
   }
 }
 
@@ -172,8 +121,4 @@ export function discardedPair(good: Side, tested: Side): DiscardedPair | null {
   if (first === undefined) return null;
   const texts = worded((wording) => ({ reason: inWording(first, wording).summary }));
   return { kind: "inconclusive", ...texts, ...(first.run !== undefined && { run: first.run }) };
-}
-
-function changeText(logRatio: number): string {
-  return formatChange(Math.exp(logRatio));
 }

@@ -1,4 +1,4 @@
-/** What a bisection looks for, and how its runs feed the search. failure.ts and regression.ts implement it. */
+/** What a bisection looks for, and how its runs feed the search. failure.ts and paired.ts implement it. */
 
 import type { RegressionProfile } from "../../bench/compare/comparison.ts";
 import type { ResolvedBuild } from "../../bench/compare/qualify.ts";
