@@ -59,6 +59,8 @@ compare:
       - list-unpaged.steady.p50 2x
       - grant.steady.p50 2x
       - keepalive.steady.p50 2x
+  # About four minutes. As an optional entry, it takes them from the search, and never from a required entry.
+  - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
 
 # Repeated with new seeds until the budget is spent.
 search: [faults]

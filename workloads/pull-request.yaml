@@ -1,7 +1,7 @@
 # The gate for each change: faultline suite pull-request --target ts=DIR [--against ts=LAST]
-# The suite `release` begins with the same entries, so change both files together.
+# The suite `release` has the same entries, so change both files together.
 name: pull-request
-description: The entries of the release suite that catch most per second; about six minutes.
+description: The entries of the release suite that catch most per second; about six minutes, or ten with --against.
 # The suite ends with its last entry. The rest is for retries, and for building a target.
 budget: 20m
 targets: [ts]
@@ -42,6 +42,9 @@ plans:
       flags.snapshot-count: 1000
       flags.corrupt-check-time: 2s
       flags.feature-gates: InitialCorruptCheck=true
+compare:
+  # It is optional, so that a smaller --budget still has time for all other entries.
+  - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
 
 # Each applies to the plans that can measure it. They are wide, so that only a broken store misses them.
 thresholds:

@@ -106,11 +106,13 @@ compare:
       - update.steady.p98 3x
       - delete.steady.p50 3x
       - delete.steady.p98 3x
-# The soak and the hunt fit even if the comparison takes all of its time, and a difference from the last release has to
-# be measured again. They are optional for a smaller --budget.
+  # About four minutes. As an optional entry, it takes them from the search, and never from a required entry.
+  - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
+# The optional entries fit even if `compare steady` takes all of its time. A slow runner may then lose the hunt or the
+# costs.
 hunts:
   - { budget: 165s, optional: true }
-# Shares the rest of the budget with `bugs`: about 12 minutes, and what the comparison does not need.
+# Shares the rest of the budget with `bugs`: about 8 minutes, and what the comparison does not need.
 search:
   - { plan: faults, name: faults again }
 # Old bugs come back. Add a plan only once it has passed on etcd-ts.

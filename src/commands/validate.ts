@@ -6,7 +6,16 @@ import { displayName } from "../env/node/text-files.ts";
 import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
+import { measuresOfCase } from "../harness/bench/costs/cases/catalogue.ts";
+import { COST_MEASURES } from "../harness/metrics/cost-measures.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
+import {
+  COST_MEASURE_NAMES,
+  type CostSettings,
+  casesOf,
+  costMetricName,
+  splitCostMetric,
+} from "../harness/model/costs.ts";
 import { plural } from "../harness/model/format.ts";
 import { type MetricUnit, splitMetricName } from "../harness/model/metric.ts";
 import { isDeclaredDisposable, isExternal, type Plan, type Runtime } from "../harness/model/plan.ts";
@@ -61,6 +70,12 @@ interface ValidatedPlan {
   /** What lets the plan run, but may keep it from ever passing. Absent if there is nothing. */
   readonly warnings?: readonly string[];
 }
+
+const THRESHOLD_HINTS = [
+  "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
+  "With several members, a threshold on requests can name one, or a site, as in put@n2.run.errors.",
+];
+const COSTS_HINT = "cost.CASE.MEASURE; `faultline validate costs` lists them";
 
 export const VALIDATE: Command = defineCommand({
   name: "validate",
@@ -119,7 +134,12 @@ async function validatePlan(file: string, text: string, options: Options): Promi
   const disposable = isDeclaredDisposable(plan.target) ? plan.target.name : undefined;
   if (isExternal(plan.target)) accessOf({ plan, registry }, { yes: true, disposable, runtime });
   await refuseFlags(plan, registry);
-  const plans = [described(plan.name, plan, [], planWarnings(plan, registry))];
+  const warnings = planWarnings(plan, registry);
+  const plans = [
+    plan.costs === undefined
+      ? described(plan.name, plan, [], warnings)
+      : describedCosts(plan.name, plan.costs, [], warnings),
+  ];
   const missing = await whyTargetMissing(plan, registry.targets, process.env);
   return {
     kind: "plan",
@@ -148,6 +168,7 @@ async function validateSuite(file: string, text: string, written: object, option
     const { name, part, plan, registry, thresholds, limits } = entry;
     if (entry.whyUnfit !== undefined)
       return [{ name, checks: [], thresholds: [], metrics: [], warnings: entryWarnings(entry, suite) }];
+    if (plan.costs !== undefined) return [describedCosts(name, plan.costs, limits, entryWarnings(entry, suite))];
     const phase = part === "compare" ? comparedPhase(plan) : null;
     if (phase === null)
       return LISTS.some((one) => one === part) ? [described(name, plan, thresholds, entryWarnings(entry, suite))] : [];
@@ -179,6 +200,25 @@ function described(name: string, plan: Plan, more: readonly string[], others: re
   };
 }
 
+/** Each default limit is listed once for all cases, after the `limits` that override it. */
+function describedCosts(
+  name: string,
+  settings: CostSettings,
+  limits: readonly string[],
+  warnings: readonly string[],
+): ValidatedPlan {
+  const cases = casesOf(settings);
+  const measures = COST_MEASURE_NAMES.filter((measure) => cases.some((one) => measuresOfCase(one).includes(measure)));
+  const defaults = measures.map((measure) => `cost.CASE.${measure} ${COST_MEASURES[measure].factor}x`);
+  const metrics = cases.flatMap((costCase) =>
+    measuresOfCase(costCase).map((measure) => ({
+      name: costMetricName(costCase, measure),
+      unit: COST_MEASURES[measure].unit,
+    })),
+  );
+  return { name, checks: [], thresholds: [...limits, ...defaults], metrics, ...(warnings.length > 0 && { warnings }) };
+}
+
 /** These are no errors, because only `pack` needs an application's `files`. */
 function missingFiles({ apps = [] }: Plan): readonly string[] {
   return apps.flatMap(({ name, dir, files = [] }) =>
@@ -208,16 +248,21 @@ function validatedText({ kind, name, plans, warnings: general = [] }: Validated)
       ...(kind === "suite" ? ["", name] : []),
       ...list("checks", checks.length === 0 ? [] : [checks.join(", ")]),
       ...list("thresholds", thresholds),
-      ...list("metrics", metricLines(metrics.map((one) => one.name))),
+      ...list(
+        "metrics",
+        kind === "suite" && areCosts(metrics) ? [COSTS_HINT] : metricLines(metrics.map((one) => one.name)),
+      ),
     ]),
-    "",
-    "Where p50 is listed, a threshold can name any percentile, such as p99.5.",
-    "With several members, a threshold on requests can name one, or a site, as in put@n2.run.errors.",
+    ...(plans.length > 0 && plans.every(({ metrics }) => areCosts(metrics)) ? [] : ["", ...THRESHOLD_HINTS]),
     // The metrics fill more than a screen, so the answer and the warnings come last.
     "",
     `The ${kind} ${name} is valid${warnings.length === 0 ? "" : `, with ${plural(warnings.length, "warning")}`}.`,
     ...warnings.flatMap((warning) => ["", `warning: ${warning}`]),
   ].join("\n");
+}
+
+function areCosts(metrics: ValidatedPlan["metrics"]): boolean {
+  return metrics.some(({ name }) => splitCostMetric(name) !== null);
 }
 
 /** Groups metric names into one line per SUBJECT.INTERVAL prefix, such as "put.steady.{throughput,errors,p50}". */

@@ -110,3 +110,11 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
 export function isWellWithin(ratio: number, factor: number): boolean {
   return ratio <= Math.sqrt(factor);
 }
+
+/** A change that only one pair has shown may be noise. */
+const MOVED_PAIRS_MIN = 2;
+
+/** Whether a cost has changed by more than its limit's `factor`, for better or for worse. */
+export function hasMoved({ pairs, ratio, factor }: Readonly<Record<"pairs" | "ratio" | "factor", number>>): boolean {
+  return pairs >= MOVED_PAIRS_MIN && (ratio > factor || ratio < 1 / factor);
+}

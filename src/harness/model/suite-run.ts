@@ -209,10 +209,25 @@ export interface EntryComparison {
   readonly pinned: { readonly target: string; readonly build: BuildIdentity };
   /** One for each limit, so a metric may have two: a percentage and a factor. Empty if no pair was measured. */
   readonly changes: readonly PairedChange[];
+  /**
+   * For a plan with `costs`: each of its cases, by name. `changes` then has only the costs that have moved, are
+   * undecided, or have a limit of the user's.
+   */
+  readonly costs?: Readonly<Record<string, CaseRatios>>;
   /** The command that bisects the two builds, without its `--limit`. Only after a failure, if one is known. */
   readonly bisect?: string;
   /** The value of `--against` that pins the tested build. Only beside `bisect`, and for a commit or a release. */
   readonly newPin?: string;
+}
+
+/** The costs of one case that have passed their default limits without moving. */
+export interface CaseRatios {
+  /** The target's value over the pinned build's, by measure. */
+  readonly ratios: Readonly<Record<string, number>>;
+  /** The pairs that ran the case. Default: 1. */
+  readonly pairs?: number;
+  /** The revision of the case's method; absent for the first. */
+  readonly revision?: number;
 }
 
 /** How one metric differs from that of the pinned build. Changes are relative: 0.1 means 10 % more. */
@@ -221,9 +236,9 @@ export interface PairedChange {
   readonly unit: MetricUnit;
   /** The number of pairs of runs that have the metric. If it is 0, the values and the change mean nothing. */
   readonly pairs: number;
-  /** The medians of the pinned build's runs and of the target's. */
-  readonly pinnedValue: number;
-  readonly value: number;
+  /** The medians of the pinned build's runs and of the target's. Absent if the change was read from `CaseRatios`. */
+  readonly pinnedValue?: number;
+  readonly value?: number;
   /** It is estimated within pairs, so it need not match the two medians. */
   readonly change: number;
   /** The confidence interval of the change. An end is null if there are too few pairs to bound it. */

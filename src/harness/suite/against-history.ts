@@ -43,6 +43,9 @@ import {
 import type { Attempt } from "./attempt.ts";
 import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
 
+/** A comparison of costs has hundreds of ratios. */
+const OTHER_RATIOS_MAX = 20;
+
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
 
@@ -122,7 +125,10 @@ function ratioWarning([largest, ...others]: readonly RatioRegression[]): readonl
   const more = others.length === 0 ? "" : `; ${plural(others.length, "other metric")} got worse too`;
   const summary = `Worse than before, although its limit has not failed: ${describe(largest)}${more}`;
   const { plan, target } = largest.trend;
-  const details = [acceptanceText({ plan, target }, largest.first.suiteRun), ...others.map(describe)];
+  const details = [
+    acceptanceText({ plan, target }, largest.first.suiteRun),
+    ...others.slice(0, OTHER_RATIOS_MAX).map(describe),
+  ];
   return [{ subject: "paired changes", kind: "warning", summary, details }];
 }
 

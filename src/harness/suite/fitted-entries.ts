@@ -1,10 +1,9 @@
 /** Gives each target of an entry the plan that was fitted to it, with the thresholds and metrics that remain. */
-import { readLimits } from "../bench/compare/limits.ts";
-import { comparedPhase } from "../bench/compare/load.ts";
+
 import { knownMetrics } from "../metrics/known.ts";
 import type { PlanChange } from "../model/fit.ts";
-import type { Plan } from "../model/plan.ts";
 import { isDecidable, isMeasurable } from "../run/fit/fit.ts";
+import { limitErrors } from "./limits.ts";
 import { isChanged, SELF_CHECKS, type Suite, type SuitePlan, type TargetFit } from "./suite.ts";
 import { baselineThresholds } from "./thresholds.ts";
 
@@ -52,7 +51,7 @@ function fittedEntry(entry: SuitePlan, { plan, dropped = [], settings, changes, 
     const metric = onBaseline.get(text.trim());
     return metric === undefined ? isRun && isDecidable(text, plan) : hasMetric(metric);
   });
-  const limits = entry.limits.filter((text) => isRun && hasLimitedMetric(text, plan));
+  const limits = entry.limits.filter((text) => isRun && limitErrors([text], plan)?.length === 0);
   const metrics = entry.metrics.filter(hasMetric);
   const all = [
     ...(isRun ? changes : []),
@@ -70,11 +69,6 @@ function fittedEntry(entry: SuitePlan, { plan, dropped = [], settings, changes, 
     ...(all.length === 0 ? {} : { changes: all }),
     ...(isRun ? {} : { whyUnfit }),
   };
-}
-
-function hasLimitedMetric(limit: string, plan: Plan): boolean {
-  const phase = comparedPhase(plan);
-  return phase !== null && readLimits([limit], plan, phase).errors.length === 0;
 }
 
 function leftOut(kind: PlanChange["kind"], before: readonly string[], kept: readonly string[]): readonly PlanChange[] {

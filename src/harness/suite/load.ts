@@ -339,6 +339,7 @@ function planOptions(target: string, request: PlanRequest, options: LoadSuiteOpt
     target: isUpgrade && against !== null && options.isAgainstUnknown !== true ? against : target,
     upgradeTo: isUpgrade ? target : undefined,
     runtime: options.runtime,
+    acceptsCosts: part === "compare",
     seed: 0,
     set,
     scale: scaleOf(scale),

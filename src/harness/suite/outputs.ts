@@ -5,6 +5,7 @@ import { type OpenLimit, openLimitsOf } from "../metrics/trends/open-limits.ts";
 import { measuredChanges } from "../metrics/trends/paired-trends.ts";
 import { type SeriesStanding, seriesSubject } from "../metrics/trends/standing.ts";
 import { buildText } from "../model/build.ts";
+import { COST_CASES, COST_MEASURE_NAMES, costMetricName } from "../model/costs.ts";
 import { isSystemError } from "../model/exit.ts";
 import { formatDuration } from "../model/format.ts";
 import { type Evidence, evidenceOf, failuresIn } from "../model/outcome.ts";
@@ -21,7 +22,7 @@ import {
   shownStandings,
 } from "../report/text/baselines.ts";
 import { openLimitSteps, openLimitSubject } from "../report/text/open-limit.ts";
-import { MORE_PAIRS, pairedBlocks } from "../report/text/paired-change.ts";
+import { morePairsStep, pairedBlocks } from "../report/text/paired-change.ts";
 import { regressionAdvice } from "../report/text/regression.ts";
 import { distinctWarnings } from "../report/text/series-warnings.ts";
 import { suiteCaveats } from "../report/text/suite-caveats.ts";
@@ -85,10 +86,13 @@ export function suiteRunResult(
 
 /** The runs of a search are left out, because their faults differ. A run on a shared node has no `figures`. */
 function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
+  const costs = COST_CASES.flatMap((costCase) =>
+    COST_MEASURE_NAMES.map((measure) => costMetricName(costCase, measure)),
+  );
   return runs
     .filter(({ part }) => part !== "search")
     .flatMap(({ plan, target, figures, comparison }) => {
-      const ratios = comparison === undefined ? [] : measuredChanges(comparison).map(asRatio);
+      const ratios = comparison === undefined ? [] : measuredChanges(comparison, costs).map(asRatio);
       return [...figures, ...ratios].map((metric) => ({ ...metric, plan, target }));
     });
 }
@@ -137,7 +141,8 @@ function stepsAfter(
       { text: `Compare its timeline with that of the previous build: \`${join(reportsDir, previousReport)}\`` },
     ];
   const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];
-  if (comparison !== undefined && outcome.reasons[0]?.cause === "too-few-samples") return [...open, MORE_PAIRS];
+  const morePairs = morePairsStep(comparison, outcome.reasons[0]?.cause);
+  if (morePairs !== null) return [...open, morePairs];
   const isLimit =
     outcome.reasons[0]?.kind === "regression" && openLimits.some(({ run }) => runSubject(run) === subject);
   // A run with a known failure has a pack too, which would not explain a missed threshold or a doubt.

@@ -29,10 +29,11 @@ import type { ResolveContext } from "../targets/target.ts";
 import type { Attempt } from "./attempt.ts";
 import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport, runChild } from "./child.ts";
 import { comparisonRecord } from "./comparison-record.ts";
+import { briefCostAttempt } from "./cost-attempt.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
 import { withFailoverRequired } from "./failover.ts";
 import { trackedValues } from "./metrics.ts";
-import { expectedMs, type Job } from "./schedule.ts";
+import { expectedMs, type Job, ownBudgetMs } from "./schedule.ts";
 import { serviceLevelsOf } from "./service-levels.ts";
 import type { PlanSettings } from "./suite.ts";
 
@@ -56,7 +57,7 @@ interface Launcher {
   readonly environment: NodeJS.ProcessEnv;
 }
 
-/** The child's timeout is its expected duration plus this margin. Building a Go etcd first takes minutes. */
+/** The child's timeout is its budget or expected duration plus this margin. Building a Go etcd takes minutes. */
 const TIMEOUT_MARGIN_MS = 15 * 60_000;
 /** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
@@ -78,7 +79,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     args: [...args, "--out", ...places],
     environment,
     interruption,
-    timeoutMs: expectedMs(job.entry, job.ended) + TIMEOUT_MARGIN_MS,
+    timeoutMs: (ownBudgetMs(job.entry) ?? expectedMs(job.entry, job.ended)) + TIMEOUT_MARGIN_MS,
     onLine: status,
   });
   const tookMs = Math.round(performance.now() - startedMs);
@@ -117,14 +118,20 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
   if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };
   if (!("pairs" in report)) return base;
-  return { ...base, ...(await changesOf(report, { environment, log: status, signal: interruption.signal })) };
+  const context = { environment, log: status, signal: interruption.signal };
+  const compared = { ...base, ...(await changesOf(report, job.entry, context)) };
+  return job.entry.plan.costs === undefined ? compared : briefCostAttempt(compared, report);
 }
 
-async function changesOf(report: Comparison, context: ResolveContext): Promise<Partial<Attempt>> {
+async function changesOf(
+  report: Comparison,
+  { plan }: PlanSettings,
+  context: ResolveContext,
+): Promise<Partial<Attempt>> {
   const hasRegressed = report.judged.some(({ decision }) => decision === "fail");
   const bisectEnds = hasRegressed ? await bisectEndsOf(report.a, report.b, context) : null;
   return {
-    comparison: comparisonRecord(report),
+    comparison: comparisonRecord(report, plan.costs),
     ...(bisectEnds !== null && { bisectEnds }),
     headline: report.headline,
     ...(report.shown && { shown: report.shown }),

@@ -18,6 +18,8 @@ import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } 
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
 const OVERHEAD_MS = 15_000;
+/** The usual time of a comparison of costs on two slow cores. Only an excess to confirm takes more of its budget. */
+const COSTS_MS = 4 * 60_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
 export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
@@ -150,13 +152,19 @@ export function cautiousMs(entry: PlanSettings, attempts: readonly Attempt[]): n
   return plannedMs(entry, attempts) * (entry.scale.budget === undefined ? SLOW_RUNNER_FACTOR : 1);
 }
 
+/** The budget of a comparison or a hunt. Null for any other entry. */
+export function ownBudgetMs({ scale }: Pick<PlanSettings, "scale">): number | null {
+  return scale.budget === undefined ? null : parseDurationMs(scale.budget);
+}
+
 /** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
 export function expectedMs(
   { part, name, plan, scale, conformance }: PlanSettings,
   attempts: readonly Attempt[],
 ): number {
-  // A comparison or a hunt may use its whole budget.
-  if (scale.budget !== undefined) return parseDurationMs(scale.budget) as number;
+  const budgetMs = ownBudgetMs({ scale });
+  // A steady comparison or a hunt may use its whole budget.
+  if (budgetMs !== null) return plan.costs === undefined ? budgetMs : Math.min(budgetMs, COSTS_MS);
   // Match the part too: a self-check may have the name of a longer plan of the suite.
   const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
   // The previous build's first run may include minutes of compiling it.

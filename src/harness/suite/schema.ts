@@ -1,7 +1,6 @@
 /** The schema of suite files, for validation and for editors. */
 import { z } from "zod";
 import { durationError, parseDurationMs } from "../../base/duration.ts";
-import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../bench/compare/schedule.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
 import type { Acceptance } from "../model/suite-run.ts";
 import { forEditors } from "../plan/aliases.ts";
@@ -178,8 +177,8 @@ const compared = z.strictObject({
   optional: entry.shape.optional,
   budget: z
     .string()
-    .refine((text) => budgetError(text) === null, { error: ({ input }) => budgetError(String(input)) })
-    .describe("The time for the comparison on each target, from 8m to 24h.")
+    .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
+    .describe("The time for the comparison on each target, from 8m to 24h, or from 1m for a plan with `costs`.")
     .default("15m"),
   limits: z
     .array(z.string().max(200))
@@ -227,12 +226,6 @@ const hunted = z
   });
 
 /** Why `faultline compare` would reject this budget, or null if it is valid. */
-function budgetError(text: string): string | null {
-  const ms = parseDurationMs(text);
-  if (ms === null) return durationError(text);
-  return ms < BUDGET_MIN_MS || ms > BUDGET_MAX_MS ? BUDGET_RANGE : null;
-}
-
 function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<readonly EntrySettings[]> {
   return z
     .array(z.union([z.string().transform((plan) => one.parse({ plan })), one]))

@@ -1,8 +1,9 @@
 /** Validates a suite against its loaded plans: names, metrics, thresholds, known failures and accepted regressions. */
 
 import { nearest as nearestWord } from "../../base/nearest.ts";
-import { readLimits } from "../bench/compare/limits.ts";
-import { comparedPhase, NO_COMPARED_PHASE } from "../bench/compare/load.ts";
+import { NO_COMPARED_PHASE } from "../bench/compare/load.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../bench/compare/schedule.ts";
+import { withDefaultCostLimits } from "../bench/costs/limits.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { ROWS_WITH_GATEWAY } from "../conformance/catalogue.ts";
 import { knownMetrics } from "../metrics/known.ts";
@@ -14,6 +15,8 @@ import { ANOMALY_CLASSES } from "../policy/anomaly-classes.ts";
 import { BUGS } from "../policy/known-issues.ts";
 import { bugPlanName } from "./bug-plans.ts";
 import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "./known.ts";
+import { limitErrors } from "./limits.ts";
+import { ownBudgetMs } from "./schedule.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import { type KnownFailure, plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "./suite.ts";
 import { thresholdError, trackedMetrics } from "./thresholds.ts";
@@ -121,13 +124,28 @@ function bugPlanErrors(plans: readonly string[], others: readonly SuitePlan[]): 
 
 function comparisonErrors(entry: SuitePlan, i: number): readonly ValidationError[] {
   const { plan, limits } = entry;
-  const phase = comparedPhase(plan);
-  if (phase === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
+  const errors = limitErrors(limits, plan);
+  if (errors === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
   const isInvalidOn = (one: Plan, index: number): boolean =>
-    readLimits(limits, one, comparedPhase(one) ?? phase).errors.some((error) => error.index === index);
-  return readLimits(limits, plan, phase)
-    .errors.filter(({ index }) => plansOf(entry).every((one) => isInvalidOn(one, index)))
+    (limitErrors(limits, one) ?? errors).some((error) => error.index === index);
+  const ofLimits = errors
+    .filter(({ index }) => plansOf(entry).every((one) => isInvalidOn(one, index)))
     .map(({ index, message }) => ({ path: ["compare", i, "limits", index], message }));
+  const range = budgetError(entry);
+  return [
+    ...(range === null ? [] : [{ path: ["compare", i, "budget"], message: range }]),
+    ...(entry.keepFaults && plan.costs !== undefined
+      ? [{ path: ["compare", i, "keepFaults"], message: "does not apply to a plan with `costs`" }]
+      : []),
+    ...ofLimits,
+  ];
+}
+
+function budgetError(entry: SuitePlan): string | null {
+  const budgetMs = ownBudgetMs(entry) ?? 0;
+  const isFrom = (minMs: number): boolean => budgetMs >= minMs && budgetMs <= BUDGET_MAX_MS;
+  if (entry.plan.costs === undefined) return isFrom(BUDGET_MIN_MS) ? null : BUDGET_RANGE;
+  return isFrom(60_000) ? null : "must be between 1m and 24h";
 }
 
 function againstErrors(
@@ -268,7 +286,7 @@ function acceptedErrors(
     const of = plan === undefined ? "of these plans" : "of that plan";
     const [targets, metrics] = [
       entries.flatMap((one) => one.targets),
-      entries.flatMap((one) => [...knownMetrics(one.plan).keys()]),
+      entries.flatMap((one) => metricNamesOf(one.plan)),
     ];
     const mayBeReplaced = target !== undefined && targets.some((one) => canReplace(one, target));
     return [
@@ -276,6 +294,11 @@ function acceptedErrors(
       ...oneOf("metric", `metric ${of}`, metric, metrics),
     ];
   });
+}
+
+function metricNamesOf(plan: Plan): readonly string[] {
+  if (plan.costs === undefined) return [...knownMetrics(plan).keys()];
+  return withDefaultCostLimits(plan.costs, []).map(({ figure }) => figure);
 }
 
 function notOneOf(

@@ -46,3 +46,18 @@ nightlyTest(
     assert.equal(changes.find(({ metric }) => metric === "list.steady.p50").status, "FAIL");
   },
 );
+
+nightlyTest("a costly keepalive fails a suite, which repeats only that case", { timeout: 900_000 }, async () => {
+  const suite = join(place.folder, "costs.yaml");
+  const out = join(place.folder, "costs-reports");
+  const costs = { keys: 100, leases: 1, leaseKeys: 10, watches: 1, users: 1, cases: ["get", "keepalive"] };
+  const compare = [{ plan: "costs", set: { costs } }];
+  writeFileSync(suite, JSON.stringify({ name: "own", budget: "20m", mustFail: null, compare }));
+  const builds = ["--target", "mutant:costly-keepalive", "--against", "ts"];
+  const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", "--out", out);
+  assert.equal(code, 1, stderr + stdout);
+  const [{ command, comparison }] = readSuiteHistory(out).suiteRuns[0].runs;
+  assert.match(command, / --set 'costs.cases=\[keepalive\]'$/);
+  assert.ok(comparison.changes.some(({ metric, status }) => metric.startsWith("cost.keepalive.") && status === "FAIL"));
+  assert.ok(comparison.costs.get.ratios.syncs > 0);
+});

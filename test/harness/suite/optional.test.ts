@@ -54,14 +54,16 @@ async function release(t: TestContext, minutes: number, circumstances: Circumsta
   return { outcome, plans, skipped, tookMs, warnings: budgetWarnings(suite) };
 }
 
-slowTest("on a slow runner, the release suite skips nothing even if its longest plan is measured again", async (t) => {
+slowTest("a slow runner that must measure the longest plan again skips only the costs", async (t) => {
   const { outcome, plans, skipped, warnings } = await release(t, 60, { unlucky: "failover" });
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", [], []]);
+  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", ["compare costs"], []]);
 });
 
-slowTest("on a usual runner, the hour has time for most bug plans", async (t) => {
-  const { plans, tookMs } = await release(t, 60, { runnerMs: USUAL_RUNNER_MS });
+slowTest("on a usual runner, the hour has time for every entry and most bug plans", async (t) => {
+  const { plans, skipped, tookMs } = await release(t, 60, { runnerMs: USUAL_RUNNER_MS });
+  assert.deepEqual(skipped, []);
+  assert.ok(plans.includes("compare costs"));
   const ran = BUG_PLANS.filter((name) => plans.includes(name));
   assert.ok(ran.length > BUG_PLANS.length / 2, `${ran.length} of ${BUG_PLANS.length}`);
   assert.ok(tookMs <= 60 * MINUTE_MS);
@@ -88,7 +90,10 @@ test("waiver optional-entry stops at a required entry, and at any result of an o
   const tooShort = await release(t, 4);
   assert.ok(reasonsOf(tooShort).includes("failover on ts"));
   assert.match(tooShort.warnings[0], /^the suite cannot pass/);
-  const violated = await release(t, 60, { results: { hunt: { exitCode: 2, broken: ["watch"] } } });
+  const violated = await release(t, 60, {
+    runnerMs: USUAL_RUNNER_MS,
+    results: { hunt: { exitCode: 2, broken: ["watch"] } },
+  });
   assert.equal(violated.outcome.status, "FAIL");
   const missed = ["member.run.memory-growth < 600MB/h"];
   const unconfirmed = await release(t, 55, { results: { soak: { exitCode: 1, missed } } });

@@ -24,16 +24,17 @@ test("the nightly suite compares the targets of the pinned build's store, and no
   const compared = async (against?: string) =>
     (await nightly(against)).entries.filter(({ part }) => part === "compare").map(({ targets }) => targets);
   assert.deepEqual(await compared(), []);
-  assert.deepEqual(await compared("ts=last"), [["ts"]]);
-  assert.deepEqual(await compared("mutant:slower"), [["ts"]]);
-  assert.deepEqual(await compared("etcd@3.7.0"), [["etcd", "etcd@3.7.3"]]);
+  assert.deepEqual(await compared("ts=last"), [["ts"], ["ts"]]);
+  assert.deepEqual(await compared("mutant:slower"), [["ts"], ["ts"]]);
+  assert.deepEqual(await compared("etcd@3.7.0"), Array(2).fill(["etcd", "etcd@3.7.3"]));
   await assert.rejects(nightly("etcd", ["ts"]), /no target is a build of the same store as etcd/);
   await assert.rejects(async () => withOnly(await nightly(), ["compare paired"]), /needs --against/);
 });
 
 test("with one target, the paired nightly suite fits its budget", async () => {
   const suite = await loadSuite("nightly", { registry: BUILT_IN, against: "ts=last", target: ["ts"] });
-  assert.ok(sum(suite.entries.map((entry) => expectedMs(entry, []))) < suite.budgetMs - 180_000);
+  const required = suite.entries.filter(({ isOptional }) => !isOptional);
+  assert.ok(sum(required.map((entry) => expectedMs(entry, []))) < suite.budgetMs - 180_000);
   assert.deepEqual(suiteWarnings(suite), []);
 });
 

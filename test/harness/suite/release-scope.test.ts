@@ -121,11 +121,12 @@ test("every plan of a catalogued bug is in the gate, or has a reason", () => {
   });
 });
 
-test("the suite pull-request is the core of the gate, without the runs on the previous build", () => {
+test("the suite pull-request is the core of the gate and its costs, without the runs on the previous build", () => {
   const read = (name: string) => parse(readFileSync(`workloads/${name}.yaml`, "utf8"));
   const inFull = (entry) => (typeof entry === "string" ? { plan: entry } : entry);
   const { core, upgrades, compare, hunts, search, bugs, ...release } = read("release");
-  const { name, description, budget, plans: own, known = [], ...settings } = read("pull-request");
+  const { name, description, budget, plans: own, compare: costs, known = [], ...settings } = read("pull-request");
+  assert.deepEqual(costs, compare.slice(1));
   const corePlans = release.plans.map(inFull).filter((entry) => core.includes(entry.name ?? entry.plan));
   assert.deepEqual(core, ["conformance", ...corePlans.map((entry) => entry.name ?? entry.plan)]);
   assert.deepEqual(

@@ -1,7 +1,7 @@
 /** The result of a comparison of costs, as a document. */
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, hasMoved } from "../../metrics/cost-measures.ts";
 import { COST_CASES, type CostCase } from "../../model/costs.ts";
 import { formatBytes, formatDuration, plural } from "../../model/format.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
@@ -14,7 +14,7 @@ import {
   type Text,
   type TextBlock,
 } from "../../report/document/result.ts";
-import { factorText, hasMoved } from "../../report/text/cost.ts";
+import { factorText } from "../../report/text/cost.ts";
 import type { Comparison } from "../compare/comparison.ts";
 import { limitSubject } from "../compare/conclude.ts";
 import { diagnosisJson, diagnosisSections } from "../compare/document.ts";

@@ -1,9 +1,9 @@
 /** The grid of cases and measures, as a Vega-Lite specification. */
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, hasMoved } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import { factorText, hasMoved } from "../../report/text/cost.ts";
+import { factorText } from "../../report/text/cost.ts";
 import { type CostResult, sentenceOf, shownValues } from "./results.ts";
 
 const CELL = { width: 104, height: 32 } as const;

@@ -2,9 +2,11 @@
  * Follows the limits of a suite's comparisons from one suite run to the next. A limit that failed is open until it
  * passes or the user accepts the change. Both builds share a host, so a change of host does not matter here.
  */
+
 import { isSameSource } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
 import type { EntryComparison, PairedChange, PairedLimit, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
+import { changesWith, isPlannedCost, movedCosts } from "./cost-changes.ts";
 import { withLatestNames } from "./renamed-comparisons.ts";
 import { earlierSuiteRuns, type SeriesRun } from "./standing.ts";
 import { canReplace, Successions } from "./successions.ts";
@@ -59,10 +61,11 @@ export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): 
       const entry = suiteRun.runs.find(({ plan, target }) => plan === run.plan && target === targets[index]);
       return entry?.comparison === undefined ? [] : [{ suiteRun, run: entry, comparison: entry.comparison }];
     });
-    return [...replay(comparisons)].flatMap(([key, { lastGood, bad }]) => {
-      const measured = run.comparison?.changes.find((change) => keyOf(change) === key && change.pairs > 0);
-      return bad === null ? [] : [{ run, current: measured ?? null, lastGood, ...bad }];
-    });
+    const measured = run.comparison?.changes.filter(({ pairs }) => pairs > 0);
+    const measuredByKey = new Map(measured?.map((change) => [keyOf(change), change]));
+    return [...replay(comparisons)].flatMap(([key, { lastGood, bad }]) =>
+      bad === null ? [] : [{ run, current: measuredByKey.get(key) ?? null, lastGood, ...bad }],
+    );
   });
   const size = ({ lastBad }: OpenLimit): number => Math.abs(Math.log1p(lastBad.change.change));
   return open.sort((a, b) => size(b) - size(a));
@@ -97,21 +100,29 @@ function comparedIn({ runs }: SeriesRun): readonly SuiteEntry[] {
 /** The state of each limit after one entry's comparisons, which are oldest first. */
 function replay(comparisons: readonly Omit<LimitPoint, "change">[]): ReadonlyMap<string, LimitState> {
   const latest = comparisons.at(-1);
-  const latestLimits = new Map(latest?.comparison.changes.map((change) => [keyOf(change), change.limit]));
+  if (latest === undefined) return new Map();
+  const followed = movedCosts(comparisons.map(({ comparison }) => comparison));
+  const latestLimits = new Map(changesWith(latest.comparison, followed).map((change) => [keyOf(change), change.limit]));
   let states = new Map<string, LimitState>();
   for (const one of comparisons) {
-    const { changes } = one.comparison;
+    const changes = changesWith(one.comparison, followed);
     // Moving the pin accepts every change, and moving it back takes that back.
-    if (latest === undefined || !isSamePin(one.comparison, latest.comparison) || changes.length === 0) continue;
-    // A limit that the suite no longer has is dropped here.
+    if (!isSamePin(one.comparison, latest.comparison)) continue;
+    if (changes.length === 0 && one.comparison.costs === undefined) continue;
+    // A limit that the suite no longer has is dropped here. A cost that was only not measured keeps its state.
     const before = states;
-    states = new Map();
+    states = new Map([...before].filter(([, state]) => isOfPlannedCost(state, one.comparison)));
     for (const change of changes) {
       const key = keyOf(change);
       states.set(key, next({ ...one, change }, latestLimits.get(key) ?? change.limit, before.get(key)));
     }
   }
   return states;
+}
+
+function isOfPlannedCost({ lastGood, bad }: LimitState, comparison: EntryComparison): boolean {
+  const point = bad?.lastBad ?? lastGood;
+  return point !== null && isPlannedCost(comparison, point.change.metric);
 }
 
 /** What only a wider limit than `latestLimit` has allowed is neither good nor accepted any more. */

@@ -1,12 +1,14 @@
 /** The series of a suite's paired changes. Both builds share a host, so one series spans all kinds of host. */
+
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { standardName } from "../../model/metric.ts";
 import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
+import { changesWith, costRevision, movedCosts } from "./cost-changes.ts";
 import { isSamePin, isWorse, type LimitPoint, type OpenLimit, openLimitsOf } from "./open-limits.ts";
 import { withLatestNames } from "./renamed-comparisons.ts";
-import { earlierSuiteRuns, type MetricSeries, type SeriesRun } from "./standing.ts";
+import { earlierSuiteRuns, type MetricSeries, type SeriesRun, seriesSubject } from "./standing.ts";
 import { Successions } from "./successions.ts";
 import { acceptanceCovers } from "./trends.ts";
 
@@ -24,8 +26,14 @@ export interface RatioRegression extends Pick<ConfirmedRegression, "before" | "a
   readonly first: LimitPoint;
 }
 
-/** One change for each measured metric, with its tightest limit. It counts as failed if any of its limits did. */
-export function measuredChanges({ changes }: EntryComparison): readonly PairedChange[] {
+/**
+ * One change for each measured metric, with its tightest limit. It counts as failed if any of its limits did. A
+ * comparison of costs gives only those named in `costs`.
+ */
+export function measuredChanges(comparison: EntryComparison, costs: readonly string[]): readonly PairedChange[] {
+  const changes = changesWith(comparison, costs).filter(
+    ({ metric }) => comparison.costs === undefined || costs.includes(metric),
+  );
   const measured = changes.filter(({ pairs, change }) => pairs > 0 && change > -1);
   return [...groupBy(measured, ({ metric }) => standardName(metric))].map(([metric, same]) => {
     const tightest = same.reduce((a, b) => (Math.abs(b.limit.share) < Math.abs(a.limit.share) ? b : a));
@@ -40,13 +48,14 @@ export function pairedTrendsOf(current: SeriesRun, history: readonly SuiteRun[])
   const distinct = new Map(earlierSuiteRuns(current, history).map((one) => [one.startedAt, one]));
   const suiteRuns = withLatestNames([...distinct.values(), current]);
   const successions = new Successions(suiteRuns);
+  const costs = movedCosts(suiteRuns.flatMap(({ runs }) => runs.flatMap(({ comparison }) => comparison ?? [])));
   const trends = new Map<string, MetricSeries & { readonly points: LimitPoint[] }>();
   for (const suiteRun of suiteRuns)
     for (const run of suiteRun.runs) {
       const { plan, comparison } = run;
       if (comparison === undefined) continue;
       const target = successions.latestTarget(suiteRun.suite, run);
-      for (const change of measuredChanges(comparison)) {
+      for (const change of measuredChanges(comparison, costs)) {
         const series = { plan, target, metric: change.metric };
         const { points } = getOrAdd(trends, JSON.stringify(series), () => ({ ...series, points: [] as LimitPoint[] }));
         points.push({ suiteRun, run, comparison, change });
@@ -55,8 +64,9 @@ export function pairedTrendsOf(current: SeriesRun, history: readonly SuiteRun[])
   return [...trends.values()];
 }
 
-export function isTrendOfLimit({ plan, target, metric }: PairedTrend, { run, lastBad }: OpenLimit): boolean {
-  return plan === run.plan && target === run.target && metric === standardName(lastBad.change.metric);
+/** The `seriesSubject` of the limit's trend. */
+export function trendSubjectOf({ run: { plan, target }, lastBad }: OpenLimit): string {
+  return seriesSubject({ plan, target, metric: standardName(lastBad.change.metric) });
 }
 
 /**
@@ -69,11 +79,11 @@ export function ratioRegressionsOf(
   accepted: readonly Acceptance[],
 ): readonly RatioRegression[] {
   if (current.runs.every(({ comparison }) => comparison === undefined)) return [];
-  const open = openLimitsOf(current, history);
+  const open = new Set(openLimitsOf(current, history).map(trendSubjectOf));
   const successions = new Successions(withLatestNames([...earlierSuiteRuns(current, history), current]));
   const size = ({ before, after }: RatioRegression): number => Math.abs(Math.log(after / before));
   return pairedTrendsOf(current, history)
-    .filter((trend) => trend.points.at(-1)?.suiteRun === current && !open.some((one) => isTrendOfLimit(trend, one)))
+    .filter((trend) => trend.points.at(-1)?.suiteRun === current && !open.has(seriesSubject(trend)))
     .flatMap((trend) => {
       const restartsMs = accepted
         .filter(
@@ -86,13 +96,14 @@ export function ratioRegressionsOf(
     .sort((a, b) => size(b) - size(a));
 }
 
-/** Watches the values from `sinceMs` on that have the latest pin and the latest version of the plan. */
+/** Watches the values from `sinceMs` on that have the latest pin and the latest version of the plan and method. */
 function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | null {
   const latest = trend.points.at(-1) as LimitPoint;
   const points = trend.points.filter(
     ({ suiteRun, run, comparison }) =>
       Date.parse(suiteRun.startedAt) >= sinceMs &&
       isSamePin(comparison, latest.comparison) &&
+      costRevision(comparison, trend.metric) === costRevision(latest.comparison, trend.metric) &&
       run.fingerprint?.id === latest.run.fingerprint?.id,
   );
   const tracker = new BaselineTracker(latest.change.limit.share > 0 ? "lower" : "higher");
@@ -104,6 +115,8 @@ function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | nu
   }
   if (tracker.regression === null) return null;
   const { since, before, after, driftRuns } = tracker.regression;
+  // Most values of a cost come from one pair, so a step within its limit is noise.
+  if (latest.comparison.costs !== undefined && after / before <= 1 + latest.change.limit.share) return null;
   const [last, first] = points.slice(since - 1) as [LimitPoint, LimitPoint];
   return { trend, before, after, last, first: driftRuns === null ? first : latest };
 }

@@ -1,5 +1,6 @@
 /** The first screen of the dashboard: what matters most about a suite's latest run, its proof, and what to do next. */
 
+import { splitCostMetric } from "../../model/costs.ts";
 import { clip, formatChange, plural } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";
 import { ABOUT_RUN, classified, decideOutcome, isFailure, kindOfExitCode, type Outcome } from "../../model/outcome.ts";
@@ -9,8 +10,9 @@ import { nextStepsOf } from "../document/head.ts";
 import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
+import { costSentence } from "../text/cost.ts";
 import { metricWords } from "../text/metric-change.ts";
-import { MORE_PAIRS, signed } from "../text/paired-change.ts";
+import { morePairsStep, signed } from "../text/paired-change.ts";
 import {
   acceptanceEntry,
   doubtText,
@@ -72,8 +74,8 @@ export function leadOf(
   const sentence = `${row.label}: ${asShown(run).headline}`;
   // The exit code of an earlier release does not tell a crash from a missed threshold.
   const steps = latest.outcome === undefined ? [] : nextStepsOf(outcome);
-  const lacksPairs = run.comparison !== undefined && reason.cause === "too-few-samples";
-  const advice = (lacksPairs ? [MORE_PAIRS] : steps.slice(0, 1)).map(({ text }) => text);
+  const morePairs = morePairsStep(run.comparison, reason.cause);
+  const advice = (morePairs === null ? steps.slice(0, 1) : [morePairs]).map(({ text }) => text);
   return {
     sentence,
     proof: html`${streakText(row, suiteRuns)} ${reportLink(run, links, "Open its report.")} ${issueLinks([run])}`,
@@ -96,7 +98,11 @@ function limitLead(
 ): Lead {
   const { run, text, failure, hasFailedNow } = limit;
   const finding = hasFailedNow ? "has regressed" : "has not shown that a regression is fixed";
-  const change = `${metricWords(failure.metric)} ${hasFailedNow ? "is" : "was"} ${signed(failure.change)} against the pinned build`;
+  const isCost = splitCostMetric(failure.metric) !== null;
+  const change =
+    isCost && hasFailedNow
+      ? costSentence(failure.metric, 1 + failure.change)
+      : `${metricWords(failure.metric)} ${hasFailedNow ? "is" : "was"} ${signed(failure.change)} against the pinned build`;
   const isOnlyCause =
     run.evidence?.every(({ kind }) => kind === "regression" || !isFailure(kind)) && run.outcome === "failed";
   return {

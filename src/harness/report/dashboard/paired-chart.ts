@@ -1,4 +1,5 @@
 /** The chart of one paired metric: its change against the pinned build, with its interval and its limit. */
+import { costRevision } from "../../metrics/trends/cost-changes.ts";
 import { isSamePin, type LimitPoint } from "../../metrics/trends/open-limits.ts";
 import type { PairedTrend } from "../../metrics/trends/paired-trends.ts";
 import { changedKeys } from "../../metrics/trends/plan-versions.ts";
@@ -46,7 +47,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
   });
   const placesOf = (status: PairedChange["status"]) =>
     points.filter(({ change }) => change.status === status).map(placeOf);
-  const { change, suiteRun } = points.at(-1) as LimitPoint;
+  const { change, suiteRun, comparison } = points.at(-1) as LimitPoint;
   const when = chart.isCurrent ? "Latest" : `Last measured ${dayText(suiteRun)}`;
   const colour = seriesColour(0);
   const plot: LinePlot = {
@@ -68,7 +69,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
         points: placesOf("FAIL").flatMap((place) => [place, [place[0], null] as const]),
       },
     ],
-    intervals: { label: "interval", colour, spans: columns.map(spanOf) },
+    ...(comparison.costs === undefined && { intervals: { label: "interval", colour, spans: columns.map(spanOf) } }),
     halos: { label: "undecided", colour: "var(--unknown)", points: placesOf("INCONCLUSIVE") },
     limits: limitLines(columns),
   };
@@ -80,6 +81,8 @@ function editBetween(last: LimitPoint, point: LimitPoint): Mark | null {
   const note = (label: string): Mark => ({ at: between(last, point), kind: "note", label });
   if (!isSamePin(last.comparison, point.comparison))
     return note(`new pin: ${buildText(point.comparison.pinned.build)}`);
+  const { metric } = point.change;
+  if (costRevision(last.comparison, metric) !== costRevision(point.comparison, metric)) return note("new method");
   const [before, after] = [last.run.fingerprint, point.run.fingerprint];
   if (before === undefined || after === undefined || before.id === after.id) return null;
   return note(planChangeText(changedKeys(before, after)));

@@ -1,10 +1,11 @@
 /** The dashboard's paired changes: which charts come first, the open limits, and the sections that show them. */
+import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import { type LimitPoint, leftOutLimitsOf, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
 import {
-  isTrendOfLimit,
   type PairedTrend,
   pairedTrendsOf,
   ratioRegressionsOf,
+  trendSubjectOf,
 } from "../../metrics/trends/paired-trends.ts";
 import { seriesSubject } from "../../metrics/trends/standing.ts";
 import { formatChange, plural } from "../../model/format.ts";
@@ -20,6 +21,7 @@ import { between, RECENT_RUNS } from "./date-axis.ts";
 import { type PairedChart, pairedChart } from "./paired-chart.ts";
 
 const CHARTS_MAX = 24;
+const OPEN_LIMITS_MAX = 20;
 /** Beyond half a year of nights, a point's interval is narrower than two pixels. */
 const RUNS_MAX = 180;
 
@@ -51,6 +53,7 @@ export interface PairedStanding {
 /** `latest` and `history` are as they are stored. */
 export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], names: TargetNames): PairedStanding {
   const open = openLimitsOf(latest, history);
+  const openTrends = new Set(open.map(trendSubjectOf));
   const worse = ratioRegressionsOf(latest, history, latest.gate?.accepted ?? []);
   const marksOf = (trend: PairedTrend): readonly Mark[] =>
     worse
@@ -61,26 +64,36 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
         label: `from ${formatChange(before)} to ${formatChange(after)}`,
       }));
   const isCurrent = ({ points }: PairedTrend): boolean => points.at(-1)?.suiteRun === latest;
+  const isCharted = (trend: PairedTrend): boolean =>
+    trend.points
+      .slice(-RUNS_MAX)
+      .some(({ comparison, change }) => comparison.costs === undefined || hasCostMoved(change)) ||
+    openTrends.has(seriesSubject(trend));
   const rankOf = (trend: PairedTrend): number => {
-    const { limit, status } = (trend.points.at(-1) as LimitPoint).change;
-    if (open.some((one) => isTrendOfLimit(trend, one))) return 0;
+    const { change, comparison } = trend.points.at(-1) as LimitPoint;
+    const { limit, status } = change;
+    if (openTrends.has(seriesSubject(trend))) return 0;
     if (!isCurrent(trend)) return 5;
     if (marksOf(trend).length > 0 || (limit.required && status === "INCONCLUSIVE")) return 1;
+    if (comparison.costs !== undefined && hasCostMoved(change)) return 3;
     if (limit.factor !== undefined) return 4;
     return limit.required ? 2 : 3;
   };
-  const trends = pairedTrendsOf(latest, history).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const trends = pairedTrendsOf(latest, history)
+    .filter(isCharted)
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
   const charts = trends.map((trend) => ({
     ...trend,
     target: names.shorten(trend.target),
     marks: marksOf(trend),
     isCurrent: isCurrent(trend),
   }));
+  const chartsBySubject = new Map(trends.map((trend, i) => [seriesSubject(trend), charts[i]]));
   const shown = (one: OpenLimit): ShownLimit => ({
     ...names.shorten({ run: one.run, subject: openLimitSubject(one), text: openLimitText(one) }),
     failure: one.lastBad.change,
     hasFailedNow: one.current?.status === "FAIL",
-    chart: charts[trends.findIndex((trend) => isTrendOfLimit(trend, one))],
+    chart: chartsBySubject.get(trendSubjectOf(one)),
   });
   return {
     latest: names.shorten(latest),
@@ -104,8 +117,10 @@ export function pairedOverview({ latest, charts }: PairedStanding, id: string, c
 export function openLimitsCard({ limits, steps }: PairedStanding, lead: ShownLimit | undefined): Html | null {
   const others = limits.filter((limit) => limit !== lead);
   if (others.length === 0) return null;
+  const texts = others.slice(0, OPEN_LIMITS_MAX).map(({ text }) => text);
+  if (others.length > texts.length) texts.push(`Omitted: ${plural(others.length - texts.length, "smaller change")}`);
   return html`<section class="regressions"><h2>${plural(others.length, lead === undefined ? "exceeded limit" : "more exceeded limit")}</h2>
-${others.map(({ text }) => html`<p>${text}.</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
+${texts.map((text) => html`<p>${text}.</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
 `;
 }
 

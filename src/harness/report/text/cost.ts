@@ -1,9 +1,6 @@
 /** Puts the change of a cost into words, for a comparison, a suite and a bisection. */
 import { type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
 
-/** A change that only one pair has shown may be noise. */
-const MOVED_PAIRS_MIN = 2;
-
 /** What a case does, where TIMES stands for a factor such as "3 times". */
 const PREDICATES: Readonly<Record<CostMeasureName, string>> = {
   cpu: "takes TIMES the CPU",
@@ -31,9 +28,4 @@ export function costSentence(metric: string, ratio: number, isLowerBound = false
   const parts = splitCostMetric(metric);
   if (parts === null) return `${metric} is ${times} as high`;
   return `${parts.costCase.label} ${PREDICATES[parts.measure].replace("TIMES", times)}`;
-}
-
-/** Whether a cost has changed by more than its limit's `factor`, for better or for worse. */
-export function hasMoved({ pairs, ratio, factor }: Readonly<Record<"pairs" | "ratio" | "factor", number>>): boolean {
-  return pairs >= MOVED_PAIRS_MIN && (ratio > factor || ratio < 1 / factor);
 }

@@ -1,12 +1,15 @@
 /** Describes a regression against the pinned build, and how to find or to accept it. */
+
 import { groupBy } from "../../../base/group-by.ts";
 import { shellLine, shellWord } from "../../../base/shell-word.ts";
 import type { LimitPoint, OpenLimit } from "../../metrics/trends/open-limits.ts";
 import { buildText, isSameSource } from "../../model/build.ts";
+import { splitCostMetric } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import { type PairedChange, runSubject, testedBuild } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
-import { intervalText, limitText, signed } from "./paired-change.ts";
+import { LISTED_COSTS_MAX } from "./cost-changes.ts";
+import { certaintyText, limitText, signed } from "./paired-change.ts";
 import { dateOf } from "./regression.ts";
 
 export function openLimitSubject({ run, lastBad }: OpenLimit): string {
@@ -20,7 +23,7 @@ export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit): s
   const found = `Regression in ${metric} of ${runSubject(run)}: ${size} since ${dateOf(firstBad.suiteRun)}`;
   if (current?.status === "FAIL") return found;
   const why =
-    current === null ? "did not measure it" : `is undecided at ${signed(current.change)} (${intervalText(current)})`;
+    current === null ? "did not measure it" : `is undecided at ${signed(current.change)} (${certaintyText(current)})`;
   return `${found}; it stays open, because this suite run ${why}`;
 }
 
@@ -54,7 +57,8 @@ function acceptanceStep({ run, lastBad }: OpenLimit, ofEntry: readonly OpenLimit
   const pin =
     newPin === undefined ? "point `--against` at a copy of this build" : `pass \`--against ${shellWord(newPin)}\``;
   const raised = ofEntry.map((open) => raisedLimit(open.lastBad.change));
-  if (raised.includes(null)) return { text: `To accept the change, ${pin}.` };
+  const isTooLong = lastBad.comparison.costs !== undefined && raised.length > LISTED_COSTS_MAX;
+  if (isTooLong || raised.includes(null)) return { text: `To accept the change, ${pin}.` };
   const lines = raised.map((text) => `\`${text}\``).join(" and ");
   return { text: `To accept the change, set ${lines} in the \`limits\` of "${run.plan}", or ${pin}.` };
 }
@@ -66,7 +70,9 @@ function acceptanceStep({ run, lastBad }: OpenLimit, ofEntry: readonly OpenLimit
 function raisedLimit({ metric, change, limit }: PairedChange): string | null {
   const ratio = (1 + change) * (1 + limit.share);
   if (limit.factor !== undefined) {
-    const factor = Math.round(Math.max(ratio, 1 / ratio));
+    const exact = Math.max(ratio, 1 / ratio);
+    // The limit of a cost may be below 2.
+    const factor = splitCostMetric(metric) === null ? Math.round(exact) : Number(exact.toPrecision(2));
     return factor > LIMIT_MAX.factor ? null : `${metric} ${factor}x`;
   }
   const percent = Math.ceil(Math.abs(ratio - 1) * 100);

@@ -1,13 +1,32 @@
 /** Formats the changes that pairs of runs have measured, for a comparison and for a suite. */
-import { buildText } from "../../model/build.ts";
-import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
-import { type PairedChange, type PairedLimit, runSubject, type SuiteRun } from "../../model/suite-run.ts";
-import { type NextStep, statusText, type Text, type TextBlock } from "../document/result.ts";
 
-/** The advice for a suite's comparison that stayed undecided. */
-export const MORE_PAIRS: NextStep = {
+import { buildText } from "../../model/build.ts";
+import { splitCostMetric } from "../../model/costs.ts";
+import type { DoubtCause } from "../../model/doubts.ts";
+import { formatChange, NO_VALUE, plural } from "../../model/format.ts";
+import {
+  type EntryComparison,
+  type PairedChange,
+  type PairedLimit,
+  runSubject,
+  type SuiteRun,
+} from "../../model/suite-run.ts";
+import { type NextStep, statusText, type Text, type TextBlock } from "../document/result.ts";
+import { costBlocks } from "./cost-changes.ts";
+
+const MORE_PAIRS: NextStep = {
   text: "If it is often undecided, use a quieter host, widen the limit, or raise the `budget` of the entry and of the suite: an entry's 30m allows 40 pairs.",
 };
+const MORE_COST_PAIRS: NextStep = {
+  text: "If it is often undecided, use a quieter host, or raise the `budget` of the entry and of the suite.",
+};
+
+/** The advice for a suite's comparison that stayed undecided. Null if the entry's doubt has another `cause`. */
+export function morePairsStep(comparison: EntryComparison | undefined, cause: DoubtCause | undefined): NextStep | null {
+  if (comparison === undefined) return null;
+  if (comparison.costs !== undefined) return cause === "too-few-runs" ? MORE_COST_PAIRS : null;
+  return cause === "too-few-samples" ? MORE_PAIRS : null;
+}
 
 /** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
 export function signed(share: number): string {
@@ -34,13 +53,16 @@ export function intervalText(
 
 /** The interval of a change. A limit fails without one only if the build is several times worse in all pairs. */
 export function certaintyText(change: PairedChange): string {
-  const { status, low, high } = change;
+  const { metric, pairs, status, low, high } = change;
+  // A cost is decided by counting pairs.
+  if (splitCostMetric(metric) !== null) return plural(pairs, "pair");
   return status === "FAIL" && low === null && high === null ? "worse in every pair" : intervalText(change);
 }
 
 /** A caption and a table for each comparison of a suite run. `isBrief` only counts the factors that have passed. */
 export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false): readonly TextBlock[] {
   return runs.flatMap((run) => {
+    if (run.comparison?.costs !== undefined) return costBlocks(runSubject(run), run.comparison);
     if (run.comparison === undefined || run.comparison.changes.length === 0) return [];
     const { pinned, changes } = run.comparison;
     const pairs = plural(Math.max(...changes.map((change) => change.pairs)), "pair");

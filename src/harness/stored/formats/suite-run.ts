@@ -41,19 +41,25 @@ const pairedChange = z.object({
   metric: text,
   unit: UNIT,
   pairs: number,
-  pinnedValue: number,
-  value: number,
+  pinnedValue: number.optional(),
+  value: number.optional(),
   change: share,
   low: share.nullable(),
   high: share.nullable(),
   limit: z.object({ text, share, factor: number.optional(), required: z.boolean() }),
   status: z.enum(["PASS", "FAIL", "INCONCLUSIVE"]),
 });
+const caseRatios = z.object({
+  ratios: z.record(text, z.number().positive()),
+  pairs: number.optional(),
+  revision: number.optional(),
+});
 
 export const ENTRY_COMPARISON: Format<EntryComparison> = format(
   z.object({
     pinned: z.object({ target: text, build: BUILD }),
     changes: z.array(pairedChange),
+    costs: z.record(text, caseRatios).optional(),
     bisect: text.optional(),
     newPin: text.optional(),
   }),

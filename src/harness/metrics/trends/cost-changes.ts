@@ -1,0 +1,44 @@
+/** Reads the costs in a suite's history, which keeps only a ratio for each of the hundreds that have not moved. */
+import { splitCostMetric } from "../../model/costs.ts";
+import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
+import { COST_MEASURES, hasMoved } from "../cost-measures.ts";
+
+/** Whether a cost has failed its limit, or has changed by more than that in either direction. */
+export function hasCostMoved({ status, pairs, change, limit }: PairedChange): boolean {
+  return status === "FAIL" || hasMoved({ pairs, ratio: 1 + change, factor: 1 + limit.share });
+}
+
+/** The names of the costs that have moved in any of the comparisons. Only these are followed over suite runs. */
+export function movedCosts(comparisons: readonly EntryComparison[]): readonly string[] {
+  const moved = comparisons.flatMap(({ costs, changes }) => (costs === undefined ? [] : changes.filter(hasCostMoved)));
+  return [...new Set(moved.map(({ metric }) => metric))];
+}
+
+/** The comparison's `changes`, and one for each of the costs `metrics` of which it has kept only the ratio. */
+export function changesWith({ changes, costs }: EntryComparison, metrics: readonly string[]): readonly PairedChange[] {
+  if (costs === undefined) return changes;
+  const unmoved = metrics.flatMap((metric): readonly PairedChange[] => {
+    const parts = splitCostMetric(metric);
+    if (parts === null) return [];
+    const ofCase = costs[parts.costCase.name];
+    const ratio = ofCase?.ratios[parts.measure];
+    if (ratio === undefined) return [];
+    const { unit, factor } = COST_MEASURES[parts.measure];
+    const limit = { text: `${metric} ${factor}x`, share: factor - 1, factor, required: true };
+    const pairs = ofCase?.pairs ?? 1;
+    return [{ metric, unit, pairs, change: ratio - 1, low: null, high: null, limit, status: "PASS" }];
+  });
+  return [...changes, ...unmoved];
+}
+
+/** Whether `metric` is a cost whose case the comparison's plan has, even if it was skipped or never reached. */
+export function isPlannedCost({ costs }: EntryComparison, metric: string): boolean {
+  const parts = splitCostMetric(metric);
+  return parts !== null && costs?.[parts.costCase.name] !== undefined;
+}
+
+/** The revision of the method that measured a cost. Undefined for the first one, and for any other metric. */
+export function costRevision({ costs }: EntryComparison, metric: string): number | undefined {
+  const parts = splitCostMetric(metric);
+  return parts === null ? undefined : costs?.[parts.costCase.name]?.revision;
+}

@@ -1,0 +1,41 @@
+/** Shows a suite's comparison of costs, of which only those that have moved are listed. */
+import { shellLine } from "../../../base/shell-word.ts";
+import { sum } from "../../../base/sum.ts";
+import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
+import { buildText } from "../../model/build.ts";
+import type { CostCase } from "../../model/costs.ts";
+import { formatChange, plural } from "../../model/format.ts";
+import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
+import { statusText, type Text, type TextBlock } from "../document/result.ts";
+
+/** A build that is slower in general moves hundreds of costs, and the comparison's own report has them all. */
+export const LISTED_COSTS_MAX = 10;
+
+/** A caption, and a table if anything has moved: failures first, and then the largest changes. */
+export function costBlocks(subject: string, { pinned, changes, costs = {} }: EntryComparison): readonly TextBlock[] {
+  const measured = changes.length + sum(Object.values(costs).map(({ ratios }) => Object.keys(ratios).length));
+  if (measured === 0) return [];
+  const size = ({ change }: PairedChange): number => Math.abs(Math.log1p(change));
+  const moved = changes.filter(hasCostMoved);
+  moved.sort((a, b) => Number(b.status === "FAIL") - Number(a.status === "FAIL") || size(b) - size(a));
+  const undecided = changes.filter(({ status }) => status === "INCONCLUSIVE").length;
+  const doubt = undecided === 0 ? "" : `, with ${undecided} undecided`;
+  const caption = `${subject}: ${moved.length} of ${plural(measured, "cost")} moved against ${buildText(pinned.build)}${doubt}`;
+  if (moved.length === 0) return [caption];
+  const rows = moved.slice(0, LISTED_COSTS_MAX).map(cellsOf);
+  return [
+    caption,
+    { columns: [{ title: "metric", kind: "name" }, "change", "pairs", "limit", "result"], rows },
+    ...(rows.length === moved.length ? [] : [`The comparison's report has ${moved.length - rows.length} more.`]),
+  ];
+}
+
+function cellsOf({ metric, change, pairs, limit, status }: PairedChange): readonly Text[] {
+  const result: Text = status === "INCONCLUSIVE" ? { text: "undecided", style: "warning" } : statusText(status);
+  return [metric, formatChange(1 + change), String(pairs), `${limit.factor} times`, result];
+}
+
+/** A `compare` command that runs only `costCase`, if there is one. The last `--set` of a path overrides the others. */
+export function repeatingCase(command: string, costCase: CostCase | undefined): string {
+  return costCase === undefined ? command : shellLine(command, ["--set", `costs.cases=[${costCase.name}]`]);
+}
