@@ -16,6 +16,7 @@ import { basename } from "node:path";
 import { runGroups } from "./support/runner/processes.ts";
 import { groupsOf, hasNightlyCases } from "./support/runner/sources.ts";
 import { Summary } from "./support/runner/summary.ts";
+import { createUnitEnvironment } from "./support/runner/unit-environment.ts";
 import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
@@ -87,7 +88,7 @@ function runTier(tier: Tier, files: readonly string[], summary: Summary, signal:
       ...nodeOptions,
     ],
     env: {
-      ...process.env,
+      ...(isUnit ? createUnitEnvironment() : process.env),
       ...(OFFLINE.includes(tier) && { NODE_EXTRA_CA_CERTS: undefined }),
       FAULTLINE_TEST_QUICK: isQuick ? "1" : undefined,
       FAULTLINE_TEST_NIGHTLY: namedTiers.length > 0 && !isNightly ? "0" : undefined,

@@ -1,7 +1,7 @@
 /** test/run.ts on small projects: which files share a process, and what it reports however they end. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
@@ -50,7 +50,7 @@ test("files share a process and keep their own hooks, unless they change a globa
         test("third", { skip: "no Go" }, () => {});`,
   });
   assert.deepEqual([status, totals], [0, "3 passed, 0 failed, 1 skipped"], stdout);
-  assert.match(stdout, /^﹣ third # no Go$/m);
+  assert.match(stdout, /^﹣ skipped: third \(test\/c\.test\.ts\) # no Go\n3 passed/m);
   assert.doesNotMatch(stdout, /noise|first/);
 });
 
@@ -153,6 +153,23 @@ test("a fourth file starts beside three that leave the cores idle", () => {
   const files = Object.fromEntries(["a", "b", "c", "d"].map((name) => [`${name}.e2e`, meetsTheOthers]));
   const env = { NODE_OPTIONS: `--import data:text/javascript,${encodeURIComponent(twoIdleCores)}` };
   assert.equal(run(files, ["e2e"], env).totals, "4 passed, 0 failed, 0 skipped");
+});
+
+test("unit tests see none of the host's programs, home folder, variables or user, and other tests do", () => {
+  const isolated = `import fs from "node:fs";
+    import os from "node:os";
+    test("isolated", () => {
+      console.log("home: " + os.homedir());
+      assert.equal(process.env.XDG_CACHE_HOME, undefined);
+      assert.deepEqual(fs.readdirSync(os.homedir()), []);
+      assert.deepEqual(fs.readdirSync(process.env.PATH).filter((name) => !/^(mount|ps|sysctl)$/.test(name)), ["node"]);
+      assert.deepEqual([process.getuid(), new Date(0).getHours(), process.env.FAULTLINE_SEED], [54321, 0, "7"]);
+    });`;
+  const files = { a: isolated, "b.thorough": isolated, "c.integration": isolated };
+  const host = { HOME: process.cwd(), XDG_CACHE_HOME: "/cache", TZ: "Asia/Tokyo", FAULTLINE_SEED: "7" };
+  const { stdout, failed } = run(files, ["test", "--verbose"], host);
+  assert.deepEqual(failed, ["c.integration"], stdout);
+  assert.deepEqual(stdout.match(/(?<=^home: ).*/gm)?.map(existsSync), [false, false, true]);
 });
 
 test("a unit test may run ps only where there is no /proc, and no other program even there", {

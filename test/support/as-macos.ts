@@ -47,7 +47,7 @@ function hideLinuxFile([path, ...rest]: unknown[]): unknown[] {
 function imitateProgram([program, ...rest]: unknown[]): unknown[] {
   const output = PROGRAM_OUTPUTS.get(String(program));
   if (output === undefined) return [program, ...rest];
-  return ["echo", [output], ...rest.filter((argument) => !Array.isArray(argument))];
+  return ["/bin/echo", [output], ...rest.filter((argument) => !Array.isArray(argument))];
 }
 
 disguisePlatform();

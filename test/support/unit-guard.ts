@@ -1,13 +1,17 @@
-/** Preloaded into unit tests: a test that starts a process or opens a socket fails, and belongs in another tier. */
+/**
+ * Preloaded into unit tests: a test that starts a process or opens a socket fails, and belongs in another tier. Every
+ * test also sees the same ordinary user, even if root runs it.
+ */
 import childProcess from "node:child_process";
 import dgram from "node:dgram";
-import { existsSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import { basename } from "node:path";
+import { isMainThread } from "node:worker_threads";
+import { HOST_QUERIES } from "./runner/unit-environment.ts";
 
-/** The programs that a system without /proc, such as macOS, is asked for what Linux has in files there. */
-const HOST_QUERIES = existsSync("/proc/self") ? [] : ["mount", "ps", "sysctl"];
+/** An ID that real users are unlikely to have, so that a test that needs the real one fails on every machine. */
+const USER_ID = 54_321;
 
 function forbid(owner: object, names: readonly string[], allowedPrograms: readonly string[] = []): void {
   for (const name of names) {
@@ -26,4 +30,7 @@ forbid(childProcess, ["spawnSync", "execFile", "execFileSync"], HOST_QUERIES);
 forbid(net.Server.prototype, ["listen"]);
 forbid(net.Socket.prototype, ["connect"]);
 forbid(dgram, ["createSocket"]);
+for (const name of ["getuid", "geteuid", "getgid", "getegid"]) Reflect.set(process, name, () => USER_ID);
+// A worker thread shares the umask, and may not set it.
+if (isMainThread) process.umask(0o022);
 syncBuiltinESMExports();

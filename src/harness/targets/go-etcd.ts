@@ -347,7 +347,8 @@ async function installedRelease(
   variant: BuildVariant,
   context: ResolveContext,
 ): Promise<GoEtcd | null> {
-  const installed = suffixOf(variant) !== "" ? null : await readVersion("etcd", context).catch(() => null);
+  if (suffixOf(variant) !== "" || onPath("etcd", context.environment) === null) return null;
+  const installed = await readVersion("etcd", context).catch(() => null);
   return installed?.version === version ? installed : null;
 }
 

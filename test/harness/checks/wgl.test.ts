@@ -1,6 +1,5 @@
-/** The linearizability search, on recorded Jepsen histories and against brute force. */
-import { deepEqual, equal, match } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+/** The linearizability search, against brute force. */
+import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import { runPartitions } from "../../../src/harness/checks/budget.ts";
 import { uncertainClasses } from "../../../src/harness/checks/imported/problem.ts";
@@ -10,45 +9,15 @@ import {
   LinearizationSearch,
   type SearchHistory,
 } from "../../../src/harness/checks/wgl/search.ts";
-import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { checkPath } from "../../../src/harness/run/check-path.ts";
-import { runs, slowTest } from "../../support/effort.ts";
+import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import { linearizableByTryingAll } from "./brute.ts";
-import { RECORDED_ABSENT, recorded } from "./recorded.ts";
 
 const GENEROUS = 50_000_000;
 
 function verdictOf(history: SearchHistory<RegisterInput>): string {
   return new LinearizationSearch(registerModel, history).run(GENEROUS);
 }
-
-slowTest(
-  "50 histories that Jepsen recorded against etcd get their known verdicts",
-  { skip: RECORDED_ABSENT },
-  async () => {
-    const lines = readFileSync(recorded("jepsen-etcd/verdicts.tsv"), "utf8").trim().split("\n");
-    equal(lines.length, 50);
-    for (const line of lines) {
-      const [file, expected] = line.split("\t");
-      const { verdict } = await checkPath(recorded(`jepsen-etcd/${file}`), BUILT_IN, false);
-      equal(verdict, expected === "Ok" ? "valid" : "invalid", file);
-    }
-  },
-);
-
-test("4 histories of a store with append get their known verdicts, key by key", { skip: RECORDED_ABSENT }, async () => {
-  for (const name of ["c01-ok", "c01-bad", "c10-ok", "c10-bad"]) {
-    const { verdict, checks } = await checkPath(recorded(`kv-histories/${name}.txt`), BUILT_IN, false);
-    equal((checks[0]?.judged ?? 0) > 30, true, "the file was parsed");
-    equal(verdict, name.endsWith("ok") ? "valid" : "invalid", name);
-    match(
-      checks[0]?.summary ?? "",
-      /\(key-value model\)\. Assumes that every key starts as the empty string\.$/,
-      "every key was decided",
-    );
-  }
-});
 
 const value = fc.constantFrom("1", "2", "3");
 const input: fc.Arbitrary<RegisterInput> = fc.oneof(

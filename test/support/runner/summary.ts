@@ -38,8 +38,7 @@ export class Summary {
   addResult(file: FileRun, result: Result): void {
     file.results.push(result);
     if (result.kind === "failed") console.log(`✖ ${result.name} (${file.path})`);
-    else if (result.kind === "skipped") console.log(`﹣ ${result.name} # ${result.reason}`);
-    else if (this.#isVerbose) console.log(`✔ ${result.name}`);
+    else if (result.kind === "passed" && this.#isVerbose) console.log(`✔ ${result.name}`);
   }
 
   addOutput(file: FileRun, text: string): void {
@@ -77,6 +76,10 @@ export class Summary {
     const slow = this.#slowestFirst().filter(({ durationMs }) => durationMs! >= SLOW_MS);
     for (const { path, durationMs } of slow.slice(0, SLOW_FILES_MAX))
       console.log(`slow: ${seconds(durationMs!)}  ${path}`);
+
+    for (const { path, results } of this.#files)
+      for (const result of results)
+        if (result.kind === "skipped") console.log(`﹣ skipped: ${result.name} (${path}) # ${result.reason}`);
 
     const failed = this.#files.filter(({ results }) => results.some(({ kind }) => kind === "failed"));
     if (failed.length > 0) console.log("\n✖ failing tests:\n");
