@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, symlinkS
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { before, type TestContext, test } from "node:test";
+import { loadPlanFile } from "../../../src/harness/run/plan-file.ts";
 import { namespaceMetadata } from "../../../src/harness/runtimes/kubernetes/namespace/ownership.ts";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { type CommandResult, Faultline, faultline, SMALL_PLAN } from "../../support/faultline.ts";
@@ -98,7 +99,9 @@ test("the quickstart passes on three nodes, and its folder is complete", async (
   const run = new Run("quickstart");
   await assertSurvives(run, 1);
   assert.equal(new Set([...run.progress.matchAll(/\bn[123] on (\w+)/g)].map(([, node]) => node)).size, 3);
-  assert.match(run.progress, /steady \d+\/26 s: /);
+  const { plan } = await loadPlanFile("quickstart");
+  const steady = plan.phases.find(({ name }) => name === "steady") ?? assert.fail("no phase is called steady");
+  assert.match(run.progress, new RegExp(`steady \\d+/${steady.durationMs / 1000} s: `));
   assert.match(readSamples(run.folder).environment.target, /3 members, pods \(Kubernetes v1\./);
   for (const name of ["report.html", "plan.yaml", "logs/n3.log", "logs/toxiproxy.log"])
     assert.ok(existsSync(join(run.folder, name)), name);
