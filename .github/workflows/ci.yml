@@ -48,4 +48,6 @@ jobs:
         uses: actions/upload-artifact@v7
         with:
           name: failed-${{ matrix.step }}-${{ matrix.os }}
-          path: /tmp/faultline-ci-*
+          path: |
+            /tmp/faultline-ci-*
+            !/tmp/faultline-ci-*/checkout/node_modules
