@@ -85,7 +85,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   heap: {
     label: "heap",
-    definition: "What a job, or a case with watches, adds to the leader's heap after a forced collection.",
+    definition: "What a case, with its warm-up, adds to the leader's heap after a forced collection.",
     unit: "bytes",
     factor: 1.25,
     floor: 5e6,

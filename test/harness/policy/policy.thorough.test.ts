@@ -92,6 +92,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "outside-profile": { from: ["violation", "liveness", "threshold", "no-result"], to: "warning" },
   "different-stores": { from: ["violation"], to: "warning" },
   "ungated-metric": { from: ["regression", "too-few-samples"], to: "warning" },
+  "stalled-cost": { from: ["too-few-runs"], to: "warning" },
   "changed-conditions": { from: ["regression"], to: "not-comparable" },
   "noisy-node": { from: ["threshold", "regression", "too-few-samples", "host-stall"], to: "warning" },
 };

@@ -31,7 +31,7 @@ export interface Costs {
 }
 
 /** The error of each counter over a burst, apart from the idle rate: a heartbeat more, or the scrape's buffers. */
-const BURST_ERROR = { allocated: 1e6, "peer-bytes": 1000, "wal-bytes": 200, syncs: 2 } as const;
+const BURST_ERROR = { allocated: 3e6, "peer-bytes": 1000, "wal-bytes": 200, syncs: 2 } as const;
 
 function valuesOf<Name extends CostMeasureName>(names: readonly Name[], read: (name: Name) => number): Values {
   const entries = names.map((name) => [name, read(name)] as const);

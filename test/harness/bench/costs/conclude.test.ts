@@ -1,0 +1,121 @@
+/** The outcome of a comparison of costs, and which cases it repeats. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { costFlags } from "../../../../src/harness/bench/costs/builds.ts";
+import { concludeCosts, openCases } from "../../../../src/harness/bench/costs/conclude.ts";
+import { readCostLimits, withDefaultCostLimits } from "../../../../src/harness/bench/costs/limits.ts";
+import { casesOf, DEFAULT_COSTS } from "../../../../src/harness/model/costs.ts";
+
+const SETTINGS = { ...DEFAULT_COSTS, cases: ["get", "user-keepalive"] };
+const CPU = "cost.user-keepalive.cpu";
+const LATENCY = "cost.user-keepalive.latency";
+const STALL = [{ kind: "host-stall", isMostOfInterval: false }];
+
+/** A pair in which B's costs are these multiples of A's. */
+function sample(ratios, { pair = {}, ...changes } = {}) {
+  const all = Object.entries({ "cost.get.cpu": 1, ...ratios });
+  const a = Object.fromEntries(all.map(([metric]) => [metric, 2e5]));
+  const b = Object.fromEntries(all.map(([metric, ratio]) => [metric, 2e5 * ratio]));
+  const lacked = { a: new Set(), b: new Set() };
+  return { pair: { a, b, ...pair }, problems: [], skipped: [], refused: [], lacked, ...changes };
+}
+
+function findings(samples, texts = []) {
+  const limits = withDefaultCostLimits(SETTINGS, readCostLimits(texts, SETTINGS).limits);
+  return { names: { a: "old", b: "new" }, cases: casesOf(SETTINGS), limits, samples, evidence: [] };
+}
+
+const concluded = (...samples) => concludeCosts(findings(samples));
+const repeated = (...samples) => openCases(findings(samples)).map(({ name }) => name);
+const warnings = ({ outcome }) => outcome.notes.filter(({ kind }) => kind === "warning").map(({ summary }) => summary);
+const problem = (evidence) => [{ side: "b", evidence: { subject: "case user-keepalive", summary: "failed", ...evidence } }];
+
+test("only the cases that are undecided are repeated, and an improvement once", () => {
+  assert.deepEqual(repeated(), ["get", "user-keepalive"]);
+  assert.deepEqual(repeated(sample({ [CPU]: 1.1 })), []);
+  assert.deepEqual(repeated(sample({ [CPU]: 1.5 })), ["user-keepalive"]);
+  assert.deepEqual(repeated(sample({ [CPU]: 0.1 })), ["user-keepalive"]);
+  assert.deepEqual(repeated(sample({ [CPU]: 0.1 }), sample({ [CPU]: 0.1 })), []);
+});
+
+test("the answer names the CPU of the case that rose the most", () => {
+  const worse = sample({ "cost.get.cpu": 4, [CPU]: 151, [LATENCY]: 200 });
+  const { headline, exitCode } = concluded(worse, worse, worse);
+  assert.equal(headline, "A user's keepalive takes 150 times the CPU in new, compared with old");
+  assert.equal(exitCode, 1);
+});
+
+test("a rise from the floor is stated as a bound", () => {
+  const worse = sample({ [CPU]: 10 }, { pair: { floors: { [CPU]: 2e5 } } });
+  assert.match(concluded(worse, worse, worse).outcome.reasons[0].summary, /at least 10 times the CPU \(≤ 200 µs to 2/);
+});
+
+test("a limit replaces the default of its own metric only", () => {
+  const worse = sample({ [CPU]: 10, [LATENCY]: 10 });
+  const { judged } = concludeCosts(findings([worse, worse, worse], [`${CPU} 20x`]));
+  assert.deepEqual(judged.flatMap(({ figure, decision }) => (decision === "fail" ? figure : [])), [LATENCY]);
+});
+
+test("when time runs out, an excess is inconclusive, but a value near the limit passes", () => {
+  assert.equal(concluded(sample({ [CPU]: 2 })).exitCode, 3);
+  assert.equal(concluded(sample({ [CPU]: 1.5 })).exitCode, 0);
+});
+
+test("waiver stalled-cost stops at CPU, at a large or confirmed excess, and at a pair without a stall", () => {
+  const stalled = (metric, ratio) => sample({ [metric]: ratio }, { pair: { qualifiers: { [metric]: STALL } } });
+  const { outcome } = concluded(stalled(LATENCY, 4));
+  assert.deepEqual([outcome.status, outcome.waived], ["PASS", [{ by: "stalled-cost", count: 1 }]]);
+  assert.equal(concluded(stalled(CPU, 4)).exitCode, 3);
+  assert.equal(concluded(stalled(LATENCY, 7)).exitCode, 3);
+  assert.equal(concluded(stalled(LATENCY, 4), sample({ [LATENCY]: 4 })).exitCode, 3);
+  assert.equal(concluded(stalled(LATENCY, 4), stalled(LATENCY, 4), stalled(LATENCY, 4)).exitCode, 1);
+});
+
+test("a case that was neither measured nor skipped prevents a pass, and so does skipping all", () => {
+  const skip = (name) => ({ name, side: "a", reason: "lacks it" });
+  assert.equal(concluded(sample({})).headline, "Not measured: user-keepalive");
+  const partial = concluded(sample({}, { skipped: [skip("user-keepalive")] }));
+  assert.deepEqual([partial.exitCode, warnings(partial)], [0, ["Skipped user-keepalive: old lacks it"]]);
+  assert.equal(concluded(sample({}, { pair: { a: {}, b: {} }, skipped: SETTINGS.cases.map(skip) })).exitCode, 3);
+});
+
+test("the measures that a build lacks are named", () => {
+  const lacked = { a: new Set(["goroutines"]), b: new Set(["heap", "goroutines"]) };
+  assert.deepEqual(warnings(concluded(sample({ [CPU]: 1 }, { lacked }))), [
+    "Left out what new does not report: heap",
+    "Left out what neither build reports: goroutines",
+  ]);
+});
+
+test("two disrupted pairs are made up for, but not three", () => {
+  const disrupted = sample({}, { problems: problem({ kind: "inconclusive", cause: "missing-data" }) });
+  assert.deepEqual(repeated(disrupted, disrupted), ["user-keepalive"]);
+  assert.equal(concluded(disrupted, disrupted, sample({ [CPU]: 1 })).exitCode, 0);
+  assert.deepEqual(repeated(disrupted, disrupted, disrupted), []);
+  assert.equal(concluded(disrupted, disrupted, disrupted).exitCode, 3);
+});
+
+test("the other cases go on after a refusal, but not after a wrong response", () => {
+  const open = { "cost.get.cpu": 2 };
+  const refusal = sample(open, { problems: problem({ kind: "liveness" }), refused: ["user-keepalive"] });
+  assert.deepEqual([repeated(refusal), concluded(refusal).exitCode], [["get"], 1]);
+  const wrong = sample(open, { problems: problem({ kind: "violation" }) });
+  assert.deepEqual([repeated(wrong), concluded(wrong).exitCode], [[], 2]);
+});
+
+test("a limit is a factor or a percentage on a metric that its case has", () => {
+  const read = (...texts) => readCostLimits(texts, SETTINGS);
+  assert.deepEqual(read(`${CPU} 1.2x`, `${LATENCY} +10%`).limits.map(({ factor }) => factor), [1.2, 1.1]);
+  assert.match(read("cost.get.cpuu 2x").errors[0].message, /did you mean cost\.get\.cpu\?/);
+  assert.match(read("cost.get.duration 2x").errors[0].message, /no metric/);
+  assert.match(read(`${CPU} 1x`).errors[0].message, /from 1\.1x/);
+  assert.match(read(`${CPU} 2x`, `${CPU} +50%`).errors[0].message, /two limits/);
+});
+
+test("compaction batches are raised only if both builds can, and the plan does not set them", () => {
+  const go = { dataFormat: "Go etcd", capabilities: ["cpu-profiles"] };
+  assert.deepEqual(costFlags({}, [go, go]), { "enable-pprof": true, "compaction-batch-limit": 4000 });
+  assert.deepEqual(costFlags({}, [go, { dataFormat: "other", capabilities: [] }]), {});
+  const env = { ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: 10 };
+  assert.deepEqual(costFlags({ env }, [go, go]), { "enable-pprof": true });
+});

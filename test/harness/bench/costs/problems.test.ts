@@ -1,0 +1,35 @@
+/** What a failed request means, depending on which builds fail it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
+import { interpret } from "../../../../src/harness/bench/costs/problems.ts";
+import { WrongResponse } from "../../../../src/harness/bench/costs/requests.ts";
+
+const DENIED = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
+const UNKNOWN_CALL = new GrpcError(StatusCode.UNIMPLEMENTED, "unknown method");
+const SILENCE = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
+const ELECTION = new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: leader changed");
+const WRONG = new WrongResponse("count was 1 instead of 2");
+
+const ROWS = [
+  ["a call that only B refuses fails", { b: DENIED }, {}, "b liveness"],
+  ["so does one that B no longer has", { b: UNKNOWN_CALL }, {}, "b liveness"],
+  ["another store may lack a call", { b: UNKNOWN_CALL }, { isSameStore: false }, "skipped"],
+  ["but not one that fills it", { b: UNKNOWN_CALL }, { isSameStore: false, isSetUp: true }, "b liveness"],
+  ["a call that only A refuses is skipped", { a: DENIED }, {}, "skipped"],
+  ["so is one that both lack", { a: UNKNOWN_CALL, b: UNKNOWN_CALL }, {}, "skipped"],
+  ["any other refusal of both is no pass", { a: DENIED, b: DENIED }, {}, "a no-result"],
+  ["a wrong response counts even if the other build lacks the call", { a: UNKNOWN_CALL, b: WRONG }, {}, "b violation"],
+  ["a stall excuses no wrong response", { a: WRONG }, { hasHostStalled: true }, "a violation"],
+  ["silence fails", { b: SILENCE }, {}, "b liveness"],
+  ["unless the host has stalled", { b: SILENCE }, { hasHostStalled: true }, "b host-stall"],
+  ["an election only disrupts the pair", { b: ELECTION }, {}, "b missing-data"],
+] as const;
+
+for (const [title, errors, changes, expected] of ROWS)
+  test(title, () => {
+    const usual = { step: { name: "get", label: "a get" }, isSetUp: false, isSameStore: true, hasHostStalled: false };
+    const { problems, skip } = interpret(errors, { ...usual, ...changes });
+    const found = problems.map(({ side, evidence }) => `${side} ${evidence.cause ?? evidence.kind}`);
+    assert.deepEqual([...found, ...(skip ? ["skipped"] : [])], [expected]);
+  });

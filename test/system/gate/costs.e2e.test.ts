@@ -1,0 +1,131 @@
+/** `faultline compare --plan costs` on a tiny store, against builds whose flaws are known by construction. */
+import assert from "node:assert/strict";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { after, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
+
+const workspace = new Workspace();
+after(() => workspace.remove());
+
+const PLAN = join(workspace.folder, "costs.yaml");
+writeFileSync(
+  PLAN,
+  `name: tiny
+members: 1
+clients: { deadline: 30s }
+costs: { keys: 100, versions: 2, valueBytes: 1000, leases: 2, leaseKeys: 100, watches: 2, users: 2 }
+`,
+);
+
+/** A build of etcd-ts with some of its KV methods replaced. `methods` is source text, in which `real` has the originals. */
+function flawedBuild(name: string, methods: string): string {
+  const folder = join(workspace.folder, name);
+  const url = (path: string) => JSON.stringify(pathToFileURL(resolve("dist/src", path)));
+  mkdirSync(join(folder, "dist/src/etcd"), { recursive: true });
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "faultline", version: "0.0.1", type: "module" }));
+  writeFileSync(
+    join(folder, "dist/src/etcd/main.js"),
+    `import { openSync } from "node:fs";
+    import { GrpcError } from ${url("grpc/status.js")};
+    import { serve } from ${url("etcd/server/process.js")};
+    const names = ["range", "put", "deleteRange", "txn", "compact"];
+    serve(process.argv.slice(2), process.env, {
+      requests: (real) => ({ ...Object.fromEntries(names.map((name) => [name, real[name].bind(real)])), ${methods} }),
+    });`,
+  );
+  return `ts=${folder}`;
+}
+
+function start(name: string, b: string, cases: string) {
+  const out = join(workspace.folder, `${name}-out`);
+  const command = new Faultline(["compare", "ts", b, "--plan", PLAN, "--set", `costs.cases=[${cases}]`, "--seed", "7", "--out", out]);
+  const ended = command.ended.then((result) => {
+    assert.ok(existsSync(out), result.stderr);
+    const folder = join(out, readdirSync(out).find((one) => one.includes("compare-tiny")));
+    return { ...result, folder, comparison: JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) };
+  });
+  return { command, ended };
+}
+
+test("a costly request fails for its own case, which alone is profiled and repeated", async () => {
+  const { code, stdout, folder, comparison } = await start("cpu", "mutant:costly-keepalive", "put, user-keepalive").ended;
+  assert.equal(code, 1, stdout);
+  assert.match(comparison.headline, /^A user's keepalive takes .* times the CPU in mutant:costly-keepalive/);
+  assert.match(stdout, /^repeat .*'costs\.cases=\[user-keepalive\]'/m);
+  assert.doesNotMatch(stdout, /put\.syncs/);
+  assert.match(stdout, /Left out what neither build reports: allocation/);
+  assert.deepEqual(readdirSync(folder).sort(), ["comparison.json", "profiles", "report.html"]);
+  assert.match(readFileSync(join(folder, "report.html"), "utf8"), /The cases that moved.*?<svg.*?user-keepalive/s);
+
+  // A single member logs and syncs each sequential put once.
+  const [{ a }] = comparison.pairs;
+  assert.equal(Math.round(a["cost.put.syncs"]), 1);
+  assert.ok(a["cost.put.wal-bytes"] > 1000 && a["cost.put.wal-bytes"] < 1300, `${a["cost.put.wal-bytes"]}`);
+});
+
+test("a call that only the new build refuses fails, and the later cases are still measured", async () => {
+  const build = flawedBuild("refusing", `deleteRange: (request, caller) =>
+    request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`);
+  const { code, comparison } = await start("refusing", build, "delete-range, keepalive").ended;
+  assert.equal(code, 1);
+  assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
+  assert.ok(comparison.pairs[0].b["cost.keepalive.cpu"] > 0);
+});
+
+test("a build that saves work with a wrong response has a violation", async () => {
+  const build = flawedBuild("lazy", "range: (request, caller) => real.range({ ...request, sortOrder: 0 }, caller)");
+  const { code, comparison } = await start("lazy", build, "page-descending").ended;
+  assert.equal(code, 2);
+  assert.match(comparison.headline, /lazy: .* got a wrong response: the keys were in the wrong order/);
+});
+
+test("a crash fails the comparison, and its logs stay", async () => {
+  const build = flawedBuild("crashing", "compact: () => process.exit(2)");
+  const { code, comparison } = await start("crashing", build, "compaction").ended;
+  const [{ kind, details }] = comparison.outcome.reasons;
+  assert.deepEqual([code, kind, comparison.pairs.length], [1, "crash", 1]);
+  assert.deepEqual(readdirSync(details[0].replace("logs: ", "")), ["n1.log"]);
+});
+
+nightlyTest("what the first request of a warm-up leaks counts for its case, and for no later one", async () => {
+  const build = flawedBuild("leaking", `range(request, caller) {
+    if (request.countOnly)
+      globalThis.leak ??= [Buffer.alloc(50e6, 1), Array.from({ length: 40 }, () => openSync(process.execPath))];
+    return real.range(request, caller);
+  }`);
+  const { comparison } = await start("leaking", build, "count, keepalive").ended;
+  const failed = comparison.judged.filter(({ decision, unit }) => decision === "fail" && unit !== "ns");
+  assert.deepEqual(failed.map(({ figure }) => figure), ["cost.count.heap", "cost.count.open-files"]);
+  assert.deepEqual([Math.round(failed[0].b / 10e6), Math.round(failed[1].b / 10)], [5, 4]);
+});
+
+nightlyTest("a job that blocks its member for 2 s makes the requests beside it wait for half of that on average", async () => {
+  const build = flawedBuild("blocking", `compact(request, caller) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
+    return real.compact(request, caller);
+  }`);
+  const { code, comparison } = await start("blocking", build, "compaction").ended;
+  const seconds = (measure) => comparison.judged.find(({ figure }) => figure === `cost.compaction.${measure}`).b / 1e9;
+  assert.equal(code, 1);
+  assert.deepEqual(["duration", "put-latency", "get-latency"].map(seconds).map(Math.round), [2, 1, 1]);
+});
+
+nightlyTest("an interrupt blames no build, and leaves no data", async () => {
+  const marker = join(workspace.folder, "compacting");
+  const build = flawedBuild("silent", `compact: () => new Promise(() => openSync(${JSON.stringify(marker)}, "w"))`);
+  const { command, ended } = start("silent", build, "compaction");
+  await eventually(() => existsSync(marker));
+  command.process.kill("SIGINT");
+  const { code, folder, comparison } = await ended;
+  assert.deepEqual([code, comparison.outcome.status], [130, "INCONCLUSIVE"]);
+  assert.deepEqual(readdirSync(folder).sort(), ["comparison.json", "report.html"]);
+});
+
+test("an option of steady loads is refused", async () => {
+  const { code, stderr } = await faultline("compare", "ts", "ts", "--plan", PLAN, "--duration", "5s");
+  assert.equal(code, 64);
+  assert.match(stderr, /--duration needs a plan with phases/);
+});
