@@ -9,6 +9,8 @@ import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
 import { FAILPOINTS, type FailpointTrigger } from "../../src/harness/faults/members/failpoints.ts";
 import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
 import { samplesNeeded } from "../../src/harness/metrics/percentiles.ts";
+import { COST_MEASURES } from "../../src/harness/metrics/cost-measures.ts";
+import { formatMetric } from "../../src/harness/model/format.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/etcd-deviations.ts";
@@ -79,6 +81,18 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
       markdownTable(
         ["measure", "subjects", "meaning", "better", "example limit"],
         Object.entries(MEASURES).map(measureRow),
+      ),
+  },
+  "docs/reference/benchmarks.md": {
+    "cost-measures": () =>
+      markdownTable(
+        ["measure", "meaning", "default limit", "floor"],
+        Object.entries(COST_MEASURES).map(([name, { definition, factor, floor, unit }]) => [
+          `\`${name}\``,
+          definition,
+          `${factor}x`,
+          formatMetric({ value: floor, unit }),
+        ]),
       ),
   },
   "docs/guide/extending.md": {

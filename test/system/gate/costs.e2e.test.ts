@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { eventually } from "../../support/etcd-server.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 
@@ -102,7 +103,7 @@ nightlyTest("what the first request of a warm-up leaks counts for its case, and 
   assert.deepEqual([Math.round(failed[0].b / 10e6), Math.round(failed[1].b / 10)], [5, 4]);
 });
 
-nightlyTest("a job that blocks its member for 2 s makes the requests beside it wait for half of that on average", async () => {
+nightlyTest("a job that blocks its member delays the open loop beside it", async () => {
   const build = flawedBuild("blocking", `compact(request, caller) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
     return real.compact(request, caller);
@@ -110,14 +111,18 @@ nightlyTest("a job that blocks its member for 2 s makes the requests beside it w
   const { code, comparison } = await start("blocking", build, "compaction").ended;
   const seconds = (measure) => comparison.judged.find(({ figure }) => figure === `cost.compaction.${measure}`).b / 1e9;
   assert.equal(code, 1);
-  assert.deepEqual(["duration", "put-latency", "get-latency"].map(seconds).map(Math.round), [2, 1, 1]);
+  const duration = seconds("duration");
+  assert.ok(duration >= 2, `${duration}`);
+  // Requests arrive evenly, so they wait for half of the job. A closed loop would have one that waits for all of it.
+  for (const share of ["put-latency", "get-latency"].map((measure) => seconds(measure) / duration))
+    assert.ok(share > 0.25 && share < 0.75, `${share}`);
 });
 
 nightlyTest("an interrupt blames no build, and leaves no data", async () => {
   const marker = join(workspace.folder, "compacting");
   const build = flawedBuild("silent", `compact: () => new Promise(() => openSync(${JSON.stringify(marker)}, "w"))`);
   const { command, ended } = start("silent", build, "compaction");
-  await eventually(() => existsSync(marker));
+  await eventually(() => existsSync(marker), "the compaction");
   command.process.kill("SIGINT");
   const { code, folder, comparison } = await ended;
   assert.deepEqual([code, comparison.outcome.status], [130, "INCONCLUSIVE"]);

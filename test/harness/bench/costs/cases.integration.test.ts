@@ -5,7 +5,6 @@ import { findCostBuild } from "../../../../src/harness/bench/costs/builds.ts";
 import { CaseRun, CostSide } from "../../../../src/harness/bench/costs/side.ts";
 import { FilledStore } from "../../../../src/harness/bench/costs/store.ts";
 import { COST_CASES } from "../../../../src/harness/model/costs.ts";
-import { Interruption } from "../../../../src/harness/run/hooks.ts";
 import { withCluster } from "../../../../src/harness/run/launch/with-cluster.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
 import { KV } from "../../../../src/proto/gen/rpc.ts";
@@ -20,7 +19,7 @@ for (const hasBatches of [true, false])
     const { folder } = workspace;
     const set = [SIZES, "members=1", "flags.bcrypt-cost=4"];
     const { plan, registry } = await loadPlanFile("costs", { set, seed: 1, acceptsCosts: true });
-    const interruption = new Interruption();
+    const interruption = { by: null, signal: new AbortController().signal, again: new Promise(() => {}) };
     const options = { plan, registry, interruption, environment: process.env, reportsDir: folder, progress: console };
     const { runtime } = await findCostBuild({ text: "ts", target: plan.target }, [plan.target], options);
     await withCluster({ plan, via: runtime, folder }, interruption, async (subject) => {
