@@ -42,17 +42,33 @@ function flawedBuild(name: string, methods: string): string {
 
 function start(name: string, b: string, cases: string) {
   const out = join(workspace.folder, `${name}-out`);
-  const command = new Faultline(["compare", "ts", b, "--plan", PLAN, "--set", `costs.cases=[${cases}]`, "--seed", "7", "--out", out]);
+  const command = new Faultline([
+    "compare",
+    "ts",
+    b,
+    "--plan",
+    PLAN,
+    "--set",
+    `costs.cases=[${cases}]`,
+    "--seed",
+    "7",
+    "--out",
+    out,
+  ]);
   const ended = command.ended.then((result) => {
     assert.ok(existsSync(out), result.stderr);
-    const folder = join(out, readdirSync(out).find((one) => one.includes("compare-tiny")));
+    const folder = join(
+      out,
+      readdirSync(out).find((one) => one.includes("compare-tiny")),
+    );
     return { ...result, folder, comparison: JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) };
   });
   return { command, ended };
 }
 
 test("a costly request fails for its own case, which alone is profiled and repeated", async () => {
-  const { code, stdout, folder, comparison } = await start("cpu", "mutant:costly-keepalive", "put, user-keepalive").ended;
+  const { code, stdout, folder, comparison } = await start("cpu", "mutant:costly-keepalive", "put, user-keepalive")
+    .ended;
   assert.equal(code, 1, stdout);
   assert.match(comparison.headline, /^A user's keepalive takes .* times the CPU in mutant:costly-keepalive/);
   assert.match(stdout, /^repeat .*'costs\.cases=\[user-keepalive\]'/m);
@@ -67,9 +83,18 @@ test("a costly request fails for its own case, which alone is profiled and repea
   assert.ok(a["cost.put.wal-bytes"] > 1000 && a["cost.put.wal-bytes"] < 1300, `${a["cost.put.wal-bytes"]}`);
 });
 
+test("a build passes against itself, and names the case that it cannot run", async () => {
+  const { code, stdout } = await start("same", "ts", "put, put-follower").ended;
+  assert.equal(code, 0, stdout);
+  assert.match(stdout, /Skipped put-follower: A \(ts\) has no follower/);
+});
+
 test("a call that only the new build refuses fails, and the later cases are still measured", async () => {
-  const build = flawedBuild("refusing", `deleteRange: (request, caller) =>
-    request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`);
+  const build = flawedBuild(
+    "refusing",
+    `deleteRange: (request, caller) =>
+    request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`,
+  );
   const { code, comparison } = await start("refusing", build, "delete-range, keepalive").ended;
   assert.equal(code, 1);
   assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
@@ -92,22 +117,31 @@ test("a crash fails the comparison, and its logs stay", async () => {
 });
 
 nightlyTest("what the first request of a warm-up leaks counts for its case, and for no later one", async () => {
-  const build = flawedBuild("leaking", `range(request, caller) {
+  const build = flawedBuild(
+    "leaking",
+    `range(request, caller) {
     if (request.countOnly)
       globalThis.leak ??= [Buffer.alloc(50e6, 1), Array.from({ length: 40 }, () => openSync(process.execPath))];
     return real.range(request, caller);
-  }`);
+  }`,
+  );
   const { comparison } = await start("leaking", build, "count, keepalive").ended;
   const failed = comparison.judged.filter(({ decision, unit }) => decision === "fail" && unit !== "ns");
-  assert.deepEqual(failed.map(({ figure }) => figure), ["cost.count.heap", "cost.count.open-files"]);
+  assert.deepEqual(
+    failed.map(({ figure }) => figure),
+    ["cost.count.heap", "cost.count.open-files"],
+  );
   assert.deepEqual([Math.round(failed[0].b / 10e6), Math.round(failed[1].b / 10)], [5, 4]);
 });
 
 nightlyTest("a job that blocks its member delays the open loop beside it", async () => {
-  const build = flawedBuild("blocking", `compact(request, caller) {
+  const build = flawedBuild(
+    "blocking",
+    `compact(request, caller) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2000);
     return real.compact(request, caller);
-  }`);
+  }`,
+  );
   const { code, comparison } = await start("blocking", build, "compaction").ended;
   const seconds = (measure) => comparison.judged.find(({ figure }) => figure === `cost.compaction.${measure}`).b / 1e9;
   assert.equal(code, 1);

@@ -29,6 +29,7 @@ type SteadyKey = "phase" | "dropped" | "safety" | "durationMs" | "thresholds" | 
 
 export interface CostComparisonRequest extends Omit<CompareOptions, SteadyKey | keyof SeriesContext> {
   readonly costs: CostSettings;
+  readonly explicitLimits: CostFindings["explicitLimits"];
 }
 
 type CostOptions = CostComparisonRequest & SeriesContext;
@@ -104,8 +105,15 @@ class CostRunner {
   }
 
   get #findings(): CostFindings {
-    const { costs, limits } = this.#options;
-    return { names: this.#names, cases: casesOf(costs), limits, samples: this.#samples, evidence: this.#evidence };
+    const { costs, limits, explicitLimits } = this.#options;
+    return {
+      names: this.#names,
+      cases: casesOf(costs),
+      limits,
+      explicitLimits,
+      samples: this.#samples,
+      evidence: this.#evidence,
+    };
   }
 
   /** A pair starts as long as any of the budget is left, and then runs whole. */

@@ -7,6 +7,7 @@ import { capitalize, plural } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, isFailure, statusOf, withPrefix } from "../../model/outcome.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
+import { LARGE } from "../compare/changes.ts";
 import type { Comparison, Limit, Pair } from "../compare/comparison.ts";
 import { limitSubject } from "../compare/conclude.ts";
 import type { CostPair } from "./pair.ts";
@@ -19,6 +20,8 @@ export interface CostFindings {
   readonly names: Both<string>;
   readonly cases: readonly CostCase[];
   readonly limits: readonly Limit[];
+  /** Those of `limits` that the user has set. They must be measured. */
+  readonly explicitLimits: readonly Limit[];
   readonly samples: readonly CostPair[];
   /** What does not come from a pair, such as an interrupt. */
   readonly evidence: readonly Evidence[];
@@ -36,11 +39,31 @@ export function openCases(findings: CostFindings): readonly CostCase[] {
   if (problemEvidence(findings).some(isFatal)) return [];
   const closed = [...refused, ...skippedNames(findings)];
   const pairs = samples.map(({ pair }) => pair);
-  const results = groupBy(costResults({ judged: evaluateCosts(pairs, limits), pairs }), ({ costCase }) => costCase);
-  // An improvement is repeated once, so that noise is not reported as one.
-  const isOpen = ({ figure, factor, ratio, pairs: count }: CostResult): boolean =>
-    decideCost(ratiosOf(pairs, figure), factor) === "inconclusive" || (count === 1 && ratio < 1 / factor);
-  return cases.filter((costCase) => !closed.includes(costCase.name) && (results.get(costCase)?.some(isOpen) ?? true));
+  const results = costResults({ judged: evaluateCosts(pairs, limits), pairs });
+  const measured = new Set(results.map(({ costCase }) => costCase));
+  const open = results.filter((result) => needsAnotherPair(result, pairs));
+  const dependent = open.findLast((result) => mayDependOnEarlierCases(result, pairs));
+  const preceding = dependent === undefined ? [] : cases.slice(0, cases.indexOf(dependent.costCase));
+  const wanted = new Set([...preceding, ...open.map(({ costCase }) => costCase)]);
+  return cases.filter((one) => !closed.includes(one.name) && (wanted.has(one) || !measured.has(one)));
+}
+
+function needsAnotherPair({ figure, factor, ratio, costCase }: CostResult, pairs: readonly Pair[]): boolean {
+  const ratios = ratiosOf(pairs, figure);
+  if (decideCost(ratios, factor) === "inconclusive") return true;
+  // An improvement may be noise. And a job runs only once in a pair, so a stall during A's can hide a regression.
+  const isDoubtful = ratio < 1 / factor || (costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure)));
+  return ratios.length === 1 && isDoubtful;
+}
+
+/** Whether an excess beyond all noise vanished when the case ran without those before it. */
+function mayDependOnEarlierCases({ figure, factor, measure }: CostResult, pairs: readonly Pair[]): boolean {
+  const [first = 0, second = Infinity] = ratiosOf(pairs, figure);
+  return !COST_MEASURES[measure].isTimed && first > LARGE.factor * factor && second <= factor;
+}
+
+function hasStalled({ qualifiers }: Pair, metric: string): boolean {
+  return qualifiers?.[metric]?.some(({ kind }) => kind === "host-stall") === true;
 }
 
 export function concludeCosts(
@@ -60,13 +83,16 @@ export function concludeCosts(
   const problems = problemEvidence(findings);
   const skipped = skippedNames(findings);
   const unmeasured = cases.filter((costCase) => !measured.has(costCase) && !skipped.includes(costCase.name));
+  const unmetered = findings.explicitLimits.filter((limit) => !judged.some((one) => one.limit === limit));
   const outcome = decideOutcome(
     passes.map(({ subject }) => subject),
     [
       ...findings.evidence,
       ...problems,
       ...ofLimits,
-      ...(problems.some(({ kind }) => isFailure(kind)) ? [] : unmeasuredEvidence(unmeasured)),
+      ...(problems.some(({ kind }) => isFailure(kind))
+        ? []
+        : [...unmeasuredEvidence(unmeasured), ...unmetered.map(unmeteredEvidence)]),
       ...skipEvidence(findings),
       ...lackEvidence(findings),
       ...passes,
@@ -101,8 +127,7 @@ function isExplainedByStalls({ figure, measure, factor }: CostResult, pairs: rea
   if (!COST_MEASURES[measure].isTimed) return false;
   return pairs.every((pair) => {
     const [ratio = 1] = ratiosOf([pair], figure);
-    const hasStalled = pair.qualifiers?.[figure]?.some(({ kind }) => kind === "host-stall") === true;
-    return ratio <= factor || (hasStalled && ratio <= WAIVER_LIMITS.stalledCostFactor);
+    return ratio <= factor || (hasStalled(pair, figure) && ratio <= WAIVER_LIMITS.stalledCostFactor);
   });
 }
 
@@ -128,6 +153,11 @@ function unmeasuredEvidence(cases: readonly CostCase[]): readonly Evidence[] {
   if (cases.length === 0) return [];
   const { text, ...details } = listed(cases);
   return [{ subject: "cases", kind: "inconclusive", cause: "no-result", summary: `Not measured: ${text}`, ...details }];
+}
+
+function unmeteredEvidence(limit: Limit): Evidence {
+  const summary = `${limit.figure} has a limit, but was not measured on both builds`;
+  return { subject: limitSubject(limit), kind: "inconclusive", cause: "no-result", summary };
 }
 
 function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {

@@ -1,6 +1,6 @@
 /**
- * One connection to one member. Unlike the client library, it neither retries a call nor resumes a stream, so the
- * store gets exactly the requests of a case.
+ * One connection to one member. Unlike the client library, it resumes no stream, and repeats a call only after its
+ * token has expired. So the store gets exactly the requests of a case.
  */
 import type { Method } from "../../../base/codec.ts";
 import { Prng } from "../../../base/prng.ts";

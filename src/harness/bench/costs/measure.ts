@@ -9,6 +9,8 @@ const BURST = { cpuMs: 300, wallMs: 600 } as const;
 const WARM_UP = { cpuMs: 80, wallMs: 100 } as const;
 /** Three requests have a median that one slow response does not set. */
 const COUNT = { min: 3, max: 5000 } as const;
+/** A burst may be shorter than its aim by this factor. */
+const SHORTFALL_MAX = 4;
 
 /** How many requests fit the aim, at the pace of both builds. */
 export function countFor(aim: Pace, { a, b }: Both<Pace>, countMax: number = COUNT.max): number {
@@ -46,16 +48,36 @@ export async function withCase<Result>(
 /** Rejects with `SideFailure`. */
 export async function measureCase(sides: Both<CostSide>, costCase: ActiveCase, first: Side): Promise<Both<Costs>> {
   const costs = await withCase(sides, costCase, async (runs) => {
-    const isJob = costCase.kind === "job";
-    const count = isJob ? 1 : await warmUp(runs, costCase);
-    const sends = await together((side) => runs[side].prepare(count));
-    await together((side) => sides[side].meter.rest());
-    const measured = await inTurn(first, (side) =>
-      isJob ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count),
-    );
-    await together((side) => runs[side].cleanUp());
-    return measured;
+    const measureRound = async (count: number): Promise<Both<Costs>> => {
+      const sends = await together((side) => runs[side].prepare(count));
+      await together((side) => sides[side].meter.rest());
+      const measured = await inTurn(first, (side) =>
+        costCase.kind === "job" ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count),
+      );
+      await together((side) => runs[side].cleanUp());
+      return measured;
+    };
+    if (costCase.kind === "job") return await measureRound(1);
+    return await fullBurst(await warmUp(runs, costCase), measureRound, workOf(costCase).countMax);
   });
   const remains = await together((side) => sides[side].remains());
   return eachSide((side) => ({ ...costs[side], values: { ...costs[side].values, ...remains[side] } }));
+}
+
+/**
+ * A stall in the warm-up makes a burst too short. Its floors would then hide any cost, so it is repeated at the length
+ * that its own pace calls for.
+ */
+export async function fullBurst(
+  count: number,
+  measureRound: (count: number) => Promise<Both<Costs>>,
+  countMax?: number,
+): Promise<Both<Costs>> {
+  const costs = await measureRound(count);
+  const paces = eachSide((side) => {
+    const { latency = 0, cpu = latency } = costs[side].values;
+    return { cpuMs: Math.max(0, cpu) / 1e6, wallMs: latency / 1e6 };
+  });
+  const wanted = countFor(BURST, paces, countMax);
+  return wanted > SHORTFALL_MAX * count ? await fullBurst(wanted, measureRound, countMax) : costs;
 }

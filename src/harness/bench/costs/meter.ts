@@ -1,6 +1,7 @@
 /** Reads a cluster's counters, its heap, and whether it is at rest. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { sum } from "../../../base/sum.ts";
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Scrape } from "../../cluster/scrape.ts";
 import { threadCpuNs } from "../../host/pid.ts";
@@ -20,6 +21,8 @@ export class CostMeter {
   readonly #cluster: Cluster;
   /** The last CPU time of every thread, so that one that exits does not take its time with it. */
   readonly #threadsNs = new Map<string, number>();
+  /** The HTTP endpoints that have responded before. */
+  readonly #served = new Set<"metrics" | "heap">();
   #restingCores: number = REST.cores;
 
   constructor(cluster: Cluster) {
@@ -69,6 +72,7 @@ export class CostMeter {
   async scrape(): Promise<Values> {
     const cluster = this.#cluster;
     const scrapes = await Promise.all(cluster.members.map(({ name }) => cluster.scrape(name, HTTP_TIMEOUT_MS)));
+    this.#requireSteady("metrics", !scrapes.includes(null));
     const total = (read: (scrape: Scrape) => number | undefined, scale = 1): number | undefined => {
       const values = scrapes.flatMap((scrape) => (scrape && read(scrape)) ?? []);
       return values.length === scrapes.length ? scale * sum(values) : undefined;
@@ -88,6 +92,14 @@ export class CostMeter {
   async heapBytes(member: string): Promise<number | undefined> {
     const response = await this.#cluster.httpGet(member, HEAP_PATH, HTTP_TIMEOUT_MS);
     const bytes = /^# HeapAlloc = (\d+)$/m.exec(response?.body.toString("latin1") ?? "")?.[1];
+    this.#requireSteady("heap", bytes !== undefined);
     return bytes === undefined ? undefined : Number(bytes);
+  }
+
+  /** A reading that fails once must not be taken for a measure that the store lacks. Throws `GrpcError`. */
+  #requireSteady(endpoint: "metrics" | "heap", hasResponded: boolean): void {
+    if (hasResponded) this.#served.add(endpoint);
+    else if (this.#served.has(endpoint))
+      throw new GrpcError(StatusCode.UNAVAILABLE, `a member no longer reports its ${endpoint}`);
   }
 }

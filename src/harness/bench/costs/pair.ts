@@ -18,7 +18,8 @@ import type { CostSide } from "./side.ts";
 import { type Both, inTurn, SIDES, SideFailure, together } from "./sides.ts";
 
 const FILL = { name: "fill", label: "a write that fills the store" } as const;
-const USERS = { name: "users", label: "a request that sets up authentication" } as const;
+const AUTH_SETUP = { name: "users", label: "a request that sets up authentication" } as const;
+const RESUMPTION = { name: "resumption", label: "a get after a failed case" } as const;
 const SYNC_PROBE_MS = 3000;
 
 export interface CostPair {
@@ -120,7 +121,7 @@ class PairRunner {
     for (const [index, costCase] of cases.entries()) {
       if (idle === null || this.#hasEnded) return;
       status(`case ${index + 1} of ${cases.length}, ${costCase.label}`);
-      await this.#attempt(USERS, true, () => together((side) => sides[side].authenticateFor(costCase.caller)));
+      await this.#attempt(AUTH_SETUP, true, () => together((side) => sides[side].authenticateFor(costCase.caller)));
       const startNs = nowNs();
       const costs = await this.#attempt(costCase, false, async () => {
         const measured = costCase.kind === "idle" ? idle : await measureCase(sides, costCase, first);
@@ -128,7 +129,7 @@ class PairRunner {
         return measured;
       });
       if (costs !== null) this.#record(costCase, costs, this.#hasStalledSince(startNs));
-      else if (!this.#hasEnded) await together((side) => sides[side].resetGauges());
+      else await this.#attempt(RESUMPTION, true, () => together((side) => sides[side].resume()));
     }
   }
 
@@ -159,8 +160,8 @@ class PairRunner {
     this.#problems.push(...problems);
     if (skip !== undefined) this.#skipped.push(skip);
     else if (isRefusal) {
-      const dependent = step === USERS ? cases.filter(({ caller }) => caller !== "anonymous") : cases;
-      this.#refused.push(...(isSetUp ? dependent : [step]).map(({ name }) => name));
+      const dependent = step === AUTH_SETUP ? cases.filter(({ caller }) => caller !== "anonymous") : cases;
+      this.#refused.push(...[step, ...(isSetUp ? dependent : [])].map(({ name }) => name));
     }
     this.#hasEnded = isSetUp || !isRefusal;
   }

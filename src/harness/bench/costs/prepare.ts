@@ -9,7 +9,7 @@ import { readCostLimits, withDefaultCostLimits } from "./limits.ts";
 export async function prepareCosts(
   sources: ComparisonSources,
   common: LoadOptions,
-): Promise<Pick<CostComparisonRequest, "plan" | "registry" | "costs" | "limits"> | null> {
+): Promise<Pick<CostComparisonRequest, "plan" | "registry" | "costs" | "limits" | "explicitLimits"> | null> {
   const { runtime, set } = sources;
   const { plan, registry } = await loadPlanFile(sources.plan, {
     ...common,
@@ -30,5 +30,6 @@ export async function prepareCosts(
     if (isGiven) throw new RunError(`${option} needs a plan with phases, and ${plan.name} has \`costs\``, "usage");
   const { limits, errors } = readCostLimits(sources.limit ?? [], costs);
   refuse("--limit", errors);
-  return { plan, registry, costs, limits: withDefaultCostLimits(costs, limits) };
+  const all = withDefaultCostLimits(costs, limits);
+  return { plan, registry, costs, limits: all, explicitLimits: limits.filter((limit) => all.includes(limit)) };
 }

@@ -44,7 +44,7 @@ export function caseSubject({ name }: Pick<CostCase, "name">): string {
 }
 
 export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circumstances): Interpretation {
-  const { step, isSetUp, isSameStore } = circumstances;
+  const { step, isSetUp, isSameStore, hasHostStalled } = circumstances;
   const failed = SIDES.flatMap((side) => (errors[side] === undefined ? [] : { side, error: errors[side] }));
   const problem = (side: Side, classification: Classification, what: string): Problem => ({
     side,
@@ -54,17 +54,21 @@ export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circ
       summary: `${step.label} ${what}: ${errors[side]?.message}`,
     },
   });
+  const skip = (side: Side, reason = `responds "${errors[side]?.message}"`): Interpretation => ({
+    problems: [],
+    skip: { name: step.name, side, reason },
+    isRefusal: true,
+  });
+  // A store may lack a request by ignoring it, as etcd's gRPC proxy does with progress requests.
+  if (!isSetUp && !hasHostStalled && isSilence(errors.a) && isSilence(errors.b))
+    return skip("a", "does not respond, and neither does the other build");
+
   const disruptions = failed.flatMap(({ side, error }) => {
     const disruption = disruptionOf(error, circumstances);
     return disruption === null ? [] : problem(side, ...disruption);
   });
   if (disruptions.length > 0) return { problems: disruptions, isRefusal: false };
 
-  const skip = (side: Side): Interpretation => ({
-    problems: [],
-    skip: { name: step.name, side, reason: `responds "${errors[side]?.message}"` },
-    isRefusal: true,
-  });
   if (errors.a === undefined) {
     if (!isSetUp && !isSameStore && isUnimplemented(errors.b)) return skip("b");
     return { problems: [problem("b", unavailable(step), "was refused")], isRefusal: true };
@@ -77,12 +81,16 @@ export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circ
 /** Null if the store has refused the request, and works otherwise. */
 function disruptionOf(error: StoreError, { step, hasHostStalled }: Circumstances): [Classification, string] | null {
   if (!(error instanceof GrpcError)) return [{ kind: "violation" }, "got a wrong response"];
-  if (error.code === StatusCode.DEADLINE_EXCEEDED && !hasHostStalled) return [unavailable(step), "got no response"];
-  const isTransient = error.code === StatusCode.DEADLINE_EXCEEDED || TRANSIENT.includes(classifyError(error.message));
+  if (isSilence(error) && !hasHostStalled) return [unavailable(step), "got no response"];
+  const isTransient = isSilence(error) || TRANSIENT.includes(classifyError(error.message));
   if (!isTransient && error.code !== StatusCode.UNAVAILABLE) return null;
   return [{ kind: "inconclusive", cause: hasHostStalled ? "host-stall" : "missing-data" }, "failed"];
 }
 
 function unavailable({ name }: Circumstances["step"]): Classification & Pick<Evidence, "failures"> {
   return { kind: "liveness", failures: [{ kind: "liveness", cause: "unavailable", stuck: name }] };
+}
+
+function isSilence(error: StoreError | undefined): boolean {
+  return error instanceof GrpcError && error.code === StatusCode.DEADLINE_EXCEEDED;
 }

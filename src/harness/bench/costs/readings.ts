@@ -2,7 +2,7 @@
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import type { CostMeasureName } from "../../model/costs.ts";
 
-const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
+export const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
 export const GAUGES = ["heap", "goroutines", "open-files"] as const;
 
 /** What a store does not report is undefined. */

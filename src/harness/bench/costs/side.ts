@@ -46,8 +46,9 @@ export class CostSide {
   async measureIdle(): Promise<Costs> {
     const { meter, store } = this;
     await meter.rest();
+    // The garbage of the fill would otherwise be collected during the idle interval or an early case.
     await Promise.all(store.cluster.members.map(({ name }) => meter.heapBytes(name)));
-    await this.resetGauges();
+    await this.#resetGauges();
     this.#overhead = await meter.overhead();
     const { values, resolution } = idleCosts(this.#overhead);
     return { values: { ...values, ...this.#gauges }, resolution };
@@ -55,11 +56,17 @@ export class CostSide {
 
   /** What the users and their tokens occupy must not count as left by the next case. */
   async authenticateFor(caller: Caller): Promise<void> {
-    if (await this.store.authenticateFor(caller)) await this.resetGauges();
+    if (await this.store.authenticateFor(caller)) await this.#resetGauges();
+  }
+
+  /** After a case has failed: verifies that the store still serves, and disregards what that case has left. */
+  async resume(): Promise<void> {
+    await this.store.requireSameTerm();
+    await this.#resetGauges();
   }
 
   /** Makes the present heap, goroutines and descriptors those from which `remains` counts. */
-  async resetGauges(): Promise<void> {
+  async #resetGauges(): Promise<void> {
     const heap = await this.meter.heapBytes(this.store.leader.name);
     const scraped = await this.meter.scrape();
     this.#gauges = { heap, goroutines: scraped.goroutines, "open-files": scraped["open-files"] };
@@ -69,7 +76,7 @@ export class CostSide {
   async remains(): Promise<Values> {
     const before = this.#gauges;
     for (let rereads = 0; ; rereads++) {
-      await this.resetGauges();
+      await this.#resetGauges();
       const remains = remainsOf(before, this.#gauges);
       const isNothing = GAUGES.every((name) => (remains[name] ?? 0) <= COST_MEASURES[name].floor);
       if (isNothing || rereads === REREAD.times) return remains;
@@ -132,7 +139,7 @@ export class CaseRun {
     return { values: { ...values, latency: result.latency.p50 * 1e6 }, resolution };
   }
 
-  /** Runs a prepared job. The small requests have their own connection, so that they wait only for the store. */
+  /** Runs a prepared job. The small requests have their own connection, so they do not queue behind its data. */
   async job(send: Send): Promise<Costs> {
     const { store, meter } = this.#side;
     const connection = store.connect(this.#case.caller);

@@ -154,8 +154,8 @@ export class FilledStore {
   }
 
   /**
-   * After the first version, the writes are in random order. Old revisions then lie between live ones, as in a store
-   * that has been in use, and a compaction cannot simply drop whole pages.
+   * The writes are in random order. Old revisions then lie between live ones, as in a store that has been in use, and
+   * a compaction cannot simply drop whole pages.
    */
   async #fillKeys(connection: Connection): Promise<void> {
     const { keys: count, versions } = this.settings;
@@ -203,7 +203,7 @@ export class FilledStore {
     });
   }
 
-  /** A linearizable read returns once its member has applied all earlier writes. The leader's also logs in. */
+  /** A linearizable read returns once its member has applied all earlier writes. */
   async #catchUp(caller: Caller): Promise<void> {
     for (const member of new Set([this.leader, ...this.cluster.members])) {
       const connection = this.connect(caller, member);

@@ -33,9 +33,7 @@ export function decideCost(ratios: readonly number[], factor: number): Decision 
 
   if (beyond.length > within)
     return beyond.length >= CONFIRMING_PAIRS || large >= LARGE.pairs ? "fail" : "inconclusive";
-  // Whatever the first pair has shown, it takes two others to outweigh it. So one outlier acquits nothing.
-  if (within >= 2 && within > beyond.length) return "pass";
-  // A case may have repeated for another of its measures. A small excess in that pair does not reopen this limit.
-  const isCleared = isWellWithin(first, factor) && beyond.length <= 1 && large === 0;
-  return isCleared ? "pass" : "inconclusive";
+  if (ratios.length === 1) return isWellWithin(first, factor) ? "pass" : "inconclusive";
+  // It takes two pairs to outweigh one excess, so a single outlier acquits nothing.
+  return within > beyond.length ? "pass" : "inconclusive";
 }

@@ -17,7 +17,7 @@ for (const hasBatches of [true, false])
     const workspace = new Workspace();
     t.after(() => workspace.remove());
     const { folder } = workspace;
-    const set = [SIZES, "members=1", "flags.bcrypt-cost=4"];
+    const set = [SIZES, `members=${hasBatches ? 2 : 1}`, "flags.bcrypt-cost=4"];
     const { plan, registry } = await loadPlanFile("costs", { set, seed: 1, acceptsCosts: true });
     const interruption = { by: null, signal: new AbortController().signal, again: new Promise(() => {}) };
     const options = { plan, registry, interruption, environment: process.env, reportsDir: folder, progress: console };
@@ -34,7 +34,10 @@ for (const hasBatches of [true, false])
       }
       // No case may change the filled keys, or a repetition of some cases would find another store.
       const { kvs } = await store.connect("anonymous").call(KV.Range, store.keys);
-      assert.deepEqual(kvs.map(({ version }) => version), Array(100).fill(3));
+      assert.deepEqual(
+        kvs.map(({ version }) => version),
+        Array(100).fill(3),
+      );
       store.close();
     });
   });

@@ -20,15 +20,18 @@ function sample(ratios, { pair = {}, ...changes } = {}) {
   return { pair: { a, b, ...pair }, problems: [], skipped: [], refused: [], lacked, ...changes };
 }
 
-function findings(samples, texts = []) {
-  const limits = withDefaultCostLimits(SETTINGS, readCostLimits(texts, SETTINGS).limits);
-  return { names: { a: "old", b: "new" }, cases: casesOf(SETTINGS), limits, samples, evidence: [] };
+function findings(samples, texts = [], settings = SETTINGS) {
+  const explicitLimits = readCostLimits(texts, settings).limits;
+  const limits = withDefaultCostLimits(settings, explicitLimits);
+  return { names: { a: "old", b: "new" }, cases: casesOf(settings), limits, explicitLimits, samples, evidence: [] };
 }
 
 const concluded = (...samples) => concludeCosts(findings(samples));
 const repeated = (...samples) => openCases(findings(samples)).map(({ name }) => name);
 const warnings = ({ outcome }) => outcome.notes.filter(({ kind }) => kind === "warning").map(({ summary }) => summary);
-const problem = (evidence) => [{ side: "b", evidence: { subject: "case user-keepalive", summary: "failed", ...evidence } }];
+const problem = (evidence) => [
+  { side: "b", evidence: { subject: "case user-keepalive", summary: "failed", ...evidence } },
+];
 
 test("only the cases that are undecided are repeated, and an improvement once", () => {
   assert.deepEqual(repeated(), ["get", "user-keepalive"]);
@@ -36,6 +39,23 @@ test("only the cases that are undecided are repeated, and an improvement once", 
   assert.deepEqual(repeated(sample({ [CPU]: 1.5 })), ["user-keepalive"]);
   assert.deepEqual(repeated(sample({ [CPU]: 0.1 })), ["user-keepalive"]);
   assert.deepEqual(repeated(sample({ [CPU]: 0.1 }), sample({ [CPU]: 0.1 })), []);
+});
+
+test("a large excess that vanishes in its case alone is repeated after the earlier cases", () => {
+  assert.deepEqual(repeated(sample({ [CPU]: 100 }), sample({ [CPU]: 1 })), ["get", "user-keepalive"]);
+  assert.deepEqual(repeated(sample({ [CPU]: 100 }), sample({ [CPU]: 100 })), ["user-keepalive"]);
+  assert.deepEqual(repeated(sample({ [CPU]: 3 }), sample({ [CPU]: 1 })), ["user-keepalive"]);
+});
+
+test("one pair does not clear a job during which the host stalled", () => {
+  const metric = "cost.compaction.put-latency";
+  const open = (...samples) => openCases(findings(samples, [], { ...SETTINGS, cases: ["compaction"] })).length;
+  const stalled = sample({ [metric]: 1 }, { pair: { qualifiers: { [metric]: STALL } } });
+  assert.deepEqual([open(sample({ [metric]: 1 })), open(stalled), open(stalled, stalled)], [0, 1, 0]);
+});
+
+test("a user's limit on a measure that a build lacks is no pass", () => {
+  assert.equal(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.get.allocated 2x"])).exitCode, 3);
 });
 
 test("the answer names the CPU of the case that rose the most", () => {
@@ -53,7 +73,10 @@ test("a rise from the floor is stated as a bound", () => {
 test("a limit replaces the default of its own metric only", () => {
   const worse = sample({ [CPU]: 10, [LATENCY]: 10 });
   const { judged } = concludeCosts(findings([worse, worse, worse], [`${CPU} 20x`]));
-  assert.deepEqual(judged.flatMap(({ figure, decision }) => (decision === "fail" ? figure : [])), [LATENCY]);
+  assert.deepEqual(
+    judged.flatMap(({ figure, decision }) => (decision === "fail" ? figure : [])),
+    [LATENCY],
+  );
 });
 
 test("when time runs out, an excess is inconclusive, but a value near the limit passes", () => {
@@ -105,7 +128,10 @@ test("the other cases go on after a refusal, but not after a wrong response", ()
 
 test("a limit is a factor or a percentage on a metric that its case has", () => {
   const read = (...texts) => readCostLimits(texts, SETTINGS);
-  assert.deepEqual(read(`${CPU} 1.2x`, `${LATENCY} +10%`).limits.map(({ factor }) => factor), [1.2, 1.1]);
+  assert.deepEqual(
+    read(`${CPU} 1.2x`, `${LATENCY} +10%`).limits.map(({ factor }) => factor),
+    [1.2, 1.1],
+  );
   assert.match(read("cost.get.cpuu 2x").errors[0].message, /did you mean cost\.get\.cpu\?/);
   assert.match(read("cost.get.duration 2x").errors[0].message, /no metric/);
   assert.match(read(`${CPU} 1x`).errors[0].message, /from 1\.1x/);

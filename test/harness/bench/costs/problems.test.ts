@@ -23,6 +23,8 @@ const ROWS = [
   ["a stall excuses no wrong response", { a: WRONG }, { hasHostStalled: true }, "a violation"],
   ["silence fails", { b: SILENCE }, {}, "b liveness"],
   ["unless the host has stalled", { b: SILENCE }, { hasHostStalled: true }, "b host-stall"],
+  ["a request that both builds ignore is skipped", { a: SILENCE, b: SILENCE }, {}, "skipped"],
+  ["but not the get that follows it", { a: SILENCE, b: SILENCE }, { isSetUp: true }, "a liveness,b liveness"],
   ["an election only disrupts the pair", { b: ELECTION }, {}, "b missing-data"],
 ] as const;
 
@@ -31,5 +33,5 @@ for (const [title, errors, changes, expected] of ROWS)
     const usual = { step: { name: "get", label: "a get" }, isSetUp: false, isSameStore: true, hasHostStalled: false };
     const { problems, skip } = interpret(errors, { ...usual, ...changes });
     const found = problems.map(({ side, evidence }) => `${side} ${evidence.cause ?? evidence.kind}`);
-    assert.deepEqual([...found, ...(skip ? ["skipped"] : [])], [expected]);
+    assert.deepEqual([...found, ...(skip ? ["skipped"] : [])], expected.split(","));
   });

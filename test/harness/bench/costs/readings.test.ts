@@ -1,7 +1,7 @@
 /** Costs per request, from counters whose true rates are known. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { countFor } from "../../../../src/harness/bench/costs/measure.ts";
+import { countFor, fullBurst } from "../../../../src/harness/bench/costs/measure.ts";
 import { burstCosts, floored, overheadOf, remainsOf } from "../../../../src/harness/bench/costs/readings.ts";
 
 const IDLE = { cpu: 20e6, allocated: 1e5, "peer-bytes": 2000, "wal-bytes": 0, syncs: 0 };
@@ -55,4 +55,14 @@ test("the cheaper build sets the length of a burst, until the slower one would t
   assert.equal(countFor(aim, { a, b: { cpuMs: 1.5, wallMs: 1.5 } }), 300);
   assert.equal(countFor(aim, { a, b: { cpuMs: 30, wallMs: 30 } }), 20);
   assert.equal(countFor(aim, { a, b: a }, 40), 40);
+});
+
+test("a burst that a stalled warm-up has made too short is repeated at its full length", async () => {
+  const counts = [];
+  const each = costs({ cpu: 1e6, latency: 1e6 });
+  await fullBurst(3, async (count) => {
+    counts.push(count);
+    return { a: each, b: each };
+  });
+  assert.deepEqual(counts, [3, 300]);
 });

@@ -1,8 +1,8 @@
 /** The rule that decides a limit on a cost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "../../../support/fast-check.ts";
 import { COST_PAIRS_MAX, decideCost } from "../../../../src/harness/bench/costs/verdict.ts";
+import fc from "../../../support/fast-check.ts";
 
 const ROWS = [
   ["no pair decides nothing", [], "inconclusive"],
@@ -16,8 +16,7 @@ const ROWS = [
   ["one outlier does not acquit a large excess", [100, 0.001], "inconclusive"],
   ["nor does it keep the excess from failing", [100, 0.001, 100, 100], "fail"],
   ["two pairs outweigh one outlier", [100, 1, 1], "pass"],
-  ["a later small excess does not reopen a limit", [1, 1.6], "pass"],
-  ["a later large excess does", [1, 4], "inconclusive"],
+  ["a later excess reopens a limit", [1, 1.6], "inconclusive"],
   ["a lucky first pair does not hide what the others show", [1, 2, 2, 2, 2, 2], "fail"],
 ] as const;
 

@@ -1,10 +1,13 @@
 /** The work and the measures of each case, and what a store needs for it. */
+
+import type { Capability } from "../../../model/capabilities.ts";
 import type { CostCase, CostMeasureName, CostRequest } from "../../../model/costs.ts";
 import { memberCount, type Plan, roleOf } from "../../../model/plan.ts";
 import { declares, firstMissing } from "../../../model/store-traits.ts";
 import { hasChange } from "../../../policy/known-issues.ts";
 import { GO_ETCD_FORMAT } from "../../../targets/go-etcd.ts";
 import type { BenchBuild } from "../../compare/bench.ts";
+import { COUNTERS, GAUGES } from "../readings.ts";
 import { USERS } from "../store.ts";
 import { AUTH_WORK } from "./auth.ts";
 import { JOB_WORK } from "./jobs.ts";
@@ -14,6 +17,7 @@ import { WATCH_WORK } from "./watch.ts";
 import type { Work } from "./work.ts";
 
 const REQUEST_WORK: Readonly<Record<CostRequest, Work>> = { ...KV_WORK, ...LEASE_WORK, ...WATCH_WORK, ...AUTH_WORK };
+const NEEDS_HISTORY: readonly Capability[] = ["range.revision", "watch.history", "compact.physical"];
 
 export type ActiveCase = Exclude<CostCase, { kind: "idle" }>;
 
@@ -22,10 +26,8 @@ export function workOf(costCase: ActiveCase): Work {
 }
 
 export function measuresOfCase(costCase: CostCase): readonly CostMeasureName[] {
-  const remains = ["heap", "goroutines", "open-files"] as const;
-  if (costCase.kind === "job") return ["duration", "put-latency", "get-latency", ...remains];
-  const counted = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
-  return costCase.kind === "idle" ? [...counted, ...remains] : [...counted, "latency", ...remains];
+  if (costCase.kind === "job") return ["duration", "put-latency", "get-latency", ...GAUGES];
+  return costCase.kind === "idle" ? [...COUNTERS, ...GAUGES] : [...COUNTERS, "latency", ...GAUGES];
 }
 
 /** Why the build is known to lack what the case sends, as words that follow its name. Null if it should serve it. */
@@ -34,7 +36,8 @@ export function whyLacking(costCase: CostCase, { target, runtime }: BenchBuild, 
   const { requires, since, viaFollower } = workOf(costCase);
   const missing = firstMissing(target, costCase.caller === "anonymous" ? requires : [...USERS, ...requires]);
   if (missing !== null) return missing === "etcd-api" ? "offers only what Kubernetes sends" : `lacks ${missing}`;
-  if (requires.includes("compact.physical") && declares(target, "own-compaction")) return "decides when it compacts";
+  if (requires.some((one) => NEEDS_HISTORY.includes(one)) && declares(target, "own-compaction"))
+    return "decides when it compacts";
   if (viaFollower && (memberCount(target, members) === 1 || roleOf(target)?.hasLeader === false))
     return "has no follower";
   const { dataFormat, version } = runtime.builds.initial;

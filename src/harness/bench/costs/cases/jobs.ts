@@ -22,7 +22,7 @@ import type { Round, Send, Work } from "./work.ts";
 /** One login or list is over before enough small requests have met it. */
 const SERIES_LENGTH = 5;
 
-function series(send: (round: Round) => Promise<unknown>): Work["prepare"] {
+function series(send: (round: Round) => Promise<unknown>): (round: Round) => Send {
   return (round) => async () => {
     for (let sent = 0; sent < SERIES_LENGTH; sent++) await send(round);
   };
@@ -75,6 +75,21 @@ function readAll(round: Round): Promise<void> {
   return read(round, round.store.keys, round.store.settings.keys);
 }
 
+/** Decoding these responses would hold up the small requests, so only one more list after the job is decoded. */
+function listAll(round: Round): Send {
+  const { keys, settings } = round.store;
+  const sizeOnly = {
+    ...KV.Range,
+    response: { encode: () => new Uint8Array(), decode: ({ length }: Uint8Array) => length },
+  };
+  const list = async (): Promise<void> => {
+    const bytes = await round.connection.call(sizeOnly, keys);
+    if (bytes < settings.keys * settings.valueBytes) throw new WrongResponse("the response was too short for all keys");
+  };
+  round.afterwards(() => readAll(round));
+  return series(list)(round);
+}
+
 function defragment(round: Round): Send {
   round.afterwards(() => readAll(round));
   return () => round.connection.call(Maintenance.Defragment, {});
@@ -82,7 +97,7 @@ function defragment(round: Round): Send {
 
 export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
   logins: { requires: [], prepare: series(logIn) },
-  "large-lists": { requires: ["range.prefix"], prepare: series(readAll) },
+  "large-lists": { requires: ["range.prefix"], prepare: listAll },
   "watch-history": { requires: ["watch.prefix", "watch.history"], prepare: watchHistory },
   "large-revoke": { requires: [...LEASES, "lease.revoke"], prepare: revokeLarge },
   hash: {

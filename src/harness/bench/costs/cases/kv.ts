@@ -80,6 +80,11 @@ function page(requires: readonly Capability[], sortOrder: SortOrder): Work {
   };
 }
 
+/** Every filled key has been written again since `oldRevision`, so the filter leaves none. */
+function listUnchanged(round: Round): Send {
+  return () => read(round, { ...listedRange(round.store), maxModRevision: round.store.oldRevision }, 0);
+}
+
 function streamList({ store, connection }: Round): Send {
   return async () => {
     let keys = 0;
@@ -148,7 +153,18 @@ async function update(round: Round): Promise<Send> {
   return send;
 }
 
-/** Every filled key has been written again since `oldRevision`. */
+async function deleteIfUnchanged(round: Round): Promise<Send> {
+  const { count, prefix } = round;
+  const revisions = await sendAll(count, (index) =>
+    commit(round, conditionalPut(keyAt(prefix, index), SMALL_VALUE, 0)),
+  );
+  return (index) => {
+    const key = keyAt(prefix, index);
+    const unchanged = compare(key, { modRevision: revisions[index] as number });
+    return commit(round, { compare: [unchanged], success: [op.deleteRange({ key })], failure: [op.range({ key })] });
+  };
+}
+
 function conflict(round: Round): Send {
   const { store } = round;
   return (index) => commit(round, conditionalPut(store.key(index), store.value, store.oldRevision), false);
@@ -158,7 +174,10 @@ function putsUnder(prefix: string, count: number): Input<TxnRequest> {
   return { success: keysUnder(prefix, count).map((key) => op.put({ key, value: SMALL_VALUE })) };
 }
 
-/** The response does not wait for the removal, so a physical compaction before and after the round does. */
+/**
+ * These compactions respond before the store has removed anything. Physical ones before and after the round wait for
+ * that work, so that it stays out of other rounds.
+ */
 async function compact({ connection, count, prefix, afterwards }: Round): Promise<Send> {
   const write = async (): Promise<number> =>
     revisionOf(await connection.call(KV.Put, { key: keyAt(prefix, 0), value: SMALL_VALUE }));
@@ -180,7 +199,7 @@ export const KV_WORK: Readonly<Record<KvRequest, Work>> = {
   "list-keys": list(["range.keys-only"], () => ({ keysOnly: true })),
   "list-old": list(["range.revision"], ({ oldRevision }) => ({ revision: oldRevision })),
   "list-sorted": list(["range.sort-target"], () => ({ sortTarget: SortTarget.MOD, sortOrder: SortOrder.DESCEND })),
-  "list-filtered": list(["range.revision-filters"], ({ oldRevision }) => ({ minModRevision: oldRevision })),
+  "list-filtered": { requires: ["etcd-api", "range.interval", "range.revision-filters"], prepare: listUnchanged },
   page: page([], SortOrder.NONE),
   "page-ascending": page(["etcd-api", "range.sort-key"], SortOrder.ASCEND),
   "page-descending": page(["etcd-api", "range.sort-key"], SortOrder.DESCEND),
@@ -189,7 +208,11 @@ export const KV_WORK: Readonly<Record<KvRequest, Work>> = {
   "put-follower": { ...put([]), viaFollower: true },
   "put-large": { ...put([], (store) => ({ value: store.randomValue(LARGE_VALUE_BYTES) })), countMax: 30 },
   "put-prev-kv": put(["put.prev-kv"], () => ({ prevKv: true })),
-  "put-ignore-value": put(["put.ignore-value"], () => ({ value: "", ignoreValue: true })),
+  "put-ignore-value": put(["put.ignore-value", "put.ignore-lease"], () => ({
+    value: "",
+    ignoreValue: true,
+    ignoreLease: true,
+  })),
   "put-lease": put(LEASES, ({ leasedPrefix, largeLease }) => ({ key: keyAt(leasedPrefix, 0), lease: largeLease })),
   delete: remove(["delete.key"], 1),
   "delete-range": remove(["delete.range"], 50),
@@ -197,6 +220,10 @@ export const KV_WORK: Readonly<Record<KvRequest, Work>> = {
   "txn-create": txn(["txn.create"], ({ store, prefix }, index) => conditionalPut(keyAt(prefix, index), store.value, 0)),
   "txn-update": { requires: ["txn.update"], prepare: update },
   "txn-conflict": { requires: ["txn.update-conflict"], prepare: conflict },
+  "txn-delete": { requires: ["txn.delete"], prepare: deleteIfUnchanged },
+  "txn-lease": txn(LEASES, ({ store: { leasedPrefix, largeLease } }) => ({
+    success: [op.put({ key: keyAt(leasedPrefix, 0), value: SMALL_VALUE, lease: largeLease })],
+  })),
   "txn-read": txn(["etcd-api", "txn.read-only"], ({ store }) => ({
     success: keysUnder(store.keys.key, PAGE_KEYS).map((key) => op.range({ key })),
   })),

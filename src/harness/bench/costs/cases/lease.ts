@@ -1,9 +1,11 @@
 /** The cases of the Lease service. Those that name an existing lease use the large one. */
 import { Lease } from "../../../../proto/gen/rpc.ts";
 import type { LeaseRequest } from "../../../model/costs.ts";
-import { check, grantLease, revisionOf, sendAll, TTL_SECONDS } from "../requests.ts";
-import { LEASES } from "../store.ts";
+import { check, grantLease, keyAt, keysUnder, revisionOf, sendAll, TTL_SECONDS } from "../requests.ts";
+import { LEASES, putAll, SMALL_VALUE } from "../store.ts";
 import type { Round, Send, Work } from "./work.ts";
+
+const REVOKED_KEYS = 10;
 
 function revokeOf({ connection }: Round, ids: readonly bigint[]): Send {
   return async (index) => revisionOf(await connection.call(Lease.LeaseRevoke, { id: ids[index] as bigint }));
@@ -16,7 +18,13 @@ function grant(round: Round): Send {
 }
 
 async function revoke(round: Round): Promise<Send> {
-  return revokeOf(round, await sendAll(round.count, () => grantLease(round.connection)));
+  const { connection, count, prefix } = round;
+  const ids = await sendAll(count, async (index) => {
+    const id = await grantLease(connection);
+    await putAll(connection, keysUnder(keyAt(prefix, index), REVOKED_KEYS), SMALL_VALUE, id);
+    return id;
+  });
+  return revokeOf(round, ids);
 }
 
 function keepAlive({ store, connection, afterwards }: Round): Send {
@@ -46,10 +54,15 @@ function listLeases({ store, connection }: Round): Send {
 
 export const LEASE_WORK: Readonly<Record<LeaseRequest, Work>> = {
   grant: { requires: [...LEASES, "lease.revoke"], prepare: grant },
-  revoke: { requires: [...LEASES, "lease.revoke"], prepare: revoke },
+  revoke: { requires: [...LEASES, "lease.revoke"], countMax: 200, prepare: revoke },
   keepalive: { requires: [...LEASES, "lease.keep-alive"], prepare: keepAlive },
   "keepalive-follower": { requires: [...LEASES, "lease.keep-alive"], viaFollower: true, prepare: keepAlive },
   "time-to-live": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, false) },
+  "time-to-live-follower": {
+    requires: [...LEASES, "lease.time-to-live"],
+    viaFollower: true,
+    prepare: (round) => timeToLive(round, false),
+  },
   "time-to-live-keys": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, true) },
   leases: { requires: [...LEASES, "lease.list"], prepare: listLeases },
 };
