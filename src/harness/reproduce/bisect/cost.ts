@@ -64,7 +64,8 @@ export function costObservation({ pair, problems, skipped }: CostPair, metric: s
   if (discarded !== null) return discarded;
   const a = pair.a[metric];
   const b = pair.b[metric];
-  if (a !== undefined && b !== undefined) return { kind: "measured", a, b };
+  const floor = pair.floors?.[metric];
+  if (a !== undefined && b !== undefined) return { kind: "measured", a, b, ...(floor !== undefined && { floor }) };
   const [skip] = skipped;
   const why =
     skip === undefined

@@ -48,7 +48,13 @@ export abstract class PairedSymptom<Question extends { readonly limit: Limit }> 
     const pairs = measured(observations);
     const unit = measureOf(this.question.limit.figure)?.unit;
     if (pairs.length === 0 || unit === undefined) return null;
-    const level = (side: "a" | "b"): string => formatMetric({ value: median(pairs.map((pair) => pair[side])), unit });
+    const level = (side: "a" | "b"): string => {
+      const exact = median(pairs.map((pair) => pair[side]));
+      // Bytes and counts per request have fractions, which their formats do not round.
+      const value = unit === "bytes" || unit === "count" ? Number(exact.toPrecision(3)) : exact;
+      const isFloor = pairs.filter((pair) => pair[side] === pair.floor).length > pairs.length / 2;
+      return `${isFloor ? "≤ " : ""}${formatMetric({ value, unit })}`;
+    };
     return `${level("a")} to ${level("b")}`;
   }
 

@@ -20,7 +20,14 @@ export type Observation =
   | { readonly kind: "clean"; readonly waived?: readonly Evidence[] }
   | { readonly kind: "failed"; readonly run?: string }
   /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
-  | { readonly kind: "measured"; readonly a: number; readonly b: number; readonly waived?: readonly Evidence[] }
+  | {
+      readonly kind: "measured";
+      readonly a: number;
+      readonly b: number;
+      /** Set if a cost was raised to this, so that its value is only an upper bound. */
+      readonly floor?: number;
+      readonly waived?: readonly Evidence[];
+    }
   | {
       readonly kind: "inconclusive";
       readonly reason: string;
@@ -47,6 +54,7 @@ const observation = z.discriminatedUnion("kind", [
     kind: z.literal("measured"),
     a: z.number().positive(),
     b: z.number().positive(),
+    floor: z.number().positive().optional(),
     waived: z.array(EVIDENCE).optional(),
   }),
   z.object({

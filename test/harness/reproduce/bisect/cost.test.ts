@@ -1,7 +1,7 @@
 /** What the pairs of one case tell a bisection, and which questions `bisect` takes for a plan with `costs`. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { costObservation } from "../../../../src/harness/reproduce/bisect/cost.ts";
+import { CostSymptom, costObservation } from "../../../../src/harness/reproduce/bisect/cost.ts";
 import { costDifferenceOf } from "../../../../src/harness/reproduce/bisect/ratios.ts";
 import { faultlineInProcess } from "../../../support/in-process.ts";
 
@@ -29,6 +29,14 @@ test("a pair with a problem or without the cost is no measurement, and says why"
   const pair = { a: {}, b: {} };
   assert.match(reasonWith({ pair }), /a build does not report it$/);
   assert.match(reasonWith({ pair, skipped: [{ side: "b", reason: "has no leases" }] }), /this build has no leases$/);
+});
+
+test("a build's cost is rounded, and a floor is shown as a bound", () => {
+  const figure = "cost.keepalive.peer-bytes";
+  const pair = { a: { [figure]: 10 }, b: { [figure]: 226.533 }, floors: { [figure]: 10 } };
+  const observation = costObservation({ pair, problems: [], skipped: [] }, figure);
+  const symptom = new CostSymptom({ series: {} }, { limit: { figure } }, []);
+  assert.equal(symptom.levels([observation]), "≤ 10 bytes to 227 bytes");
 });
 
 test("a question that the plan cannot answer is refused in one line, before any build", async () => {
