@@ -16,13 +16,14 @@ import type {
   LeaseTimeToLiveResponse,
   ResponseHeader,
 } from "../../proto/gen/etcdserverpb.ts";
-import { authorizeLease, authorizeRange } from "../apply/permission.ts";
+import { authorizeLease } from "../apply/permission.ts";
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import { LeaseForwarder } from "../lease/forwarder.ts";
 import { NO_LEASE } from "../lease/leases.ts";
 import { type LeaseCounts, Lessor } from "../lease/lessor.ts";
 import type { Member, Result } from "../member/member.ts";
 import { ANONYMOUS, type Caller, SERVER_CALLER } from "../model.ts";
+import { keyName } from "../mvcc/key.ts";
 
 export interface LeaseServiceOptions {
   readonly clock: Clock;
@@ -157,12 +158,10 @@ export class LeaseService {
     if (isEtcdError(barrier)) return barrier;
     if (member.users.checkAdmin(caller) === null) return null;
     if (caller.isRevoked) return ETCD_ERRORS.invalidAuthToken;
-    const rangeEnd = new Uint8Array(0);
-    for (const key of keys) {
-      const error = authorizeRange(member, caller, { key, rangeEnd });
-      if (error !== null) return error;
-    }
-    return null;
+    if (keys.length === 0) return null;
+    const permitted = member.users.permitted(caller, "read");
+    if (isEtcdError(permitted)) return permitted;
+    return keys.every((key) => permitted.rangeOf(keyName(key)) !== null) ? null : ETCD_ERRORS.permissionDenied;
   }
 
   /** Lists the leases from local state, like a serializable read. The list is built when the caller can send it. */
