@@ -16,7 +16,7 @@ export interface Knobs {
   readonly scan: { readonly limit: number; readonly maxBytes: number };
   /** Entries, and bytes of entries and responses, that are applied before yielding to requests. */
   readonly applyTurn: { readonly entries: number; readonly bytes: number };
-  /** Keys that one step of a compaction examines, and versions that it removes. */
+  /** Keys that one step of a compaction examines, and versions that it removes, at most. */
   readonly compactionStep: { readonly keys: number; readonly changes: number };
   /** Keys in each generation of the cache of recent versions. */
   readonly cachedKeys: number;

@@ -69,6 +69,8 @@ export interface ApplyListener {
 
 const EMPTY_CONFIGURATION: Configuration = { voters: [], learners: [] };
 const NOTHING_APPLIED = 0 as LogIndex;
+/** The size of a short step of a compaction, as a share of the knob `compactionStep`. */
+const SHORT_STEP = 1 / 4;
 
 export class ApplyLoop {
   /** The MVCC store. Only apply writes to it. */
@@ -349,17 +351,28 @@ export class ApplyLoop {
     }
   }
 
-  /** Removes compacted revisions in slices, yielding to requests and leaving them room in the write buffer. */
+  /**
+   * Removes compacted revisions in steps, leaving room in the write buffer. A write takes several turns, so steps are
+   * short and skip every other turn, unless writes arrive so fast that the compaction would fall behind.
+   */
   #removeCompacted(): void {
     if (this.#isCompacting) return;
     this.#isCompacting = true;
     const { storage, soon } = this.#options;
+    const full = this.#knobs.compactionStep;
+    const short = { keys: Math.ceil(full.keys * SHORT_STEP), changes: Math.ceil(full.changes * SHORT_STEP) };
+    let writesBefore = 0;
     const step = (): void => {
-      this.#isCompacting = !this.#isHeld && !this.#isStopped && this.store.compactStep();
+      this.#isCompacting = !this.#isHeld && !this.#isStopped;
+      if (!this.#isCompacting) return;
+      const { puts, deletes } = this.store.counts;
+      const mustHurry = puts + deletes - writesBefore > short.changes / 2;
+      writesBefore = puts + deletes;
+      this.#isCompacting = this.store.compactStep(mustHurry ? full : short);
       if (!this.#isCompacting) return;
       const room = storage.buffer.whenRoom();
-      if (room === null) soon(step);
-      else void room.then(() => soon(step));
+      if (room !== null) void room.then(() => soon(step));
+      else soon(mustHurry ? step : () => soon(step));
     };
     soon(step);
   }

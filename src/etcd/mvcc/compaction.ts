@@ -102,7 +102,7 @@ export class Compaction {
         index: this.#names,
         revision,
         compactedRevision: this.revision,
-        slice: this.#knobs.scan,
+        slice: { ...this.#knobs.scan, maxBytes: Math.ceil(this.#knobs.scan.maxBytes / HASH_SLICES_PER_STEP) },
       });
     this.#scheduled = revision;
     this.#storage.put("meta", SCHEDULED, revisionKey(revision, 0, false));

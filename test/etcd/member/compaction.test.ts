@@ -22,3 +22,18 @@ test("a compaction that waits for the disk leaves room for writes, and then fini
   assert.equal(log.buffer.range("key", {}).length, 2);
   await cluster.stop();
 });
+
+test("a compaction takes short steps, and full ones only while many writes arrive", async (context) => {
+  const knobs = { ...KNOBS, compactionStep: { keys: 16, changes: 16 } };
+  const cluster = new MemberCluster(1, { member: { knobs } });
+  const { requests, member } = await cluster.serving();
+  const put = PutRequest.create({ key: Buffer.from("key") });
+  const write = (length: number): Promise<unknown> => Promise.all(Array.from({ length }, () => requests.put(put)));
+  await cluster.responseTo(write(300));
+  const { mock } = context.mock.method(member.store, "compactStep");
+  void requests.compact({ revision: member.store.revision, physical: false });
+  await cluster.steps(20);
+  await cluster.responseTo(write(10));
+  assert.match(mock.calls.map(({ arguments: [limits] }) => limits?.changes).join(), /,4(,16)+(,4)+$/);
+  await cluster.stop();
+});
