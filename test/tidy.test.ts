@@ -441,7 +441,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   ],
   "src/harness/worker": [...LOCAL_RUN, "src/harness/runtimes", "src/toxiproxy"],
   "src/harness/run-plan.ts": [...LOCAL_RUN, "src/harness/worker"],
-  "src/harness/bench": FEATURE,
+  "src/harness/bench": [...FEATURE, "src/proto", "src/grpc"],
   "src/harness/reproduce": [...FEATURE, "src/harness/worker", "src/harness/bench"],
   "src/harness/suite": [
     ...FEATURE,

@@ -2,7 +2,7 @@
 import type { CostMeasureName } from "../model/costs.ts";
 import type { MetricUnit } from "../model/metric.ts";
 
-export interface CostMeasure {
+interface CostMeasure {
   /** The heading of a column. */
   readonly label: string;
   readonly definition: string;

@@ -21,7 +21,7 @@ costs: { keys: 100, versions: 2, valueBytes: 1000, leases: 2, leaseKeys: 100, wa
 `,
 );
 
-/** A build of etcd-ts with some of its KV methods replaced. `methods` is source text, in which `real` has the originals. */
+/** A build of etcd-ts with other KV methods. `methods` is source text, in which `real` has the originals. */
 function flawedBuild(name: string, methods: string): string {
   const folder = join(workspace.folder, name);
   const url = (path: string) => JSON.stringify(pathToFileURL(resolve("dist/src", path)));

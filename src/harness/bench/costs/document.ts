@@ -24,7 +24,7 @@ import { costGrid } from "./grid.ts";
 import { caseSubject } from "./problems.ts";
 import { byImportance, type CostResult, costResults, shownValues } from "./results.ts";
 
-export interface CostCommands {
+interface CostCommands {
   /** Gives the command that repeats only the case of this name. */
   readonly repeat: (name: string) => string;
   readonly bisect?: BisectCommand | undefined;

@@ -10,7 +10,7 @@ const CELL = { width: 104, height: 32 } as const;
 /** They are translucent, so that the page's text colour is legible on them in both themes. */
 const FILLS = { fail: "#e5484d66", inconclusive: "#f5a52466", better: "#30a46c55", pass: "#8888881a" } as const;
 
-/** A row for each case, in the order of `results`, and a column for each measure that any of them has above its floor. */
+/** A row for each case, in the order of `results`, and a column for each measure that is above its floor. */
 export function costGrid(title: string, results: readonly CostResult[], [a, b]: readonly string[]): Chart | null {
   const shown = results.filter(({ isFloor, decision }) => !(isFloor.a && isFloor.b) || decision !== "pass");
   if (shown.length === 0) return null;

@@ -22,7 +22,7 @@ export interface Skip {
   readonly reason: string;
 }
 
-export interface Interpretation {
+interface Interpretation {
   readonly problems: readonly Problem[];
   readonly skip?: Skip;
   /** Whether both clusters are still fit for the other cases. Another pair would then only repeat the error. */

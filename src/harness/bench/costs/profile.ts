@@ -25,7 +25,7 @@ interface Profiled {
   readonly cpuNsPerRequest: number;
 }
 
-/** Profiles the request's only case, and keeps the files in profiles/a and profiles/b. Rejects as `runCostPair` does. */
+/** Profiles the request's only case, and keeps the files in its folder. Rejects as `runCostPair` does. */
 export async function profileCost(request: CostPairRequest, options: BenchOptions): Promise<RegressionProfile> {
   const { builds, cases, folder, status } = request;
   const [costCase] = cases;

@@ -1,7 +1,6 @@
 /** Measures the cases on one build. Both builds take each step together; pair.ts decides when. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
-import { sum } from "../../../base/sum.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import type { Caller } from "../../model/costs.ts";
@@ -10,12 +9,13 @@ import { type ActiveCase, workOf } from "./cases/catalogue.ts";
 import type { Send } from "./cases/work.ts";
 import type { Connection } from "./connection.ts";
 import { CostMeter } from "./meter.ts";
+import { durationNs, meanLatencyNsBeside } from "./open-loop.ts";
 import { burstCosts, type Costs, GAUGES, idleCosts, type Overhead, remainsOf, type Values } from "./readings.ts";
-import { check, conditionalPut, keyAt } from "./requests.ts";
+import { check, keyAt, revisionOf } from "./requests.ts";
 import { type FilledStore, SMALL_VALUE } from "./store.ts";
 
-/** The open loop beside a job sends one put and one get in each such interval. */
-const BYSTANDER_EVERY_MS = 10;
+/** The rate of puts, and that of gets, beside a job. It leaves most of two slow cores to the job. */
+const BYSTANDERS_PER_SECOND = 50;
 /** What seems to remain is read again, because Go frees pooled buffers only in a second collection. */
 const REREAD = { times: 2, afterMs: 100 } as const;
 
@@ -144,29 +144,24 @@ export class CaseRun {
     const { store, meter } = this.#side;
     const connection = store.connect(this.#case.caller);
     const prefix = store.scratch();
-    const puts: Promise<number>[] = [];
-    const gets: Promise<number>[] = [];
-    const get = async (): Promise<void> => {
-      const { kvs } = await connection.call(KV.Range, { key: store.key(gets.length) });
+    const { putsPerSecond = BYSTANDERS_PER_SECOND } = workOf(this.#case);
+    const get = async (index: number): Promise<void> => {
+      const { kvs } = await connection.call(KV.Range, { key: store.key(index) });
       check("the number of keys", kvs.length, 1);
     };
-    const put = async (): Promise<void> => {
-      const { succeeded } = await connection.call(KV.Txn, conditionalPut(keyAt(prefix, puts.length), SMALL_VALUE, 0));
-      check("succeeded", succeeded, true);
-    };
-    const sendBoth = (): void => {
-      gets.push(durationNs(get));
-      puts.push(durationNs(put));
-    };
+    const put = async (index: number): Promise<number> =>
+      revisionOf(await connection.call(KV.Put, { key: keyAt(prefix, index), value: SMALL_VALUE }));
     try {
-      await get();
+      // The first request also opens the connection.
+      await get(0);
       const job = durationNs(() => send(0));
-      sendBoth();
-      const timer = setInterval(sendBoth, BYSTANDER_EVERY_MS);
-      const duration = await job.finally(() => clearInterval(timer));
-      const values = { duration, "put-latency": await meanOf(puts), "get-latency": await meanOf(gets) };
+      const [duration, ofPuts, ofGets] = await allEnded([
+        job,
+        meanLatencyNsBeside(job, putsPerSecond, put),
+        meanLatencyNsBeside(job, BYSTANDERS_PER_SECOND, get),
+      ]);
       await meter.rest();
-      return { values, resolution: {} };
+      return { values: { duration, "put-latency": ofPuts, "get-latency": ofGets }, resolution: {} };
     } finally {
       connection.close();
     }
@@ -175,16 +170,4 @@ export class CaseRun {
   close(): void {
     this.#connection.close();
   }
-}
-
-/** The caller may await the result later, or not at all if something else has failed. */
-function durationNs(send: () => Promise<unknown>): Promise<number> {
-  const startMs = performance.now();
-  const duration = send().then(() => (performance.now() - startMs) * 1e6);
-  duration.catch(() => undefined);
-  return duration;
-}
-
-async function meanOf(values: readonly Promise<number>[]): Promise<number> {
-  return sum(await allEnded(values)) / values.length;
 }

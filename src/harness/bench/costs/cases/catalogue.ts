@@ -11,7 +11,7 @@ import { COUNTERS, GAUGES } from "../readings.ts";
 import { USERS } from "../store.ts";
 import { AUTH_WORK } from "./auth.ts";
 import { JOB_WORK } from "./jobs.ts";
-import { KV_WORK } from "./kv.ts";
+import { KV_WORK, PUTS } from "./kv.ts";
 import { LEASE_WORK } from "./lease.ts";
 import { WATCH_WORK } from "./watch.ts";
 import type { Work } from "./work.ts";
@@ -34,7 +34,11 @@ export function measuresOfCase(costCase: CostCase): readonly CostMeasureName[] {
 export function whyLacking(costCase: CostCase, { target, runtime }: BenchBuild, { members }: Plan): string | null {
   if (costCase.kind === "idle") return null;
   const { requires, since, viaFollower } = workOf(costCase);
-  const missing = firstMissing(target, costCase.caller === "anonymous" ? requires : [...USERS, ...requires]);
+  const missing = firstMissing(target, [
+    ...requires,
+    ...(costCase.caller === "anonymous" ? [] : USERS),
+    ...(costCase.kind === "job" ? PUTS : []),
+  ]);
   if (missing !== null) return missing === "etcd-api" ? "offers only what Kubernetes sends" : `lacks ${missing}`;
   if (requires.some((one) => NEEDS_HISTORY.includes(one)) && declares(target, "own-compaction"))
     return "decides when it compacts";

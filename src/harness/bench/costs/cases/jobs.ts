@@ -105,6 +105,7 @@ export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
     prepare: series(async ({ connection }) => revisionOf(await connection.call(Maintenance.HashKV, {}))),
   },
   snapshot: { requires: ["etcd-api", "maintenance.snapshot"], prepare: snapshot },
-  compaction: { requires: ["etcd-api", "compact.physical", "compact.range"], prepare: compact },
+  // A compaction that does not pause still lets a few puts pass between its batches, so only many show a backlog.
+  compaction: { requires: ["etcd-api", "compact.physical", "compact.range"], putsPerSecond: 500, prepare: compact },
   defragment: { requires: ["etcd-api", "maintenance.defragment"], prepare: defragment },
 };

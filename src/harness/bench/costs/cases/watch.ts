@@ -69,7 +69,7 @@ function watchOld(round: Round): Send {
     watchOnce(round, { key: store.key(index), startRevision: store.firstRevision }, store.settings.versions);
 }
 
-/** As a client that shuts down: cancels all watches of a stream, and ends it while the store is still confirming that. */
+/** As a client that shuts down: cancels all watches of a stream, and ends it before all are confirmed. */
 async function drop(round: Round): Promise<Send> {
   const streams = Array.from({ length: round.count }, () => openStream(round));
   const ids = await sendAll(round.count, (i) => watchKeys(streams[i] as WatchStream, round.prefix, DROPPED_WATCHES));

@@ -26,6 +26,8 @@ export interface Work {
   readonly viaFollower?: true;
   /** The most requests of a round, if each of them is slow to prepare or makes the store grow. */
   readonly countMax?: number;
+  /** For a job: the rate of the puts beside it, if it needs more than the usual one. */
+  readonly putsPerSecond?: number;
   /** Sets up a round, which is not measured. */
   readonly prepare: (round: Round) => Send | Promise<Send>;
 }
