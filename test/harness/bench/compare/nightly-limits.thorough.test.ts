@@ -7,6 +7,7 @@ import { parseDurationMs } from "../../../../src/base/duration.ts";
 import { namedPrng } from "../../../../src/base/named-prng.ts";
 import type { Limit, Pair } from "../../../../src/harness/bench/compare/comparison.ts";
 import { conclude, isDecided } from "../../../../src/harness/bench/compare/conclude.ts";
+import { fixedRate, MEASURED_MS, samplingMs } from "../../../../src/harness/bench/compare/load.ts";
 import { prepareComparison } from "../../../../src/harness/bench/compare/prepare.ts";
 import { plannedLooks } from "../../../../src/harness/bench/compare/schedule.ts";
 import { preloadMs } from "../../../../src/harness/model/data-set.ts";
@@ -16,7 +17,7 @@ import { type ByMetric, CPU, findingsOf, MEMORY, normal, P99 } from "./simulated
 
 const [entry] = parse(readFileSync("workloads/nightly.yaml", "utf8")).compare;
 const sources = { plan: entry.plan, safetyPlan: "safety", limit: entry.limits };
-const { plan, limits: SHIPPED } = await prepareComparison(sources, { seed: 1, registry: BUILT_IN });
+const { plan, phase, limits: SHIPPED } = await prepareComparison(sources, { seed: 1, registry: BUILT_IN });
 const DEFAULTS = SHIPPED.filter(({ text }) => !entry.limits.includes(text));
 const LOOKS = plannedLooks(parseDurationMs(entry.budget), preloadMs(plan.keys));
 const NIGHTS = sized({ usual: 100, nightly: 1000 });
@@ -45,6 +46,12 @@ function simulate(spreads: ByMetric, ratios: ByMetric, limits: readonly Limit[] 
   }
   return Object.fromEntries(Object.entries(counts).map(([name, count]) => [name, count / nights]));
 }
+
+test("both builds get the same lists, and every limit has its samples with a wide margin", () => {
+  assert.equal(plan.kubernetes.paceLists, true);
+  for (const { figure } of SHIPPED)
+    assert.ok(samplingMs(plan, phase, fixedRate(phase, []), figure, 2) <= MEASURED_MS, figure);
+});
 
 test("an unchanged build passes on a busy host", (t) => {
   const result = simulate(BUSY, {});
