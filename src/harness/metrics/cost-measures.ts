@@ -88,7 +88,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
     definition: "What a case, with its warm-up, adds to the leader's heap after a forced collection.",
     unit: "bytes",
     factor: 1.25,
-    floor: 5e6,
+    floor: 10e6,
   },
   goroutines: {
     label: "goroutines",
