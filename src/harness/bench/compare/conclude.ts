@@ -14,7 +14,7 @@ import { changeOf, evaluateLimits, failsEarly, UNTESTED_TAILS } from "./changes.
 import type { Change, Comparison, Limit, LimitResult, Pair } from "./comparison.ts";
 import { safetySubject } from "./safety.ts";
 import { changeText, neededText, regressionText, storedChangeText, storedPercent } from "./text.ts";
-import { compareErrorRates, compareHitRates, WORK_SUBJECT } from "./work.ts";
+import { compareErrorRates, compareHitRates, compareListRates, WORK_SUBJECT } from "./work.ts";
 
 export interface ComparisonFindings {
   /** The display names of A and B, from `namesOf`. */
@@ -74,6 +74,7 @@ export function conclude(findings: ComparisonFindings): Conclusion {
         i === 0 ? { ...one, durationMs: findings.pairsMs } : one,
       ),
       ...compareHitRates(pairs, phase, names),
+      ...compareListRates(pairs, phase, names),
       ...judged.map((one) => changeEvidence(one, names)),
       ...concluded.map(({ evidence }) => evidence),
       ...thresholds.flatMap(({ verdict }, i) => (verdict === "met" ? undecidedRuns(resultsOf(i)) : [])),

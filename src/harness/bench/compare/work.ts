@@ -22,6 +22,8 @@ const ERROR_RATE_GAP_MAX = 0.01;
 const GAP_TAIL = 0.001;
 /** The same maximum for hit rates. It is wider, because a mix with deletes leaves each warm-up with other keys. */
 const HIT_RATE_GAP_MAX = 0.05;
+/** The share of its lists by which a build may lag in the median pair. The end of a phase can cut off one or two. */
+const LIST_GAP_MAX = 0.05;
 
 /**
  * Compares the error rates of each class over at least one pair. More errors in B, if proven, are a regression. Any
@@ -64,6 +66,21 @@ export function compareHitRates(pairs: readonly Pair[], phase: string, [a, b]: r
     formatMetric({ value: median(pairs.map((pair) => rate(pair, side))), unit: "share" });
   const summary = `The builds did unlike work: ${text("a")} of the reads found their key in ${a}, ${text("b")} in ${b}`;
   return [{ subject: "hit rate", kind: "warning", summary }];
+}
+
+/** Warns if one build served fewer lists. Their CPU counts toward that per request, but their number does not. */
+export function compareListRates(pairs: readonly Pair[], phase: string, [a, b]: readonly [string, string]): Evidence[] {
+  const gaps = pairs.map((pair) => {
+    const [ofA = 0, ofB = 0] = [pair.a, pair.b].map((measured) => measured[`list.${phase}.throughput`]);
+    return ofA === ofB ? 0 : (ofA - ofB) / Math.max(ofA, ofB);
+  });
+  const gap = median(gaps);
+  if (Math.abs(gap) <= LIST_GAP_MAX) return [];
+  const [behind, ahead] = gap > 0 ? [b, a] : [a, b];
+  const share = formatMetric({ value: Math.abs(gap), unit: "share" });
+  const summary = `The builds did unlike work: ${behind} served ${share} fewer lists than ${ahead}, which lowers its CPU per request`;
+  const details = ["Set kubernetes.paceLists. If the plan has it, lower the load or use a quieter host."];
+  return [{ subject: "list rate", kind: "warning", summary, details }];
 }
 
 /** Whether the leaders of a pair made the builds' work unlike. */

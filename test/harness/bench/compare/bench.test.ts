@@ -44,6 +44,18 @@ test("unequal hit rates are reported as unlike work", () => {
   assert.equal(warningAt(0.78), undefined);
 });
 
+test("a build that served fewer lists is named", () => {
+  const warningAt = (ofA?: number, ofB?: number): string | undefined => {
+    const { a, b, ...pair } = pairOf(() => 1);
+    const metric = "list.steady.throughput";
+    const { outcome } = conclude(findingsOf([{ ...pair, a: { ...a, [metric]: ofA }, b: { ...b, [metric]: ofB } }]));
+    return outcome.notes.find(({ subject }) => subject === "list rate")?.summary;
+  };
+  assert.match(warningAt(2, 1.5), /: ts served 25.* fewer lists than ts=<old>,/);
+  assert.match(warningAt(0, 2), /: ts=<old> served 100.* fewer lists than ts,/);
+  assert.deepEqual([warningAt(2, 1.95), warningAt()], [undefined, undefined]);
+});
+
 test("a load waits for the other before every phase, until that one has ended", async () => {
   const barrier = new Barrier(2);
   let phases = 0;

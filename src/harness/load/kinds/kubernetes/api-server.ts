@@ -262,7 +262,8 @@ export class ApiServer {
 
   async #listPeriodically(everyMs: number): Promise<void> {
     const { plan, clock, index } = this.#options;
-    // The half turn keeps a list from being due just as a phase ends, when chance would decide whether it is sent.
+    // The API servers are evenly staggered. With the extra half step, no list is due just as a phase ends, where
+    // chance would decide whether it is sent.
     this.#listDueMs = clock.monotonicMs() + ((index + 0.5) * everyMs) / plan.apiServers;
     // A round that has outlasted its phase carries its loop into this one, and the new loop then finds it over.
     this.#periodicLists = this.#periodicLists.then(() =>
