@@ -216,8 +216,8 @@ export function planJsonSchema(kinds: PlanKinds): object {
   const { json } = planSchemas(kinds);
   return {
     ...forEditors(json),
-    // A plan with `costs` has no phases.
     required: json.required?.filter((key) => key !== "phases"),
+    anyOf: [{ required: ["phases"] }, { required: ["costs"] }],
     patternProperties: { "^x-": {} },
   };
 }

@@ -79,6 +79,12 @@ test("the schema for editors accepts both spellings, and has only standard keywo
   assert.doesNotMatch(JSON.stringify(schema), /"x-/);
 });
 
+test("editors require either phases or costs", () => {
+  const { required, anyOf } = planJsonSchema(BUILT_IN);
+  assert.ok(!required.includes("phases"));
+  assert.deepEqual(anyOf, [{ required: ["phases"] }, { required: ["costs"] }]);
+});
+
 test("editors accept a number as a key, a value or an item wherever faultline reads it as text", () => {
   const plan = planJsonSchema(BUILT_IN);
   const takesNumber = (schema: JsonSchema): boolean => z.fromJSONSchema(schema).safeParse(100).success;
