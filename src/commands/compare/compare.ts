@@ -6,7 +6,12 @@ import { calibrationDocument, comparisonDocument, saveComparison } from "../../h
 import type { BisectCommand } from "../../harness/bench/compare/head.ts";
 import type { CompareOptions, NamedTarget } from "../../harness/bench/compare/options.ts";
 import { DEFAULT_SAFETY_PLAN, loadComparedPlan, prepareComparison } from "../../harness/bench/compare/prepare.ts";
-import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../../harness/bench/compare/schedule.ts";
+import {
+  BUDGET_MAX_MS,
+  BUDGET_MIN_MS,
+  BUDGET_RANGE,
+  COST_BUDGET_MIN_MS,
+} from "../../harness/bench/compare/schedule.ts";
 import { type CostComparisonRequest, compareCosts } from "../../harness/bench/costs/compare.ts";
 import { costDocument } from "../../harness/bench/costs/document.ts";
 import { prepareCosts } from "../../harness/bench/costs/prepare.ts";
@@ -57,7 +62,7 @@ const OPTIONS = {
   budget: option(
     "<time>",
     "time for the verdict: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
-    timeBetween(60_000, BUDGET_MAX_MS, "must be between 8m and 24h, or from 1m for costs"),
+    timeBetween(COST_BUDGET_MIN_MS, BUDGET_MAX_MS, "must be between 8m and 24h, or from 1m for costs"),
   ),
   limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%' or 'put.steady.p99 3x'; repeatable"),
   thresholds: option("<file>", "a file of thresholds for B's metrics"),

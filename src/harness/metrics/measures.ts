@@ -4,7 +4,7 @@
  */
 
 import { sum } from "../../base/sum.ts";
-import { CASE_REVISIONS, type CostMetric, splitCostMetric } from "../model/costs.ts";
+import { type CostMetric, splitCostMetric } from "../model/costs.ts";
 import { RISE_BASE_MIN_BYTES } from "../model/growth.ts";
 import {
   type MetricName,
@@ -462,11 +462,9 @@ export function measureOf(name: string): Measure | undefined {
 }
 
 /** A comparison measures a cost around the case's requests, so no run's samples have it. */
-function costRow({ costCase, measure }: CostMetric): Measure {
-  const revision = CASE_REVISIONS[costCase.name];
+function costRow({ measure }: CostMetric): Measure {
   return {
     ...COST_MEASURES[measure],
-    ...(revision !== undefined && { revision }),
     better: "lower",
     aggregation: "single value",
     subjects: [],

@@ -225,7 +225,6 @@ const hunted = z
     message: "requires `plan`",
   });
 
-/** Why `faultline compare` would reject this budget, or null if it is valid. */
 function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<readonly EntrySettings[]> {
   return z
     .array(z.union([z.string().transform((plan) => one.parse({ plan })), one]))

@@ -2,7 +2,7 @@
 
 import { nearest as nearestWord } from "../../base/nearest.ts";
 import { NO_COMPARED_PHASE } from "../bench/compare/load.ts";
-import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE } from "../bench/compare/schedule.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE, COST_BUDGET_MIN_MS } from "../bench/compare/schedule.ts";
 import { withDefaultCostLimits } from "../bench/costs/limits.ts";
 import { STORE_CHECKS } from "../checks/catalogue.ts";
 import { ROWS_WITH_GATEWAY } from "../conformance/catalogue.ts";
@@ -141,11 +141,12 @@ function comparisonErrors(entry: SuitePlan, i: number): readonly ValidationError
   ];
 }
 
+/** Why `faultline compare` would reject the entry's budget, or null if it is valid. */
 function budgetError(entry: SuitePlan): string | null {
   const budgetMs = ownBudgetMs(entry) ?? 0;
   const isFrom = (minMs: number): boolean => budgetMs >= minMs && budgetMs <= BUDGET_MAX_MS;
   if (entry.plan.costs === undefined) return isFrom(BUDGET_MIN_MS) ? null : BUDGET_RANGE;
-  return isFrom(60_000) ? null : "must be between 1m and 24h";
+  return isFrom(COST_BUDGET_MIN_MS) ? null : "must be between 1m and 24h";
 }
 
 function againstErrors(

@@ -45,7 +45,8 @@ const load = (entries: object, options: object = {}) => {
 
 function resultOf({ ratios = {}, general = 1.0123, pairs = 5, limits: texts = [], cases }: Night): ScriptedResult {
   const settings = { ...DEFAULT_COSTS, cases };
-  const limits = withDefaultCostLimits(settings, readCostLimits(texts, settings).limits);
+  const explicitLimits = readCostLimits(texts, settings).limits;
+  const limits = withDefaultCostLimits(settings, explicitLimits);
   const metrics = limits.map(({ figure }) => figure).filter((metric) => ratios[metric] !== null);
   const pair = {
     a: Object.fromEntries(metrics.map((metric) => [metric, 1e6])),
@@ -53,7 +54,8 @@ function resultOf({ ratios = {}, general = 1.0123, pairs = 5, limits: texts = []
   };
   const sample = { pair, problems: [], skipped: [], refused: [], lacked: { a: new Set(), b: new Set() } };
   const samples = Array(pairs).fill(sample);
-  const report = concludeCosts({ names: { a: "A", b: "B" }, cases: casesOf(settings), limits, samples, evidence: [] });
+  const names = { a: "A", b: "B" };
+  const report = concludeCosts({ names, cases: casesOf(settings), limits, explicitLimits, samples, evidence: [] });
   const a = { target: "ts=pin", build: { version: "1", commit: "pin", dirty: false } };
   const attempt = {
     command: "faultline compare A B",
@@ -135,15 +137,13 @@ test("a build that is worse in everything floods no output", async (t) => {
   }
 });
 
-test("a lost improvement warns, unless the case's method has changed", async (t) => {
+test("a lost improvement warns, unless its own case's method has changed", async (t) => {
   const nights = (before?: () => void) => [...Array(9).fill(BETTER), { ...GOOD, before }, GOOD, GOOD, GOOD];
-  assert.match((await runNights(t, nights())).text, /Worse than before.* cost\.keepalive\.cpu/);
-  const { keepalive } = CASE_REVISIONS;
-  t.after(() => Object.assign(CASE_REVISIONS, { keepalive }));
-  const revised = await runNights(
-    t,
-    nights(() => Object.assign(CASE_REVISIONS, { keepalive: 99 })),
-  );
+  const revising = (name: string) => nights(() => Object.assign(CASE_REVISIONS, { [name]: 99 }));
+  const { keepalive, put } = CASE_REVISIONS;
+  t.after(() => Object.assign(CASE_REVISIONS, { keepalive, put }));
+  assert.match((await runNights(t, revising("put"))).text, /Worse than before.* cost\.keepalive\.cpu/);
+  const revised = await runNights(t, revising("keepalive"));
   assert.doesNotMatch(revised.text, /Worse than before/);
   assert.match(revised.dashboard(), /new method/);
 });
@@ -165,6 +165,19 @@ test("validate lists the metrics of the chosen cases, and each default limit onc
   const [{ metrics, thresholds }] = (await validate("costs", { set: ["costs.cases=[get,put]"] })).plans;
   assert.deepEqual([...new Set(metrics.map(({ name }) => name.split(".")[1]))], ["get", "put"]);
   assert.equal(thresholds.filter((text) => text.includes(".cpu ")).length, 1);
+});
+
+test("the optional entry of a shipped suite counts in full once it has run", async (t) => {
+  const suite = await loadSuite("pull-request", { registry: BUILT_IN, against: "ts=pin" });
+  const selfCheck = suite.entries.find(({ part }) => part === "mustFail").name;
+  const statuses = [];
+  for (const night of [GOOD, BAD, UNDECIDED]) {
+    const { outcome } = await fakeSuiteRunner(t).run(suite, (run) =>
+      run.startsWith("compare costs") ? resultOf(night) : { exitCode: run.startsWith(`${selfCheck} on `) ? 2 : 0 },
+    );
+    statuses.push(outcome.status);
+  }
+  assert.deepEqual(statuses, ["PASS", "FAIL", "INCONCLUSIVE"]);
 });
 
 for (const [name, shortMinutes] of [

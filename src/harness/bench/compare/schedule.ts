@@ -7,6 +7,8 @@ const QUALIFICATION_MS = 75_000;
 const LOOKS = [10, 20, 40] as const;
 
 export const BUDGET_MIN_MS: number = QUALIFICATION_MS + LOOKS[0] * PAIR_MS;
+/** A comparison of costs can pass on its first pair. */
+export const COST_BUDGET_MIN_MS = 60_000;
 export const BUDGET_MAX_MS: number = 24 * 3_600_000;
 /** The error message for a budget outside `BUDGET_MIN_MS` to `BUDGET_MAX_MS`. */
 export const BUDGET_RANGE = "must be between 8m and 24h, because a comparison needs at least ten pairs of runs";
