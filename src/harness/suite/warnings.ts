@@ -5,6 +5,7 @@ import { comparedPlan } from "../bench/compare/compared-plan.ts";
 import { limitWarnings } from "../bench/compare/limit-warnings.ts";
 import { readLimits, withDefaultLimits } from "../bench/compare/limits.ts";
 import { comparedPhase } from "../bench/compare/load.ts";
+import { withRaisedLoad } from "../bench/compare/raised-load.ts";
 import { refersToBaseline } from "../metrics/thresholds.ts";
 import { changesText, unfitText } from "../model/fit.ts";
 import { plural } from "../model/format.ts";
@@ -100,8 +101,10 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
 function comparisonWarnings(entry: SuitePlan): readonly string[] {
   const chosen = entry.part === "compare" ? comparedPhase(entry.plan) : null;
   if (chosen === null) return [];
-  const { plan, phase } = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
-  const limits = withDefaultLimits(plan, phase, readLimits(entry.limits, plan, phase).limits);
+  const written = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
+  const explicit = readLimits(entry.limits, written.plan, written.phase).limits;
+  const { plan, phase } = withRaisedLoad(written, explicit);
+  const limits = withDefaultLimits(plan, phase, explicit);
   return limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry, []) });
 }
 

@@ -55,6 +55,7 @@ test("a limit that the budget's pairs or a run's samples can never fail gets a w
   assert.match(await warnings("8m", limits), /10 pairs can never fail request\.steady\.cpu \+5%, list.* budget of 15m/);
   assert.equal(await warnings("8m", limits.slice(1)), "");
   assert.equal(await warnings("15m", limits), "");
+  assert.equal(await warnings("15m", ["put.steady.p99 +10%", "list.steady.p95 2x"]), "");
   assert.match(await warnings("15m", ["list.steady.p99 2x"]), /list\.steady\.p99 2x can neither fail nor pass/);
 });
 

@@ -18,7 +18,7 @@ export interface ComparedPlan {
   /** Has only `phase`. Each of its faults is a delay that covers that phase. */
   readonly plan: Plan;
   readonly phase: Phase;
-  /** Warnings that name the faults, applications and checks of the user's plan that do not run. */
+  /** Warnings that name what differs from the user's plan, such as the faults and checks that do not run. */
   readonly dropped: readonly Evidence[];
 }
 

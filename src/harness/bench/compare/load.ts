@@ -14,7 +14,7 @@ const CONCURRENCY = { warmUp: 30, capacity: 60 } as const;
  */
 const UTILIZATION_MAX = 0.5;
 /** A run aims for this multiple of the samples that a percentile needs, because the operation mix is random. */
-const SAMPLES_MARGIN = 1.15;
+export const SAMPLES_MARGIN = 1.15;
 /** The duration of the warm-up and capacity phases, relative to the measured phase. The warm-up is for the JIT. */
 const CLOSED_LOOP = { share: 0.15, minMs: 500, maxMs: 3000 } as const;
 export const MEASURED_MAX_MS = 60_000;
@@ -85,7 +85,7 @@ export function samplingMs(plan: Plan, phase: Phase, ratePerSecond: number, metr
   return rate === 0 ? 0 : (1000 * margin * samplesNeeded(measure)) / rate;
 }
 
-function atRate(phase: Phase, ratePerSecond: number): Phase {
+export function atRate(phase: Phase, ratePerSecond: number): Phase {
   const arrivals = phase.loop.kind === "open" ? phase.loop.arrivals : "poisson";
   return { ...phase, loop: { kind: "open", ratePerSecond, arrivals } };
 }

@@ -20,6 +20,7 @@ import { readLimits, withDefaultLimits } from "./limits.ts";
 import { comparedPhase, measuredMs, NO_COMPARED_PHASE } from "./load.ts";
 import { readPairedThresholds } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
+import { withRaisedLoad } from "./raised-load.ts";
 
 export const DEFAULT_SAFETY_PLAN = "safety";
 
@@ -99,9 +100,10 @@ export async function prepareComparison(
   options: LoadOptions,
   targets: readonly Target[] = [],
 ): Promise<LoadedComparedPlan & Pick<CompareOptions, "safety" | "limits" | "thresholds">> {
-  const { plan, phase, dropped, registry } = await loadComparedPlan(sources, options, targets);
-  const { limits, errors } = readLimits(sources.limit ?? [], plan, phase);
+  const { registry, ...written } = await loadComparedPlan(sources, options, targets);
+  const { limits, errors } = readLimits(sources.limit ?? [], written.plan, written.phase);
   refuse("--limit", errors);
+  const { plan, phase, dropped } = withRaisedLoad(written, limits, sources.duration);
   const file = sources.thresholds;
   const texts = file === undefined ? [] : await readThresholdFile(file);
   const read = readPairedThresholds(texts, plan, phase, sources.duration ?? longestMeasuredMs(plan, phase, limits));

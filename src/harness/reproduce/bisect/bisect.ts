@@ -6,6 +6,7 @@ import { sum } from "../../../base/sum.ts";
 import { comparedPlan } from "../../bench/compare/compared-plan.ts";
 import type { NamedTarget } from "../../bench/compare/options.ts";
 import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
+import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { findCostBuild } from "../../bench/costs/builds.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
@@ -104,7 +105,8 @@ function narrowed({
   registry,
 }: BisectOptions): Pick<BisectOptions & Bisection, "plan" | "question" | "dropped"> {
   if (!("phase" in question)) return { plan, question };
-  const { phase, ...compared } = comparedPlan(plan, question.phase, registry, question.keepFaults);
+  const written = comparedPlan(plan, question.phase, registry, question.keepFaults);
+  const { phase, ...compared } = withRaisedLoad(written, [question.limit], question.durationMs);
   return { ...compared, question: { ...question, phase } };
 }
 

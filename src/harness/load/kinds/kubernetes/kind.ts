@@ -19,7 +19,7 @@ import { Relists } from "./relists.ts";
 
 /** Each epoch's file has every key once, and its check compares every key of every list. */
 const LISTED_KEYS_MAX = 500_000;
-const LIST_MIN_MS = 50;
+export const LIST_MIN_MS = 50;
 /** The most that a key takes in a response besides its prefix and its value: its digits, revisions, lease and tags. */
 const KEY_OVERHEAD_BYTES = 50;
 /** What recording and checking a listed key takes besides its value, as measured with 150,000 keys. */
