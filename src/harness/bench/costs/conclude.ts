@@ -164,7 +164,7 @@ function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {
   const skips = samples.flatMap(({ skipped }) => skipped);
   return [...groupBy(skips, ({ side, reason }) => `${names[side]} ${reason}`)].map(([reason, cases]) => {
     const { text, ...details } = listed(cases);
-    return { subject: "skipped cases", kind: "warning", summary: `Skipped ${text}: ${reason}`, ...details };
+    return { subject: "cases", kind: "warning", summary: `Skipped ${text}: ${reason}`, ...details };
   });
 }
 

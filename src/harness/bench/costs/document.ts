@@ -77,7 +77,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
     sections: [
       // The head of a page leaves out the details of its reasons, which name the logs.
       { only: ["page"], blocks: (reason?.details ?? []).map((text): Text => ({ text, style: "soft" })) },
-      { title: "All that moved", verbose: true, folded: true, blocks: [tableOf(moved, names)] },
+      { title: "All that moved", verbose: true, folded: true, blocks: isByLimits && rest === "" ? [] : [tableOf(moved, names)] },
       ...diagnosisSections(diagnosis),
       { title: "All cases", only: ["page"], blocks: grids },
       methodSection(comparison),
@@ -111,7 +111,7 @@ function resultText({ decision }: CostResult): Text {
 function stepsFor(result: CostResult, { diagnosis }: Comparison, { bisect }: CostCommands): readonly NextStep[] {
   if (result.decision === "inconclusive") return [{ text: "Repeat this case alone, or raise `--budget`." }];
   const { limit, figure, ratio, factor } = result;
-  const advice = `If it is intended, pass \`--limit '${figure} ${Math.min(LIMIT_MAX.factor, Math.ceil(ratio * factor))}x'\`. Otherwise find the commit`;
+  const advice = `If it is intended, raise each failed limit, as in \`--limit '${figure} ${Math.min(LIMIT_MAX.factor, Math.ceil(ratio * factor))}x'\`. Otherwise find the commit`;
   return [
     ...(diagnosis?.profile?.functions.length ? [{ text: 'Read "Where the CPU time went" in the report.' }] : []),
     bisect === undefined

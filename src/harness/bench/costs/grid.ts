@@ -6,7 +6,7 @@ import type { Chart } from "../../report/document/chart.ts";
 import { factorText } from "../../report/text/cost.ts";
 import { type CostResult, sentenceOf, shownValues } from "./results.ts";
 
-const CELL = { width: 104, height: 32 } as const;
+const CELL = { width: 112, height: 32 } as const;
 /** They are translucent, so that the page's text colour is legible on them in both themes. */
 const FILLS = { fail: "#e5484d66", inconclusive: "#f5a52466", better: "#30a46c55", pass: "#8888881a" } as const;
 
@@ -15,12 +15,14 @@ export function costGrid(title: string, results: readonly CostResult[], [a, b]: 
   const shown = results.filter(({ isFloor, decision }) => !(isFloor.a && isFloor.b) || decision !== "pass");
   if (shown.length === 0) return null;
   const axis = { title: null, ticks: false, domain: false, labelPadding: 6 };
-  const columns = COST_MEASURE_NAMES.map((measure) => COST_MEASURES[measure].label);
+  // A narrow screen shows only the first columns, so those with an excess lead.
+  const exceeded = shown.filter(({ decision }) => decision !== "pass").map(({ measure }) => measure);
+  const columns = [...new Set([...exceeded, ...COST_MEASURE_NAMES])].map((measure) => COST_MEASURES[measure].label);
   const text = { type: "text", fontSize: 11, aria: false } as const;
   const left = { ...text, align: "left", dx: 6 - CELL.width / 2 } as const;
   return {
     title,
-    caption: `Each cell has ${a} above ${b}, and their ratio if it is beyond the limit. An empty cell was too small to measure.`,
+    caption: `Each cell has ${a} above ${b}, and their ratio if it is beyond the limit. A cell is empty if its measure does not apply, or is too small.`,
     spec: {
       data: { values: shown.map(cellOf) },
       width: { step: CELL.width },
