@@ -5,7 +5,6 @@
  *
  * Only the applier calls the mutating methods (`enable`, `addUser`, ...). They return null on success, or an error.
  */
-
 import { PermissionType, Role, User } from "../../proto/gen/authpb.ts";
 import type { InternalRaftRequest } from "../../proto/gen/etcdserverpb.ts";
 import type { Bucket, BucketReader } from "../backend/backend.ts";

@@ -1,4 +1,5 @@
 /** The keys of one lease in byte order, so that a permission check can skip all keys of a permitted range at once. */
+import { assert } from "../../base/assert.ts";
 import { partitionPoint } from "../../base/partition-point.ts";
 
 /** A larger chunk is split, so a change moves at most this many keys. */
@@ -25,7 +26,10 @@ export class SortedKeys {
   delete(key: string): void {
     const at = this.#chunkFrom(key);
     const chunk = this.#chunks[at] as string[];
-    chunk.splice(lowerBound(chunk, key), 1);
+    const position = lowerBound(chunk, key);
+    // Deleting a neighbour instead would exempt it from permission checks.
+    assert(chunk[position] === key, "a deleted key is present");
+    chunk.splice(position, 1);
     if (chunk.length === 0) this.#chunks.splice(at, 1);
   }
 
