@@ -31,15 +31,32 @@ export class WatchId {
  */
 export interface OutgoingResponse extends WatchResponse, Pieces {}
 
+export type PlainFields = Partial<Pick<WatchResponse, "created" | "canceled" | "compactRevision" | "cancelReason">>;
+
 /** Builds a response without events: a create or cancel confirmation, or a progress notification. */
 export function plainResponse(
   header: ResponseHeader,
   watchId: bigint,
-  fields: Partial<Omit<WatchResponse, "events">>,
+  { created = false, canceled = false, compactRevision = 0, cancelReason = "" }: PlainFields,
 ): OutgoingResponse {
-  const response = WatchResponse.create({ ...fields, header, watchId });
+  // One literal, because spreading an object and adding fields to it costs V8 more than the rest of a cancellation.
+  const response = {
+    header,
+    watchId,
+    created,
+    canceled,
+    compactRevision,
+    cancelReason,
+    fragment: false,
+    events: [],
+    pieces: [NO_BYTES],
+    length: 0,
+    done: null,
+  };
   const encoded = WatchResponse.encode(response);
-  return { ...response, pieces: [encoded], length: encoded.length, done: null };
+  response.pieces[0] = encoded;
+  response.length = encoded.length;
+  return response;
 }
 
 /** Builds a response from parts that each hold whole encoded events. */
@@ -121,7 +138,7 @@ class EventResponse implements OutgoingResponse {
     return this.#list.events;
   }
 }
-const NO_BYTES = new Uint8Array(0);
+const NO_BYTES: Uint8Array = new Uint8Array(0);
 const FRAGMENT: Uint8Array = WatchResponse.encode(WatchResponse.create({ fragment: true }));
 
 /** A response header with its encoding cached, shared by all responses of one flush or catch-up slice. */

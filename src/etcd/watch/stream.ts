@@ -4,11 +4,11 @@
  */
 import type { Revision } from "../../base/ids.ts";
 import { Queue } from "../../base/queue.ts";
-import type { ResponseHeader, WatchCreateRequest, WatchResponse } from "../../proto/gen/etcdserverpb.ts";
+import type { ResponseHeader, WatchCreateRequest } from "../../proto/gen/etcdserverpb.ts";
 import { WATCH_CANCEL_REASONS } from "../errors.ts";
 import type { BufferAccount } from "../model.ts";
 import { isEmptyRange } from "../mvcc/key.ts";
-import { type EventList, type OutgoingResponse, plainResponse, selfContained } from "./responses.ts";
+import { type EventList, type OutgoingResponse, type PlainFields, plainResponse, selfContained } from "./responses.ts";
 import { isCurrent, makeWatcher, type Watcher, type WatchFilter, watchRange } from "./watcher.ts";
 
 /** The destination of a stream's responses, usually a gRPC stream. */
@@ -170,7 +170,7 @@ export class WatchStream {
     this.#owner.closed(this);
   }
 
-  #respond(id: bigint, fields: Partial<WatchResponse>): void {
+  #respond(id: bigint, fields: PlainFields): void {
     this.send(plainResponse(this.#owner.header(this.#owner.revision), id, fields));
   }
 
