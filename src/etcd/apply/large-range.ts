@@ -4,15 +4,21 @@
  */
 import { BlockMemory } from "../../base/block-memory.ts";
 import type { Revision } from "../../base/ids.ts";
-import { type RangeRequest, RangeResponse, type ResponseHeader, SortTarget } from "../../proto/gen/etcdserverpb.ts";
+import {
+  type RangeRequest,
+  RangeResponse,
+  type ResponseHeader,
+  SortOrder,
+  SortTarget,
+} from "../../proto/gen/etcdserverpb.ts";
 import type { EtcdError } from "../errors.ts";
 import { READ_SLICE, SLICE_LIMITS, type SliceLimits, type StoredKeyValue } from "../model.ts";
 import { type KeyRange, keyRange } from "../mvcc/key.ts";
 import type { Extent, SliceOptions, StoreView } from "../mvcc/view.ts";
 import { canSkipDecoding, EncodedRange } from "./encoded-range.ts";
 import type { MakeHeader } from "./header.ts";
-import { applyLimit, checkRevision, passesFilters, readLimit } from "./range.ts";
-import { type ReadStep, type Walk, walkRange } from "./sliced-read.ts";
+import { applyLimit, checkRevision, isFiltered, passesFilters, readLimit } from "./range.ts";
+import { type ReadStep, skipToLast, type Walk, walkRange } from "./sliced-read.ts";
 import type { SliceMeter, Slices } from "./slices.ts";
 import { TopK } from "./top-k.ts";
 
@@ -94,7 +100,7 @@ function* inOrder(walk: Walk, range: KeyRange, request: RangeRequest, header: Re
   return new EncodedRange(header, count > limit, count, parts, memory);
 }
 
-/** Serves a filtered or sorted range. Every key-value is examined, but little more than the result is kept. */
+/** Serves a filtered or sorted range. Every candidate is examined, but little more than the result is kept. */
 function* sortedOrFiltered(
   walk: Walk,
   range: KeyRange,
@@ -120,7 +126,12 @@ function* sortedOrFiltered(
   };
   const limit = readLimit(request) || Number.POSITIVE_INFINITY;
   const between = (): Slices<void> | null => (first.isFull ? first.arrange() : null);
-  const count = yield* walkRange(walk, range, { limit, decodes: true, read, between });
+  // A budget is charged for every value, because all members and releases must agree on whether it is exceeded.
+  const { skipped, rest } =
+    budget === null && wantsLastKeys(request)
+      ? yield* skipToLast(walk, range, request.limit + 1)
+      : { skipped: 0, rest: range };
+  const count = skipped + (yield* walkRange(walk, rest, { limit, decodes: true, read, between }));
   if (budget?.isExceeded) return { header, kvs: [], more: false, count };
   yield* first.arrange();
   const { kvs, more } = applyLimit(request, { kvs: first.result(), count });
@@ -134,6 +145,11 @@ function* sortedOrFiltered(
     start += part.length;
   }
   return new EncodedRange(header, more, count, parts);
+}
+
+function wantsLastKeys(request: RangeRequest): boolean {
+  const { sortTarget, sortOrder, limit } = request;
+  return sortTarget === SortTarget.KEY && sortOrder === SortOrder.DESCEND && limit > 0 && !isFiltered(request);
 }
 
 /** The key-values of one piece, which is small enough to be a chunk of a RangeStream. */

@@ -1,10 +1,14 @@
 /** Reads the store in slices: a walk over a key range, and the driver for reads that are not part of a log entry. */
+import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { DECODED_WEIGHT, type SliceLimits } from "../model.ts";
 import type { KeyRange } from "../mvcc/key.ts";
 import type { SliceOptions, StoreView } from "../mvcc/view.ts";
 import type { ReadBudget } from "./read-budget.ts";
 import { SliceMeter, type Slices } from "./slices.ts";
+
+/** Fewer keys are not skipped, because such short steps would take long to cross many deleted keys. */
+const SKIPPED_MIN_KEYS = 32;
 
 export interface Walk {
   readonly view: StoreView;
@@ -61,6 +65,27 @@ export function* walkRange(walk: Walk, range: KeyRange, reader: StepReader | nul
     from = window.next;
   }
   return count;
+}
+
+/** Shortens a range to little more than its last `keys` live keys, from the index alone, and counts those before. */
+export function* skipToLast(
+  walk: Walk,
+  range: KeyRange,
+  keys: number,
+): Slices<{ readonly skipped: number; readonly rest: KeyRange }> {
+  const { view, at, meter } = walk;
+  const surplus = (yield* walkRange(walk, range, null)) - keys;
+  let skipped = 0;
+  let rest = range;
+  while (surplus - skipped >= SKIPPED_MIN_KEYS) {
+    if (meter.isFull) yield;
+    const { count, next, visited } = view.countSlice(rest, at, Math.min(surplus - skipped, meter.left.scannedKeys));
+    assert(next !== null, "the last keys follow the skipped ones");
+    meter.spend(0, 0, visited);
+    skipped += count;
+    rest = { from: next, to: range.to };
+  }
+  return { skipped, rest };
 }
 
 /**

@@ -96,9 +96,24 @@ test("a sliced range returns the state at its starting revision, despite concurr
         [{ ...PLAIN, limit: 1500, sortTarget: 4 }, 1, false],
         [{ ...PLAIN, limit: 1500, sortTarget: 4, sortOrder: 2 }, 2, true],
         [{ ...PLAIN, limit: 2000, sortTarget: 3, keysOnly: true }, 3, false],
+        [{ ...PLAIN, limit: 10, sortOrder: 2 }, 4, true],
+        [{ ...PLAIN, limit: KEYS, sortOrder: 2 }, 5, false],
       ],
     },
   );
+});
+
+test("a descending page reads few values besides its own, also among deleted keys", async (context) => {
+  const store = filled(KEYS);
+  store.deleteRange({ from: "k02000", to: "k03495" });
+  store.commit();
+  const page = RangeRequest.create({ ...ALL, limit: 10, sortOrder: 2 });
+  const expected = RangeResponse.encode(serveRange(store, page, makeHeader) as RangeResponse);
+  const { mock } = context.mock.method(MemoryBuckets.prototype, "peek");
+  const response = await serve(store, page, async () => {});
+  assert.ok(response instanceof EncodedRange);
+  assert.deepEqual(RangeResponse.decode(Buffer.concat(response.pieces)), RangeResponse.decode(Buffer.from(expected)));
+  assert.ok(mock.callCount() >= 10 && mock.callCount() < 50, `${mock.callCount()} values were read`);
 });
 
 test("a large range rejects compacted and future revisions", async () => {
