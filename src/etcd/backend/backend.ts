@@ -95,6 +95,8 @@ export interface BucketReader {
    * read from the backend.
    */
   scan(bucket: Bucket, range: Range, visit: (key: Uint8Array, value: Uint8Array) => void): Uint8Array | null;
+  /** Like `scan`, without any object per record. Call it through scan-batches.ts, which has the fallback. */
+  scanBatches?(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null;
 }
 
 /** A read-only snapshot of the backend at one commit, unaffected by later commits. */
@@ -158,3 +160,9 @@ export class DamageError extends BackendError {
 
 /** Error message for using a closed view or backend. */
 export const CLOSED_MESSAGE = "the store was closed, or is being replaced by a snapshot";
+
+/**
+ * Receives records that lie end to end in `bytes`, which are valid only during the call. Record `i` has its key at
+ * `offsets[2 * i]` and its value at `offsets[2 * i + 1]`. The first offset is 0, and the last is the end of the batch.
+ */
+export type VisitBatch = (bytes: Uint8Array, offsets: readonly number[]) => void;

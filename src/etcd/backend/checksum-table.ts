@@ -48,14 +48,18 @@ function setProbe(key: Uint8Array): void {
   probe[KEY] = 0;
   probe[KEY + 1] = 0;
   let word = KEY;
-  // Pad with zeros. The explicit bounds checks avoid V8's slow path for out-of-bounds reads.
-  for (let at = 0; at < length; at += 4)
-    probe[word++] =
-      ((key[at] as number) << 24) |
-      (at + 1 < length ? (key[at + 1] as number) << 16 : 0) |
-      (at + 2 < length ? (key[at + 2] as number) << 8 : 0) |
-      (at + 3 < length ? (key[at + 3] as number) : 0);
+  for (let at = 0; at < length; at += 4) probe[word++] = wordAt(key, at, length);
   probeStride = word < STRIDE_MIN ? STRIDE_MIN : word;
+}
+
+/** Four bytes of a key, padded with zeros. The explicit bounds checks avoid V8's slow path for out-of-bounds reads. */
+function wordAt(key: Uint8Array, at: number, end: number): number {
+  return (
+    ((key[at] as number) << 24) |
+    (at + 1 < end ? (key[at + 1] as number) << 16 : 0) |
+    (at + 2 < end ? (key[at + 2] as number) << 8 : 0) |
+    (at + 3 < end ? (key[at + 3] as number) : 0)
+  );
 }
 
 /**
@@ -252,11 +256,10 @@ export class ChecksumCursor {
     this.#entry = entry;
   }
 
-  /** Consumes the next entry and returns its checksum. Returns null if its key is not `key` or the table has ended. */
-  take(key: Uint8Array): number | null {
+  /** Consumes the next entry and returns its checksum. Returns null unless there is one for key[start, end). */
+  take(key: Uint8Array, start = 0, end: number = key.length): number | null {
     const chunk = this.#chunk();
-    setProbe(key);
-    if (chunk === undefined || !isProbe(chunk, this.#entry)) return null;
+    if (chunk === undefined || !hasKey(chunk, this.#entry, key, start, end)) return null;
     return chunk.words[this.#entry++ * chunk.stride + CHECKSUM] as number;
   }
 
@@ -277,6 +280,13 @@ export class ChecksumCursor {
     }
     return this.#chunks[this.#place];
   }
+}
+
+function hasKey({ words, stride }: Chunk, entry: number, key: Uint8Array, start: number, end: number): boolean {
+  if (words[entry * stride + LENGTH] !== end - start) return false;
+  for (let at = start, word = entry * stride + KEY; at < end; at += 4, word++)
+    if (((words[word] as number) | 0) !== wordAt(key, at, end)) return false;
+  return true;
 }
 
 function isProbe(chunk: Chunk, entry: number): boolean {

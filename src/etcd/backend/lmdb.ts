@@ -34,6 +34,7 @@ import {
   type Range,
   type ValueCopier,
   type ValueTarget,
+  type VisitBatch,
 } from "./backend.ts";
 import { encodeBase } from "./base-codec.ts";
 import { type Checksums, ChecksumUpdate, noChecksums } from "./lmdb/checksums.ts";
@@ -193,6 +194,10 @@ class LmdbBackend implements Backend {
 
   scan(bucket: Bucket, range: Range, visit: Visit): Uint8Array | null {
     return this.#usable().scan(bucket, range, visit);
+  }
+
+  scanBatches(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
+    return this.#usable().scanBatches(bucket, range, visit);
   }
 
   #usable(): CommitReader {

@@ -29,10 +29,12 @@ import {
   type Range,
   type ValueCopier,
   type ValueTarget,
+  type VisitBatch,
 } from "./backend.ts";
 import { copyValues, placeValue } from "./copy-values.ts";
 import { type ChangeCursor, LayerBucket, mergeRange, visitAll } from "./layer.ts";
 import { RecordRun } from "./record-run.ts";
+import { asBatches, scanBatches } from "./scan-batches.ts";
 import { bytesOf, textOf } from "./sorted.ts";
 
 export interface WriteBufferOptions {
@@ -283,11 +285,25 @@ export class WriteBuffer implements BucketReader {
   }
 
   scan(bucket: Bucket, range: Range, visit: (key: Uint8Array, value: Uint8Array) => void): Uint8Array | null {
+    return this.#scan(bucket, range, visit, (stored) => this.#options.backend.scan(bucket, stored, visit));
+  }
+
+  scanBatches(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
+    const { backend } = this.#options;
+    return this.#scan(bucket, range, asBatches(visit), (stored) => scanBatches(backend, bucket, stored, visit));
+  }
+
+  #scan(
+    bucket: Bucket,
+    range: Range,
+    visit: (key: Uint8Array, value: Uint8Array) => void,
+    scanBackend: (range: Range) => Uint8Array | null,
+  ): Uint8Array | null {
     const above = this.#changesIn(bucket, range);
     const { backend } = this.#options;
     // Buffered keys usually sort after the scanned ones, so scan the backend alone up to the first buffered key.
     const first = above.map(({ key }) => key as string).sort()[0];
-    const last = backend.scan(bucket, first === undefined ? range : { ...range, to: bytesOf(first) }, visit);
+    const last = scanBackend(first === undefined ? range : { ...range, to: bytesOf(first) });
     return last !== null || first === undefined ? last : visitAll(mergeRange(above, backend, bucket, range), visit);
   }
 

@@ -10,7 +10,8 @@ import { assert } from "../../base/assert.ts";
 import { bytesAfter } from "../../base/bytes.ts";
 import { Crc32cOfParts, crc32c } from "../../base/crc32c.ts";
 import type { Revision } from "../../base/ids.ts";
-import type { BucketReader } from "../backend/backend.ts";
+import type { BucketReader, VisitBatch } from "../backend/backend.ts";
+import { scanBatches } from "../backend/scan-batches.ts";
 import type { Knobs } from "../knobs.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { Slot } from "./key-table.ts";
@@ -59,16 +60,26 @@ export function* hashSlices(state: HashedState): HashSlices {
   const keptAt = compactedRevision > 0 && (yield* isAnyAlive(index, revision)) ? revision : compactedRevision;
   const outdated = yield* findOutdated(state, keptAt);
   const hash = new Crc32cOfParts(EMPTY_HASH);
+  const addBatch: VisitBatch = (bytes, offsets) => {
+    // Consecutive records that count are added as one part.
+    let partAt = 0;
+    for (let position = 0; position + 2 < offsets.length; position += 2) {
+      const keyAt = offsets[position] as number;
+      const main = mainOf(bytes, keyAt);
+      if (main > compactedRevision) break;
+      const sub = subOf(bytes, keyAt);
+      if (!outdated.mayHave(main, sub)) continue;
+      const end = offsets[position + 2] as number;
+      if (isKept(index, main, sub, bytes.subarray(offsets[position + 1], end), keptAt)) continue;
+      if (partAt < keyAt) hash.add(bytes.subarray(partAt, keyAt));
+      partAt = end;
+    }
+    hash.add(bytes.subarray(partAt, offsets.at(-1)));
+  };
   let from: Uint8Array = new Uint8Array(0);
   const to = revisionKey(revision + 1, 0, false);
   for (;;) {
-    const last = storage.scan(KEY_BUCKET, { from, to, ...slice }, (key, value) => {
-      const main = mainOf(key);
-      const mayBeOutdated = main <= compactedRevision && outdated.mayHave(main, subOf(key));
-      if (mayBeOutdated && !isKept(index, key, value, keptAt)) return;
-      hash.add(key);
-      hash.add(value);
-    });
+    const last = scanBatches(storage, KEY_BUCKET, { from, to, ...slice }, addBatch);
     if (last === null) return { hash: hash.value(), compactedRevision, hashRevision: revision };
     from = bytesAfter(last);
     yield;
@@ -106,12 +117,11 @@ function* findOutdated(
 }
 
 /** Whether the change is the current version of a key that is live at revision `at`. Never true for a tombstone. */
-function isKept(index: KeyIndex, key: Uint8Array, value: Uint8Array, at: Revision): boolean {
+function isKept(index: KeyIndex, main: number, sub: number, value: Uint8Array, at: Revision): boolean {
   const slot = index.get(readHead(value).key);
   assert(slot !== null, "every stored change has its key in the index");
-  const main = mainOf(key);
   const newest = index.table.at(slot, at);
-  return newest !== null && newest.main === main && newest.sub === subOf(key);
+  return newest !== null && newest.main === main && newest.sub === sub;
 }
 
 /** Whether any key is live at `revision`. Yields between slices. */

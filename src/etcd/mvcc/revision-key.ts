@@ -47,12 +47,12 @@ function writeWord(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value;
 }
 
-export function mainOf(key: Uint8Array): number {
-  return word(key, 0) * HALF + word(key, 4);
+export function mainOf(key: Uint8Array, at = 0): number {
+  return word(key, at) * HALF + word(key, at + 4);
 }
 
-export function subOf(key: Uint8Array): number {
-  return word(key, 9) * HALF + word(key, 13);
+export function subOf(key: Uint8Array, at = 0): number {
+  return word(key, at + 9) * HALF + word(key, at + 13);
 }
 
 export function isRevisionKey(key: Uint8Array): boolean {

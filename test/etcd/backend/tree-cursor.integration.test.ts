@@ -115,8 +115,12 @@ function walk(cursor: TreeCursor): Map<string | undefined, Buffer> {
 }
 
 function keyAt(cursor: TreeCursor): string | undefined {
-  const key = cursor.keyIn(BUCKET);
-  return key === null ? undefined : Buffer.from(key).toString();
+  const keyLength = cursor.keyLengthIn(BUCKET);
+  if (keyLength === null) return undefined;
+  const record = Buffer.alloc(keyLength + cursor.valueLength());
+  cursor.copyRecord(record, 0, keyLength, cursor.valueLength());
+  assert.ok(record.subarray(keyLength).equals(valueAt(cursor)));
+  return record.toString("utf8", 0, keyLength);
 }
 
 function valueAt(cursor: TreeCursor): Buffer {

@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, test } from "node:test";
+import { after, mock, test } from "node:test";
 import type { LogIndex, MemberId, Revision, Term } from "../../../src/base/ids.ts";
 import { Prng } from "../../../src/base/prng.ts";
+import { MemoryBuckets } from "../../../src/etcd/backend/buckets.ts";
 import { openLmdbBackend } from "../../../src/etcd/backend/lmdb.ts";
 import { WriteBuffer } from "../../../src/etcd/backend/write-buffer.ts";
 import { ETCD_ERRORS } from "../../../src/etcd/errors.ts";
@@ -109,6 +110,24 @@ class Restarted {
     assert.deepEqual([this.store.compact(revision), this.model.compact(revision)], [null, null]);
   }
 
+  /** Runs a compaction until `steps` of its steps have removed versions. Its first steps only hash and search. */
+  removeSome(steps: number): void {
+    const deletions = mock.method(this.#buffer, "delete").mock;
+    while (deletions.callCount() === 0) assert.ok(this.store.compactStep());
+    deletions.restore();
+    for (let step = 1; step < steps; step++) assert.ok(this.store.compactStep());
+  }
+
+  /** The hash of a copy in memory, whose records are hashed one by one and not in batches. */
+  async hashInMemory(revision: Revision): Promise<unknown> {
+    const buckets = new MemoryBuckets();
+    for (const bucket of [KEY_BUCKET, "meta"] as const)
+      for (const { key, value } of this.#buffer.range(bucket, {})) buckets.put(bucket, key, value);
+    const copy = new MvccStore(buckets);
+    await copy.load(buckets, { pause: turn });
+    return copy.hashByRevision(revision, turn);
+  }
+
   async #changed(): Promise<void> {
     if (++this.#changes === CHANGES_A_REVISION) await this.commit();
   }
@@ -200,14 +219,17 @@ test("a restart preserves a large store's contents, also in the middle of a comp
   assert.deepEqual(await restarted.contents([early, late]), whole, "before any compaction");
 
   restarted.compact(late);
-  // Restart once in the middle of one key's versions, and once in the middle of the key space.
-  for (const steps of [1, 5]) {
-    for (let step = 0; step < steps; step++) assert.ok(restarted.store.compactStep());
+  const hash = await restarted.store.hashByRevision(late, turn);
+  assert.deepEqual(hash, await restarted.hashInMemory(late));
+  // Restart among the first versions, and again when deleted keys have little left but their tombstones.
+  for (const steps of [1, 25]) {
+    restarted.removeSome(steps);
     await restarted.put(`registry/later/${steps}`, "while it is removed");
     await restarted.commit();
     const half = await restarted.contents([late]);
     await restarted.restart();
     assert.deepEqual(await restarted.contents([late]), half, `after ${steps} step(s) of removal`);
+    assert.deepEqual(await restarted.store.hashByRevision(late, turn), hash);
     assert.equal(await restarted.store.hashByRevision(early, turn), ETCD_ERRORS.compacted);
   }
 

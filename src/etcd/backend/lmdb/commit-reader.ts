@@ -14,6 +14,7 @@ import {
   type Range,
   type ValueCopier,
   type ValueTarget,
+  type VisitBatch,
 } from "../backend.ts";
 import { BatchCheck } from "./batch-check.ts";
 import { type Checksums, checksumOf } from "./checksums.ts";
@@ -29,20 +30,18 @@ type Visit = Parameters<BucketReader["scan"]>[2];
 const BATCH_BYTES = 64 * 1024;
 const BATCH_RECORDS = 256;
 
-/** A reused buffer for values. It grows to the largest value, plus a batch. */
+/** A reused buffer for records. It grows to the largest one, plus a batch. */
 class Scratch {
   bytes = new Uint8Array(2 * BATCH_BYTES);
 
-  /** Copies the cursor's value to `at`, keeps the bytes before it, and returns its length. */
-  copy(cursor: TreeCursor, at: number): number {
-    const length = cursor.valueLength();
+  /** Returns the buffer, with room for `length` bytes at `at`. Keeps the bytes before them. */
+  reserve(at: number, length: number): Uint8Array {
     if (at + length > this.bytes.length) {
       const larger = new Uint8Array(length + 2 * BATCH_BYTES);
       larger.set(this.bytes.subarray(0, at));
       this.bytes = larger;
     }
-    cursor.copyValue(this.bytes, at, length);
-    return length;
+    return this.bytes;
   }
 }
 
@@ -105,7 +104,8 @@ export class CommitReader implements BucketReader {
     const expected = this.checksums.tables[bucket].get(key);
     if (expected === null) return null;
     if (!this.#cursor.find(bucketNumberOf(bucket), key)) throw this.#missing(bucket, key);
-    const length = PEEKED.copy(this.#cursor, 0);
+    const length = this.#cursor.valueLength();
+    this.#cursor.copyValue(PEEKED.reserve(0, length), 0, length);
     const value = PEEKED.bytes.subarray(0, length);
     if (checksumOf(value) !== expected) throw this.#damaged(`checksum mismatch in ${describe(bucket, key)}`);
     return value;
@@ -147,6 +147,10 @@ export class CommitReader implements BucketReader {
   }
 
   scan(bucket: Bucket, range: Range, visit: Visit): Uint8Array | null {
+    return this.scanBatches(bucket, range, (bytes, offsets) => visitRecords(bytes, offsets, visit));
+  }
+
+  scanBatches(bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
     const scratch = forScans ?? new Scratch();
     forScans = null;
     try {
@@ -156,7 +160,7 @@ export class CommitReader implements BucketReader {
     }
   }
 
-  #scan(bucket: Bucket, range: Range, visit: Visit, scratch: Scratch): Uint8Array | null {
+  #scan(bucket: Bucket, range: Range, visit: VisitBatch, scratch: Scratch): Uint8Array | null {
     const { from = NO_BYTES, to, limit = Number.POSITIVE_INFINITY, maxBytes = Number.POSITIVE_INFINITY } = range;
     assert(from.length <= KEY_MAX_BYTES, "a key is at most KEY_MAX_BYTES long", { bytes: from.length });
     const expected = this.checksums.tables[bucket].seek(from);
@@ -166,26 +170,26 @@ export class CommitReader implements BucketReader {
     // The checksum table decides where the range ends, because a corrupt page may end it early.
     const hasMore = (): boolean => count < limit && bytes < maxBytes && expected.hasMore(to);
     while (hasMore()) {
-      const [keys, ends, check] = [[] as Uint8Array[], [] as number[], new BatchCheck()];
+      const [offsets, check] = [[0], new BatchCheck()];
       let end = 0;
       do {
-        const key: Uint8Array | null = (last === null ? cursor.seek(number, from) : cursor.next())
-          ? cursor.keyIn(number)
-          : null;
-        const checksum = key === null ? null : expected.take(key);
-        if (key === null || checksum === null)
-          throw this.#damaged(`a record is missing at or after ${describe(bucket, last ?? from)}`);
-        const length = scratch.copy(cursor, end);
-        check.add(scratch.bytes, end, length, checksum);
-        end += length;
-        keys.push(key);
-        ends.push(end);
-        last = key;
+        const isFound = count === 0 ? cursor.seek(number, from) : cursor.next();
+        const keyLength = isFound ? cursor.keyLengthIn(number) : null;
+        if (keyLength === null) throw this.#missingFrom(bucket, last ?? from);
+        const length = cursor.valueLength();
+        const valueAt = end + keyLength;
+        cursor.copyRecord(scratch.reserve(end, keyLength + length), end, keyLength, length);
+        const checksum = expected.take(scratch.bytes, end, valueAt);
+        if (checksum === null) throw this.#missingFrom(bucket, last ?? from);
+        check.add(scratch.bytes, valueAt, length, checksum);
+        end = valueAt + length;
+        offsets.push(valueAt, end);
         count++;
-        bytes += key.length + length;
-      } while (end < BATCH_BYTES && keys.length < BATCH_RECORDS && hasMore());
+        bytes += keyLength + length;
+      } while (end < BATCH_BYTES && offsets.length < 2 * BATCH_RECORDS && hasMore());
       this.#verify(bucket, check, scratch.bytes);
-      visitBatch(scratch.bytes.buffer, keys, ends, visit);
+      last = copyOf(scratch.bytes, offsets.at(-3) as number, offsets.at(-2) as number);
+      visit(scratch.bytes, offsets);
     }
     return last;
   }
@@ -194,17 +198,22 @@ export class CommitReader implements BucketReader {
     if (!check.isIntact(bytes)) throw this.#damaged(`checksum mismatch in a record of bucket ${bucket}`);
   }
 
+  #missingFrom(bucket: Bucket, key: Uint8Array): Error {
+    return this.#damaged(`a record is missing at or after ${describe(bucket, key)}`);
+  }
+
   #missing(bucket: Bucket, key: Uint8Array): Error {
     return this.#damaged(`${describe(bucket, key)} is missing`);
   }
 }
 
-/** Visits the values that lie end to end in `buffer`. */
-function visitBatch(buffer: ArrayBufferLike, keys: readonly Uint8Array[], ends: readonly number[], visit: Visit): void {
-  for (let index = 0, start = 0; index < keys.length; index++) {
-    const end = ends[index] as number;
-    visit(keys[index] as Uint8Array, new Uint8Array(buffer, start, end - start));
-    start = end;
+/** Visits each record of a batch. The keys are copies, which the visitor may keep. */
+function visitRecords(bytes: Uint8Array, offsets: readonly number[], visit: Visit): void {
+  const { buffer } = bytes;
+  for (let index = 0; index + 2 < offsets.length; index += 2) {
+    const valueAt = offsets[index + 1] as number;
+    const value = new Uint8Array(buffer, valueAt, (offsets[index + 2] as number) - valueAt);
+    visit(copyOf(bytes, offsets[index] as number, valueAt), value);
   }
 }
 

@@ -17,7 +17,6 @@ const MAP_ALIGNMENT = 4096;
 export interface MapWindow {
   readonly buffer: ArrayBufferLike;
   readonly view: DataView;
-  readonly bytes: Uint8Array;
 }
 
 /** The tree of records at one commit. */
@@ -73,7 +72,7 @@ export class FileMap {
     if (known !== undefined) return known;
     const start = number * this.windowBytes;
     const buffer = memoryAt(this.#address + start, Math.min(this.windowBytes, this.#mapBytes - start));
-    this.#windows[number] = { buffer, view: new DataView(buffer), bytes: new Uint8Array(buffer) };
+    this.#windows[number] = { buffer, view: new DataView(buffer) };
     return this.#windows[number];
   }
 

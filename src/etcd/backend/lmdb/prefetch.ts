@@ -10,6 +10,13 @@ const RECORD_BYTES = 6 * CACHE_LINE_BYTES;
 /** Receives the loaded bits, because V8 removes a load whose result is unused. */
 const SINK = new Uint8Array(1);
 
+/** Loads a page that is about to be read in full. */
+export function prefetchPage(view: DataView, start: number, end: number): void {
+  let bits = 0;
+  for (let at = start; at < end; at += CACHE_LINE_BYTES) bits |= view.getUint8(at);
+  SINK[0] = bits;
+}
+
 export class Prefetch {
   readonly #views: DataView[] = [];
   readonly #starts: number[] = [];

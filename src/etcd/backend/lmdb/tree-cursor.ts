@@ -3,14 +3,13 @@
  * being reused. Unlike LMDB, the cursor checks every page number and offset before it follows it. It does not verify
  * what it finds: commit-reader.ts compares that with the checksums.
  */
-import { copyOf } from "../../../base/shared-bytes.ts";
 import { KEY_MAX_BYTES } from "../backend.ts";
 import type { FileMap, MappedTree, MapWindow } from "./file-map.ts";
 import { KIND, META_PAGES, NODE, OVERFLOW, PAGE } from "./format.ts";
-import type { Prefetch } from "./prefetch.ts";
+import { type Prefetch, prefetchPage } from "./prefetch.ts";
 
 const NO_MEMORY = new ArrayBuffer(0);
-const NO_WINDOW: MapWindow = { buffer: NO_MEMORY, view: new DataView(NO_MEMORY), bytes: new Uint8Array(NO_MEMORY) };
+const NO_WINDOW: MapWindow = { buffer: NO_MEMORY, view: new DataView(NO_MEMORY) };
 
 /** The probe: the record key being looked up, which is a bucket number followed by the key bytes. */
 const probe = new Uint8Array(1 + KEY_MAX_BYTES);
@@ -99,13 +98,11 @@ export class TreeCursor {
     return children;
   }
 
-  /** A copy of the current record's key, or null if the record is in another bucket. */
-  keyIn(bucketNumber: number): Uint8Array | null {
-    const { view, bytes } = this.#window;
-    const start = this.#node + NODE.bytes;
+  /** The size of the current record's key, or null if the record is in another bucket. */
+  keyLengthIn(bucketNumber: number): number | null {
+    const { view } = this.#window;
     const length = view.getUint16(this.#node + NODE.keyBytes, true);
-    if (length === 0 || view.getUint8(start) !== bucketNumber) return null;
-    return copyOf(bytes, start + 1, start + length);
+    return length === 0 || view.getUint8(this.#node + NODE.bytes) !== bucketNumber ? null : length - 1;
   }
 
   /** The size of the current record's value, which is at most that of the file. */
@@ -120,6 +117,14 @@ export class TreeCursor {
       : start + length <= this.#page + pageBytes;
     if (!fits) throw this.#malformed();
     return length;
+  }
+
+  /** Copies the current record's key and then its value. The lengths must come from `keyLengthIn` and `valueLength`. */
+  copyRecord(target: Uint8Array, at: number, keyLength: number, valueLength: number): void {
+    const isLarge = this.#isLarge();
+    const bytesInPage = isLarge ? keyLength : keyLength + valueLength;
+    target.set(new Uint8Array(this.#window.buffer, this.#node + NODE.bytes + 1, bytesInPage), at);
+    if (isLarge) this.copyValue(target, at + keyLength, valueLength);
   }
 
   /** Copies the current record's value, whose `length` must come from `valueLength`, to `target` at `at`. */
@@ -199,6 +204,7 @@ export class TreeCursor {
       number = this.#follow(level, 0);
     }
     this.#open(number, KIND.leaf);
+    prefetchPage(this.#window.view, this.#page, this.#page + this.tree.pageBytes);
     return this.#moveTo(0);
   }
 

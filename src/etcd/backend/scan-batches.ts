@@ -1,0 +1,11 @@
+/** `BucketReader.scanBatches` for any reader. */
+import type { Bucket, BucketReader, Range, VisitBatch } from "./backend.ts";
+
+export function scanBatches(reader: BucketReader, bucket: Bucket, range: Range, visit: VisitBatch): Uint8Array | null {
+  return reader.scanBatches ? reader.scanBatches(bucket, range, visit) : reader.scan(bucket, range, asBatches(visit));
+}
+
+/** Returns a visitor of records that makes a batch of each. */
+export function asBatches(visit: VisitBatch): (key: Uint8Array, value: Uint8Array) => void {
+  return (key, value) => visit(Buffer.concat([key, value]), [0, key.length, key.length + value.length]);
+}
