@@ -18,6 +18,9 @@ import type { MessageCodec } from "../../../proto/wire.ts";
 /** A stream stops reading while this many of its responses wait for `next`. */
 const UNREAD_MAX = 10_000;
 
+/** An open stream had no response within the deadline. */
+export class StreamSilence extends GrpcError {}
+
 interface ConnectionOptions {
   readonly endpoint: string;
   readonly network: StreamNetwork;
@@ -120,7 +123,7 @@ export class Stream<Request, Response> {
 
   #arrival(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const expire = (): void => reject(new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"));
+      const expire = (): void => reject(new StreamSilence(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded"));
       const timer = setTimeout(expire, this.#deadlineMs);
       this.#wake = () => {
         this.#wake = null;

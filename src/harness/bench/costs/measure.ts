@@ -7,6 +7,8 @@ import { type Both, eachSide, inTurn, type Side, together } from "./sides.ts";
 /** A burst takes `cpuMs` of the cheaper build's CPU, unless the slower build would need more than `wallMs` for it. */
 const BURST = { cpuMs: 300, wallMs: 600 } as const;
 const WARM_UP = { cpuMs: 80, wallMs: 100 } as const;
+/** If one build is this much slower, it gets more time, or the other build's burst would be too short to measure. */
+const LOPSIDED = { ratio: 40, stretch: 4 } as const;
 /** Three requests have a median that one slow response does not set. */
 const COUNT = { min: 3, max: 5000 } as const;
 /** A burst may be shorter than its aim by this factor. */
@@ -15,7 +17,9 @@ const SHORTFALL_MAX = 4;
 /** How many requests fit the aim, at the pace of both builds. */
 export function countFor(aim: Pace, { a, b }: Both<Pace>, countMax: number = COUNT.max): number {
   const byCpu = aim.cpuMs / Math.min(a.cpuMs, b.cpuMs);
-  const byWall = aim.wallMs / Math.max(a.wallMs, b.wallMs);
+  const slowerMs = Math.max(a.wallMs, b.wallMs);
+  const isLopsided = slowerMs > LOPSIDED.ratio * Math.min(a.wallMs, b.wallMs);
+  const byWall = (aim.wallMs * (isLopsided ? LOPSIDED.stretch : 1)) / slowerMs;
   return Math.floor(Math.min(byCpu, byWall, countMax));
 }
 

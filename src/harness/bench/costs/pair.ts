@@ -2,17 +2,18 @@
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type CostCase, type CostMeasureName, costMetricName } from "../../model/costs.ts";
+import { isFailure } from "../../model/outcome.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import type { WaitMeter } from "../../run/observe/wait-meter.ts";
 import type { Bench, BenchBuild, BenchOptions } from "../compare/bench.ts";
 import type { Pair } from "../compare/comparison.ts";
-import { syncsOf, unsynced } from "../compare/syncs.ts";
+import { syncsOf } from "../compare/syncs.ts";
 import { hostLimitText, nowNs, waitMeterOf } from "../stalls.ts";
 import { measuresOfCase, whyLacking } from "./cases/catalogue.ts";
 import { type CostPairRequest, withCostClusters } from "./clusters.ts";
 import { measureCase } from "./measure.ts";
-import { type Circumstances, interpret, type Problem, type Skip } from "./problems.ts";
+import { type Circumstances, interpret, type Problem, type Skip, syncProblems } from "./problems.ts";
 import { type Costs, floored } from "./readings.ts";
 import type { CostSide } from "./side.ts";
 import { type Both, inTurn, SIDES, SideFailure, together } from "./sides.ts";
@@ -103,12 +104,8 @@ class PairRunner {
     this.#flushed = await inTurn("a", (side) =>
       syncsOf(sides[side].store.cluster, benches[side].folder, benches[side].plan, SYNC_PROBE_MS),
     );
-    for (const side of SIDES) {
-      const cause = unsynced(this.#flushed[side]);
-      if (cause === null) continue;
-      this.#problems.push({ side, evidence: { subject: "syncs", kind: "violation", summary: `the store ${cause}` } });
-      this.#hasEnded = true;
-    }
+    this.#problems.push(...syncProblems(this.#flushed));
+    this.#hasEnded = this.#problems.some(({ evidence }) => isFailure(evidence.kind));
   }
 
   async #measureAll(sides: Both<CostSide>, cases: readonly CostCase[]): Promise<void> {

@@ -4,6 +4,8 @@ import { isUnimplemented } from "../../cluster/unimplemented.ts";
 import type { CostCase } from "../../model/costs.ts";
 import { classifyError, type ErrorClass } from "../../model/etcd-errors.ts";
 import type { Classification, Evidence } from "../../model/outcome.ts";
+import { unsynced } from "../compare/syncs.ts";
+import { StreamSilence } from "./connection.ts";
 import { type Both, SIDES, type Side, type StoreError } from "./sides.ts";
 
 /** What a slow disk or an election causes in a correct store. */
@@ -43,6 +45,15 @@ export function caseSubject({ name }: Pick<CostCase, "name">): string {
   return `case ${name}`;
 }
 
+/** B must not save time by skipping syncs. If A skips them too, as kine does by default, that is no regression. */
+export function syncProblems(flushed: Both<number | null>): readonly Problem[] {
+  const kind = unsynced(flushed.a) === null ? "violation" : "warning";
+  return SIDES.flatMap((side) => {
+    const cause = unsynced(flushed[side]);
+    return cause === null ? [] : { side, evidence: { subject: "syncs", kind, summary: `the store ${cause}` } };
+  });
+}
+
 export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circumstances): Interpretation {
   const { step, isSetUp, isSameStore, hasHostStalled } = circumstances;
   const failed = SIDES.flatMap((side) => (errors[side] === undefined ? [] : { side, error: errors[side] }));
@@ -59,8 +70,8 @@ export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circ
     skip: { name: step.name, side, reason },
     isRefusal: true,
   });
-  // A store may lack a request by ignoring it, as etcd's gRPC proxy does with progress requests.
-  if (!isSetUp && !hasHostStalled && isSilence(errors.a) && isSilence(errors.b))
+  // A store may lack a request on a stream by ignoring it, as etcd's gRPC proxy does with progress requests.
+  if (!isSetUp && !hasHostStalled && errors.a instanceof StreamSilence && errors.b instanceof StreamSilence)
     return skip("a", "does not respond, and neither does the other build");
 
   const disruptions = failed.flatMap(({ side, error }) => {
@@ -91,6 +102,6 @@ function unavailable({ name }: Circumstances["step"]): Classification & Pick<Evi
   return { kind: "liveness", failures: [{ kind: "liveness", cause: "unavailable", stuck: name }] };
 }
 
-function isSilence(error: StoreError | undefined): boolean {
-  return error instanceof GrpcError && error.code === StatusCode.DEADLINE_EXCEEDED;
+function isSilence(error: GrpcError): boolean {
+  return error.code === StatusCode.DEADLINE_EXCEEDED;
 }

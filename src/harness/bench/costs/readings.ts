@@ -93,6 +93,12 @@ export function floored(
   const a = ofA.values[measure];
   const b = ofB.values[measure];
   if (a === undefined || b === undefined) return null;
-  const floor = Math.max(COST_MEASURES[measure].floor, ofA.resolution[measure] ?? 0, ofB.resolution[measure] ?? 0);
+  // A value above its own resolution has been measured, so that resolution must not blur the other build's value.
+  const bound = (value: number, resolution = 0): number => (value < resolution ? resolution : 0);
+  const floor = Math.max(
+    COST_MEASURES[measure].floor,
+    bound(a, ofA.resolution[measure]),
+    bound(b, ofB.resolution[measure]),
+  );
   return { a: Math.max(a, floor), b: Math.max(b, floor), floor };
 }

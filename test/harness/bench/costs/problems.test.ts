@@ -2,12 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { GrpcError, StatusCode } from "../../../../src/grpc/status.ts";
-import { interpret } from "../../../../src/harness/bench/costs/problems.ts";
+import { StreamSilence } from "../../../../src/harness/bench/costs/connection.ts";
+import { interpret, syncProblems } from "../../../../src/harness/bench/costs/problems.ts";
 import { WrongResponse } from "../../../../src/harness/bench/costs/requests.ts";
 
 const DENIED = new GrpcError(StatusCode.PERMISSION_DENIED, "etcdserver: permission denied");
 const UNKNOWN_CALL = new GrpcError(StatusCode.UNIMPLEMENTED, "unknown method");
 const SILENCE = new GrpcError(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
+const IGNORED = new StreamSilence(StatusCode.DEADLINE_EXCEEDED, "deadline exceeded");
 const ELECTION = new GrpcError(StatusCode.UNAVAILABLE, "etcdserver: leader changed");
 const WRONG = new WrongResponse("count was 1 instead of 2");
 
@@ -23,8 +25,9 @@ const ROWS = [
   ["a stall excuses no wrong response", { a: WRONG }, { hasHostStalled: true }, "a violation"],
   ["silence fails", { b: SILENCE }, {}, "b liveness"],
   ["unless the host has stalled", { b: SILENCE }, { hasHostStalled: true }, "b host-stall"],
-  ["a request that both builds ignore is skipped", { a: SILENCE, b: SILENCE }, {}, "skipped"],
-  ["but not the get that follows it", { a: SILENCE, b: SILENCE }, { isSetUp: true }, "a liveness,b liveness"],
+  ["a request that both builds ignore is skipped", { a: IGNORED, b: IGNORED }, {}, "skipped"],
+  ["but only on a stream", { a: SILENCE, b: SILENCE }, {}, "a liveness,b liveness"],
+  ["and not in the set-up", { a: IGNORED, b: IGNORED }, { isSetUp: true }, "a liveness,b liveness"],
   ["an election only disrupts the pair", { b: ELECTION }, {}, "b missing-data"],
 ] as const;
 
@@ -35,3 +38,11 @@ for (const [title, errors, changes, expected] of ROWS)
     const found = problems.map(({ side, evidence }) => `${side} ${evidence.cause ?? evidence.kind}`);
     assert.deepEqual([...found, ...(skip ? ["skipped"] : [])], expected.split(","));
   });
+
+test("a build that skips syncs fails, unless the baseline is known to skip them too", () => {
+  const found = (a, b) => syncProblems({ a, b }).map(({ side, evidence }) => `${side} ${evidence.kind}`);
+  assert.deepEqual(found(1, 1), []);
+  assert.deepEqual(found(1, 0), ["b violation"]);
+  assert.deepEqual(found(null, 0), ["b violation"]);
+  assert.deepEqual(found(0, 0), ["a warning", "b warning"]);
+});

@@ -44,6 +44,11 @@ test("a slow burst, whose idle share is larger, does not look more costly than a
   assert.deepEqual(floored("peer-bytes", fast, slow), { a: 1000, b: 1000, floor: 1000 });
 });
 
+test("the resolution of a costly build's long burst does not raise the cheap build's value", () => {
+  const { a, b } = floored("cpu", costs({ cpu: 2e5 }, { cpu: 1e5 }), costs({ cpu: 30e6 }, { cpu: 2e6 }));
+  assert.equal(b / a, 150);
+});
+
 test("what remains is the rise of each gauge that the store reports", () => {
   const before = { heap: 40e6, goroutines: 400 };
   assert.deepEqual(remainsOf(before, { heap: 70e6, goroutines: 430, "open-files": 9 }), { heap: 30e6, goroutines: 30 });
@@ -54,6 +59,7 @@ test("the cheaper build sets the length of a burst, until the slower one would t
   const a = { cpuMs: 1, wallMs: 1 };
   assert.equal(countFor(aim, { a, b: { cpuMs: 1.5, wallMs: 1.5 } }), 300);
   assert.equal(countFor(aim, { a, b: { cpuMs: 30, wallMs: 30 } }), 20);
+  assert.equal(countFor(aim, { a, b: { cpuMs: 100, wallMs: 100 } }), 24);
   assert.equal(countFor(aim, { a, b: a }, 40), 40);
 });
 
