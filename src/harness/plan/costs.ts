@@ -29,10 +29,12 @@ const caseName = z
 
 export const costsSchema: z.ZodType<CostSettings> = z
   .strictObject({
-    keys: size("keys", 100, 200_000).describe("Number of keys."),
-    versions: size("versions", 2, 20).describe("How often each key is written, which leaves old revisions."),
+    keys: size("keys", 100, 200_000).describe("Number of keys, from 100 to 200,000."),
+    versions: size("versions", 2, 20).describe(
+      "How often each key is written: at least twice, to leave old revisions.",
+    ),
     valueBytes: size("valueBytes", 16, 8192).describe(
-      `The size of each value. All versions of all keys may have ${HISTORY_MAX_BYTES / 1e6} MB together.`,
+      `The size of each value, up to 8 KiB. All versions of all keys may have ${HISTORY_MAX_BYTES / 1e6} MB together.`,
     ),
     leases: size("leases", 1, 50_000).describe("Number of leases."),
     leaseKeys: size("leaseKeys", 1, 100_000).describe("Number of keys of the one large lease."),

@@ -12,7 +12,7 @@ import { budgetMsFor } from "./schedule.ts";
 import { changeSentence, namesOf, neededText, pairCaveats, proofText, regressionText, valuesText } from "./text.ts";
 
 const STATUSES = { pass: "PASS", fail: "FAIL", inconclusive: "INCONCLUSIVE" } as const;
-const PAIRING = "A change is estimated within pairs, so it need not match the two medians.";
+export const PAIRING = "A change is estimated within pairs, so it need not match the two medians.";
 
 /** Gives the command that bisects the compared builds for a limit. Absent if no history lies between them. */
 export type BisectCommand = (limit: string) => string;

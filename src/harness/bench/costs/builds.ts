@@ -19,17 +19,24 @@ export function findCostBuild(
 ): Promise<ResolvedBuild> {
   const { plan, registry } = options;
   const builds = allTargets.map((target) => describeTarget(target, registry.targets));
-  return findBuild(named, { ...options, plan: { ...plan, flags: costFlags(plan, builds) } });
+  return findBuild(named, {
+    ...options,
+    plan: { ...plan, flags: costFlags(plan, describeTarget(named.target, registry.targets), builds) },
+  });
 }
 
-/** Adds to the plan's flags only what all builds accept, and what the plan does not set itself. */
-export function costFlags({ flags = {}, env = {} }: Plan, builds: readonly ServerBuild[]): PlanFlags {
+/** The flags of `build`. What changes its work is added only if all `builds` accept it. The plan overrides both. */
+export function costFlags(
+  { flags = {}, env = {} }: Plan,
+  build: ServerBuild,
+  builds: readonly ServerBuild[],
+): PlanFlags {
   const isFree = (flag: string): boolean =>
     [flag, `experimental-${flag}`].every((name) => !(name in flags || variableOf(name) in env));
-  const haveProfiles = builds.every(({ capabilities }) => capabilities.includes("cpu-profiles"));
+  const hasProfiles = build.capabilities.includes("cpu-profiles");
   const haveBatches = builds.every(({ dataFormat }) => dataFormat === GO_ETCD_FORMAT);
   return {
-    ...(haveProfiles && isFree("enable-pprof") && { "enable-pprof": true }),
+    ...(hasProfiles && isFree("enable-pprof") && { "enable-pprof": true }),
     ...(haveBatches && isFree(BATCH_FLAG) && { [BATCH_FLAG]: BATCH_REVISIONS }),
     ...flags,
   };

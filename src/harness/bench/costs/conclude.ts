@@ -20,7 +20,7 @@ export interface CostFindings {
   readonly names: Both<string>;
   readonly cases: readonly CostCase[];
   readonly limits: readonly Limit[];
-  /** Those of `limits` that the user has set. They must be measured. */
+  /** The limits that the user has set. One on a case that does not run is not among `limits`. */
   readonly explicitLimits: readonly Limit[];
   readonly samples: readonly CostPair[];
   /** What does not come from a pair, such as an interrupt. */
@@ -92,7 +92,7 @@ export function concludeCosts(
       ...ofLimits,
       ...(problems.some(({ kind }) => isFailure(kind))
         ? []
-        : [...unmeasuredEvidence(unmeasured), ...unmetered.map(unmeteredEvidence)]),
+        : [...unmeasuredEvidence(unmeasured), ...unmetered.map((limit) => unmeteredEvidence(limit, limits))]),
       ...skipEvidence(findings),
       ...lackEvidence(findings),
       ...passes,
@@ -155,9 +155,14 @@ function unmeasuredEvidence(cases: readonly CostCase[]): readonly Evidence[] {
   return [{ subject: "cases", kind: "inconclusive", cause: "no-result", summary: `Not measured: ${text}`, ...details }];
 }
 
-function unmeteredEvidence(limit: Limit): Evidence {
+/** The command that repeats one case keeps the limits of the others, so those only warn. */
+function unmeteredEvidence(limit: Limit, applied: readonly Limit[]): Evidence {
+  const subject = limitSubject(limit);
+  if (!applied.includes(limit))
+    return { subject, kind: "warning", summary: `The ${subject} has no effect: costs.cases leaves out its case` };
   const summary = `${limit.figure} has a limit, but was not measured on both builds`;
-  return { subject: limitSubject(limit), kind: "inconclusive", cause: "no-result", summary };
+  const advice = "Remove the limit if a build lacks its case or its measure. The heap needs `--enable-pprof`.";
+  return { subject, kind: "inconclusive", cause: "no-result", summary, advice };
 }
 
 function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {

@@ -18,10 +18,11 @@ import { factorText } from "../../report/text/cost.ts";
 import type { Comparison } from "../compare/comparison.ts";
 import { limitSubject } from "../compare/conclude.ts";
 import { diagnosisJson, diagnosisSections } from "../compare/document.ts";
-import type { BisectCommand } from "../compare/head.ts";
+import { type BisectCommand, PAIRING } from "../compare/head.ts";
 import { buildTexts, namesOf, pairCaveats, syncText } from "../compare/text.ts";
 import { costGrid } from "./grid.ts";
 import { caseSubject } from "./problems.ts";
+import { COUNTERS } from "./readings.ts";
 import { byImportance, type CostResult, costResults, shownValues } from "./results.ts";
 
 interface CostCommands {
@@ -32,6 +33,8 @@ interface CostCommands {
 
 /** The most regressions, and the most improvements, in the closing block. */
 const ROWS_MAX = 8;
+/** A counter's floor falls with the length of its burst, so a ratio to it can be this much higher on a faster host. */
+const FLOOR_SPREAD = 10;
 const CALLER_TITLES = {
   anonymous: "Requests without authentication",
   user: "An ordinary user's requests",
@@ -66,7 +69,10 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
     command: failedCase === undefined ? comparison.command : commands.repeat(failedCase.name),
     targets: [comparison.a.target, comparison.b.target],
     json: diagnosis === undefined ? comparison : { ...comparison, diagnosis: diagnosisJson(diagnosis) },
-    ...(isByLimits && { proof: [listed.length === 0 ? null : tableOf(listed, names), basis], explainsDoubts: true }),
+    ...(isByLimits && {
+      proof: listed.length === 0 ? [basis] : [tableOf(listed, names), basis, PAIRING],
+      explainsDoubts: true,
+    }),
     caveats: pairCaveats(listed, pairs),
     ...(decisive && { next: stepsFor(decisive, comparison, commands) }),
     page: {
@@ -77,7 +83,12 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
     sections: [
       // The head of a page leaves out the details of its reasons, which name the logs.
       { only: ["page"], blocks: (reason?.details ?? []).map((text): Text => ({ text, style: "soft" })) },
-      { title: "All that moved", verbose: true, folded: true, blocks: isByLimits && rest === "" ? [] : [tableOf(moved, names)] },
+      {
+        title: "All that moved",
+        verbose: true,
+        folded: true,
+        blocks: isByLimits && rest === "" ? [] : [tableOf(moved, names)],
+      },
       ...diagnosisSections(diagnosis),
       { title: "All cases", only: ["page"], blocks: grids },
       methodSection(comparison),
@@ -110,8 +121,10 @@ function resultText({ decision }: CostResult): Text {
 
 function stepsFor(result: CostResult, { diagnosis }: Comparison, { bisect }: CostCommands): readonly NextStep[] {
   if (result.decision === "inconclusive") return [{ text: "Repeat this case alone, or raise `--budget`." }];
-  const { limit, figure, ratio, factor } = result;
-  const advice = `If it is intended, raise each failed limit, as in \`--limit '${figure} ${Math.min(LIMIT_MAX.factor, Math.ceil(ratio * factor))}x'\`. Otherwise find the commit`;
+  const { limit, figure, ratio, factor, isFloor, measure } = result;
+  const isUncertain = isFloor.a && COUNTERS.some((counter) => counter === measure);
+  const sufficient = Math.min(LIMIT_MAX.factor, Math.ceil(ratio * (isUncertain ? FLOOR_SPREAD : factor)));
+  const advice = `If it is intended, raise each failed limit, as in \`--limit '${figure} ${sufficient}x'\`. Otherwise find the commit`;
   return [
     ...(diagnosis?.profile?.functions.length ? [{ text: 'Read "Where the CPU time went" in the report.' }] : []),
     bisect === undefined

@@ -165,6 +165,7 @@ class PairRunner {
 
   #record(costCase: CostCase, costs: Both<Costs>, hasHostStalled: boolean): void {
     for (const measure of measuresOfCase(costCase)) {
+      if (measure === "peer-bytes" && this.#request.plan.members === 1) continue;
       for (const side of SIDES) if (costs[side].values[measure] === undefined) this.#lacked[side].add(measure);
       const values = floored(measure, costs.a, costs.b);
       if (values === null) continue;

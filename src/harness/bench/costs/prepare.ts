@@ -30,6 +30,5 @@ export async function prepareCosts(
     if (isGiven) throw new RunError(`${option} needs a plan with phases, and ${plan.name} has \`costs\``, "usage");
   const { limits, errors } = readCostLimits(sources.limit ?? [], costs);
   refuse("--limit", errors);
-  const all = withDefaultCostLimits(costs, limits);
-  return { plan, registry, costs, limits: all, explicitLimits: limits.filter((limit) => all.includes(limit)) };
+  return { plan, registry, costs, limits: withDefaultCostLimits(costs, limits), explicitLimits: limits };
 }

@@ -58,6 +58,11 @@ test("a user's limit on a measure that a build lacks is no pass", () => {
   assert.equal(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.get.allocated 2x"])).exitCode, 3);
 });
 
+test("a limit on a case that does not run is named", () => {
+  const [warning] = warnings(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.put.cpu 2x"])));
+  assert.match(warning, /cost\.put\.cpu 2x has no effect/);
+});
+
 test("the answer names the CPU of the case that rose the most", () => {
   const worse = sample({ "cost.get.cpu": 4, [CPU]: 151, [LATENCY]: 200 });
   const { headline, exitCode } = concluded(worse, worse, worse);
@@ -140,8 +145,8 @@ test("a limit is a factor or a percentage on a metric that its case has", () => 
 
 test("compaction batches are raised only if both builds can, and the plan does not set them", () => {
   const go = { dataFormat: "Go etcd", capabilities: ["cpu-profiles"] };
-  assert.deepEqual(costFlags({}, [go, go]), { "enable-pprof": true, "compaction-batch-limit": 4000 });
-  assert.deepEqual(costFlags({}, [go, { dataFormat: "other", capabilities: [] }]), {});
+  assert.deepEqual(costFlags({}, go, [go, go]), { "enable-pprof": true, "compaction-batch-limit": 4000 });
+  assert.deepEqual(costFlags({}, go, [go, { dataFormat: "other", capabilities: [] }]), { "enable-pprof": true });
   const env = { ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT: 10 };
-  assert.deepEqual(costFlags({ env }, [go, go]), { "enable-pprof": true });
+  assert.deepEqual(costFlags({ env }, go, [go, go]), { "enable-pprof": true });
 });
