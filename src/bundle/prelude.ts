@@ -1,4 +1,7 @@
 /** The first module of every bundle. */
 import { mapStackTraces } from "../env/node/source-positions.ts";
 
-mapStackTraces();
+/** The `Host` of run.ts. */
+declare const bundleHost: { readonly file: string };
+
+mapStackTraces(bundleHost.file);

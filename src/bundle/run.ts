@@ -17,6 +17,8 @@ const WRITABLE_BY_OTHERS = 0o022;
 
 /** What a bundle gets in place of the facilities of an ES module. */
 interface Host {
+  /** The bundle's path. */
+  readonly file: string;
   /** The `import.meta` of the bundled file at `path`, which is relative to this folder or, if given, to a package. */
   meta(path: string, packageName?: string): Pick<ImportMeta, "url" | "filename" | "dirname">;
   import(name: string): Promise<unknown>;
@@ -46,6 +48,7 @@ export function runBundle(program: Program): unknown {
   const { createRequire } = process.getBuiltinModule("node:module");
   const require = createRequire(import.meta.url);
   const host: Host = {
+    file: bundleFile(program),
     meta(path, packageName) {
       const { dirname, join } = process.getBuiltinModule("node:path");
       const filename = join(packageName === undefined ? import.meta.dirname : packageFolder(packageName), path);
@@ -59,7 +62,7 @@ export function runBundle(program: Program): unknown {
     if (folder === undefined) throw new Error(`Cannot find package '${name}'`);
     return fs.realpathSync.native(`${folder}/${name}`);
   };
-  compileBundle(bundleFile(program)).runInThisContext()(require, host);
+  compileBundle(host.file).runInThisContext()(require, host);
   return host.exports;
 }
 
