@@ -2,7 +2,7 @@
 
 import { planJsonSchema } from "../harness/plan/plan.ts";
 import type { Registry } from "../harness/registry.ts";
-import { suiteJsonSchema } from "../harness/suite/schema.ts";
+import { suiteJsonSchema } from "../harness/suite/file/schema.ts";
 import { targetJsonSchema } from "../harness/targets/file/schema.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";

@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import { HUNT_TASK } from "../harness/reproduce/hunt/fan-out.ts";
-import { PROBE_TASK, RUN_TASK } from "../harness/suite/fan-out.ts";
+import { PROBE_TASK, RUN_TASK } from "../harness/suite/run/fan-out.ts";
 import { PREPARE_TASK } from "../harness/worker/inputs.ts";
 import { Worker } from "../harness/worker/worker.ts";
 import { type Command, defineCommand } from "./shared/command.ts";

@@ -8,8 +8,8 @@ import { validate } from "../../src/commands/validate.ts";
 import { prepareComparison } from "../../src/harness/bench/compare/prepare.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { loadSuite } from "../../src/harness/suite/load.ts";
-import { digestOf } from "../../src/harness/suite/open.ts";
-import { argumentsOf } from "../../src/harness/suite/run-arguments.ts";
+import { digestOf } from "../../src/harness/suite/run/open.ts";
+import { argumentsOf } from "../../src/harness/suite/run/run-arguments.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { faultline } from "../support/faultline.ts";
 

@@ -16,7 +16,7 @@ import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/etcd-deviations.ts";
 import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
-import { LISTS, suiteJsonSchema } from "../../src/harness/suite/schema.ts";
+import { LISTS, suiteJsonSchema } from "../../src/harness/suite/file/schema.ts";
 import { targetJsonSchema } from "../../src/harness/targets/file/schema.ts";
 import { commandSections, sharedOptionSections } from "./command-reference.ts";
 import { entryTable, keysOf, keyTable, kindSections, type Schema, under } from "./key-reference.ts";

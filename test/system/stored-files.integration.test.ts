@@ -21,7 +21,7 @@ import { packRun } from "../../src/harness/reproduce/pack/pack.ts";
 import { exitCodeOfError } from "../../src/harness/run/error.ts";
 import { checkRunFolder, concludeIfKilled } from "../../src/harness/run/layouts.ts";
 import { RUN_FILES, writeAccount, writeAppRecords, writeServer } from "../../src/harness/stored/run-files.ts";
-import { mergeFolders } from "../../src/harness/suite/merge-folders.ts";
+import { mergeFolders } from "../../src/harness/suite/folder/merge-folders.ts";
 import { partitionedRun, S, writeRun } from "../harness/report/partitioned-run.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../harness/suite/fake-runner.ts";
 import { sized } from "../support/nightly.ts";

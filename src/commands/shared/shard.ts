@@ -1,6 +1,6 @@
 /** Reads which shard of a job this machine runs: from `--shard i/n`, or from the variables that CI runners set. */
 import type { Shard } from "../../harness/model/suite-run.ts";
-import { UNSHARDED } from "../../harness/suite/shard.ts";
+import { UNSHARDED } from "../../harness/suite/start/shard.ts";
 import { CommandError } from "./exit.ts";
 
 /** The variables in which CI runners publish a parallel job's index and count. `first` is the first job's index. */

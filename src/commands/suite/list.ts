@@ -2,8 +2,8 @@
 import { sum } from "../../base/sum.ts";
 import { plural } from "../../harness/model/format.ts";
 import { redact } from "../../harness/secrets/known.ts";
-import { entryRootNeed, privilegeText } from "../../harness/suite/privileges.ts";
 import { expectedMs, jobsOf } from "../../harness/suite/schedule.ts";
+import { entryRootNeed, privilegeText } from "../../harness/suite/start/privileges.ts";
 import { ALL_BUG_PLANS, isRequired, type Part, type Suite, type SuitePlan } from "../../harness/suite/suite.ts";
 import type { Printout } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";

@@ -1,7 +1,7 @@
 /** `faultline merge`: its options, and the result that it publishes. */
 
-import { mergeFolders } from "../../harness/suite/merge-folders.ts";
-import { suiteRunResult } from "../../harness/suite/outputs.ts";
+import { mergeFolders } from "../../harness/suite/folder/merge-folders.ts";
+import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { OPEN } from "../shared/open-page.ts";
 import { argument, option } from "../shared/option.ts";

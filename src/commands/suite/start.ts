@@ -1,8 +1,8 @@
 /** What `faultline suite` says before its first run, and when it does not start at all. */
 import { EXIT } from "../../harness/model/exit.ts";
-import { rootWarnings } from "../../harness/suite/privileges.ts";
+import { rootWarnings } from "../../harness/suite/start/privileges.ts";
+import { missingTargets, suiteWarnings } from "../../harness/suite/start/warnings.ts";
 import type { Suite } from "../../harness/suite/suite.ts";
-import { missingTargets, suiteWarnings } from "../../harness/suite/warnings.ts";
 import { CommandError } from "../shared/exit.ts";
 
 interface Surroundings {

@@ -9,7 +9,7 @@ import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { EntryComparison, SuiteMetric } from "../model/suite-run.ts";
 import type { TrialProblem } from "../reproduce/trials/problems.ts";
 import type { BisectEnds } from "../targets/bisect-ends.ts";
-import type { ServiceLevel } from "./service-levels.ts";
+import type { ServiceLevel } from "./previous/service-levels.ts";
 import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */

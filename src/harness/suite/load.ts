@@ -30,7 +30,10 @@ import {
   readInputFile,
   readThresholdFile,
 } from "../run/plan-file.ts";
-import { withBudget } from "./budget.ts";
+import { fingerprintOf, isRevisedSinceRelease } from "./file/fingerprint.ts";
+import { withKnownFile } from "./file/known-file.ts";
+import { type PlanFinder, type PlanRequest, parseSuite } from "./file/parse.ts";
+import { withThresholds } from "./file/thresholds.ts";
 import {
   type Adjustment,
   failoverDemandOf,
@@ -38,14 +41,11 @@ import {
   promisedKill,
   runsShippedFailover,
   stretchTo,
-} from "./failover.ts";
-import { fingerprintOf, isRevisedSinceRelease } from "./fingerprint.ts";
-import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
-import { withFittedEntries } from "./fitted-entries.ts";
-import { withKnownFile } from "./known-file.ts";
-import { type PlanFinder, type PlanRequest, parseSuite } from "./parse.ts";
+} from "./fit/failover.ts";
+import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit/fit-settings.ts";
+import { withFittedEntries } from "./fit/fitted-entries.ts";
+import { withBudget } from "./start/budget.ts";
 import { SELF_CHECKS, type Suite, type TargetFit, usesPrevious } from "./suite.ts";
-import { withThresholds } from "./thresholds.ts";
 
 /** The command-line options that affect how a suite is loaded. */
 export interface LoadSuiteOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime"> {

@@ -9,11 +9,11 @@ import { statusOf } from "../model/outcome.ts";
 import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, hasNoVerdict, lastingEvidence } from "./attempt.ts";
-import { bugPlanFor } from "./bug-plans.ts";
-import { conformanceMs } from "./conformance-time.ts";
-import { type SettingLoss, settingLossOf } from "./lost-settings.ts";
-import { compareWithPrevious } from "./previous-build.ts";
-import { applyRetries, type JobRuns, pendingRetry } from "./retries.ts";
+import { bugPlanFor } from "./kinds/bug-plans.ts";
+import { conformanceMs } from "./kinds/conformance-time.ts";
+import { type SettingLoss, settingLossOf } from "./previous/lost-settings.ts";
+import { compareWithPrevious } from "./previous/previous-build.ts";
+import { applyRetries, type JobRuns, pendingRetry } from "./run/retries.ts";
 import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } from "./suite.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */

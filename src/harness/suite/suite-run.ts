@@ -12,15 +12,15 @@ import { removeConfined, requireConfined } from "../stored/confined-path.ts";
 import { newestHuntPage } from "../stored/hunt-files.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../stored/suite-history.ts";
-import { historyEvidence, missedAgainstBaseline } from "./against-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { withBugPlansShuffled, withPreviousBugs } from "./bug-plans.ts";
-import { writeCarryOver } from "./carry-over.ts";
-import { historyEntries, OUT_OF_TIME } from "./history-entries.ts";
-import { type ProbeTimes, probesOf } from "./host-probes.ts";
-import { addAttempt, addProbe, releaseOwnership } from "./journal.ts";
-import { withKnown } from "./known.ts";
-import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
+import { baselineThresholds } from "./file/thresholds.ts";
+import { writeCarryOver } from "./folder/carry-over.ts";
+import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
+import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
+import { withBugPlansShuffled, withPreviousBugs } from "./kinds/bug-plans.ts";
+import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
+import { historyEntries, OUT_OF_TIME } from "./result/history-entries.ts";
+import { withKnown } from "./result/known.ts";
 import {
   CONCESSION_SUBJECT,
   type DecidedSuiteRun,
@@ -28,15 +28,15 @@ import {
   outcomeOfEntry,
   storageEvidence,
   type UndecidedSuiteRun,
-} from "./outcome.ts";
-import { compressData, pruneSuiteRuns } from "./retention.ts";
-import { hasStalled, pendingRetry } from "./retries.ts";
-import { argumentsOf, seedOf } from "./run-arguments.ts";
+} from "./result/outcome.ts";
+import { type ProbeTimes, probesOf } from "./run/host-probes.ts";
+import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./run/open.ts";
+import { hasStalled, pendingRetry } from "./run/retries.ts";
+import { argumentsOf, seedOf } from "./run/run-arguments.ts";
+import { attemptText } from "./run/text.ts";
 import { expectedRestMs, type Job, nextRun, positionText } from "./schedule.ts";
-import { shareOf } from "./shard.ts";
+import { shareOf } from "./start/shard.ts";
 import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
-import { attemptText } from "./text.ts";
-import { baselineThresholds } from "./thresholds.ts";
 
 /**
  * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. A suite run

@@ -7,7 +7,7 @@ import { nodeCommand } from "../../../src/base/node-options.ts";
 import { type EvidenceKind, isFailure } from "../../../src/harness/model/outcome.ts";
 import type { SuiteEntry, SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import type { Interruption } from "../../../src/harness/run/hooks.ts";
-import { runChild } from "../../../src/harness/suite/child.ts";
+import { runChild } from "../../../src/harness/suite/run/child.ts";
 import { SELF_CHECKS, type Suite } from "../../../src/harness/suite/suite.ts";
 import type { WorkFolder } from "./work-folder.ts";
 

@@ -21,7 +21,7 @@ import type { ResultDocument } from "../../../src/harness/report/document/result
 import type { RunResult } from "../../../src/harness/run/options.ts";
 import { repeatRuns } from "../../../src/harness/run/series/repeat.ts";
 import { saveResult } from "../../../src/harness/run/series/save-result.ts";
-import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
+import { suiteRunResult } from "../../../src/harness/suite/result/outputs.ts";
 import { queue, type Store, simulate } from "../../harness/bench/capacity/simulated.ts";
 import {
   type ByMetric,

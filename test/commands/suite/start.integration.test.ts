@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { warningsAtStart } from "../../../src/commands/suite/start.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
-import { missingTargets, suiteWarnings } from "../../../src/harness/suite/warnings.ts";
+import { missingTargets, suiteWarnings } from "../../../src/harness/suite/start/warnings.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
 
 const UNATTENDED = { environment: {}, isInPods: false, isInteractive: false };

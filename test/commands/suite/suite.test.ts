@@ -9,8 +9,8 @@ import { CommandError } from "../../../src/commands/shared/exit.ts";
 import { PlanError } from "../../../src/harness/plan/error.ts";
 import { shippedSuites } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN as registry } from "../../../src/harness/registry.ts";
+import { suiteJsonSchema } from "../../../src/harness/suite/file/schema.ts";
 import { type LoadSuiteOptions, loadSuite } from "../../../src/harness/suite/load.ts";
-import { suiteJsonSchema } from "../../../src/harness/suite/schema.ts";
 import type { Suite } from "../../../src/harness/suite/suite.ts";
 import { slowTest } from "../../support/effort.ts";
 

@@ -13,7 +13,7 @@ import { ETCD_MESSAGES } from "../../../src/harness/model/etcd-errors.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { missWarnings } from "../../../src/harness/run/evaluate/misses.ts";
-import { fingerprintOf } from "../../../src/harness/suite/fingerprint.ts";
+import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
 import { RangeResponse, ResponseHeader } from "../../../src/proto/gen/etcdserverpb.ts";
 import { slowTest } from "../../support/effort.ts";
 import { Bench } from "./manual.ts";

@@ -18,7 +18,7 @@ import { afterInterrupt } from "../../../src/harness/run/evaluate/gate.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { baselineWarnings, thresholdWarnings } from "../../../src/harness/run/threshold-warnings.ts";
 import { scopeOf } from "../../../src/harness/stored/upgrade/intervals.ts";
-import { recipientsAmong } from "../../../src/harness/suite/thresholds.ts";
+import { recipientsAmong } from "../../../src/harness/suite/file/thresholds.ts";
 import { MS, SECOND, simulate } from "./simulated-store.ts";
 
 const TEXT = `name: p

@@ -5,8 +5,8 @@ import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { possibleSchedules } from "../../../src/harness/metrics/possible-schedules.ts";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { withSuiteMetrics } from "../../../src/harness/suite/metrics.ts";
-import { withThresholds } from "../../../src/harness/suite/thresholds.ts";
+import { withSuiteMetrics } from "../../../src/harness/suite/file/metrics.ts";
+import { withThresholds } from "../../../src/harness/suite/file/thresholds.ts";
 
 const PARTITION = { name: "cut", partition: { isolate: "leader" }, phase: "steady", at: "10s", duration: "15s" };
 const KILL = { name: "kill", kill: { member: "trigger" }, phase: "steady", after: "leader-change", duration: "2s" };

@@ -7,7 +7,7 @@ import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
-import { asNoisy } from "../../../src/harness/suite/noise.ts";
+import { asNoisy } from "../../../src/harness/suite/result/noise.ts";
 
 const S = 1e9;
 const PHASE = { name: "steady", loop: { kind: "open" }, durationMs: 20_000, mix: { put: 1 }, measured: true };

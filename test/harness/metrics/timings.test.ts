@@ -19,7 +19,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { samplesSettingsOf } from "../../../src/harness/run/evaluate/samples.ts";
 import { thresholdWarnings } from "../../../src/harness/run/threshold-warnings.ts";
-import { serviceLevelsOf } from "../../../src/harness/suite/service-levels.ts";
+import { serviceLevelsOf } from "../../../src/harness/suite/previous/service-levels.ts";
 
 const MS = 1e6;
 const SECOND = 1e9;

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { evaluateRunThresholds } from "../../../src/harness/metrics/thresholds.ts";
 import { thresholdEvidence } from "../../../src/harness/run/evaluate/gate.ts";
 import { readSamples } from "../../../src/harness/stored/run-files.ts";
-import { asNoisy } from "../../../src/harness/suite/noise.ts";
+import { asNoisy } from "../../../src/harness/suite/result/noise.ts";
 
 const SAMPLES = { ...readSamples("reports/example"), restore: { lostWrites: 40, lostRevisions: 50, downtimeNs: 9e9 } };
 

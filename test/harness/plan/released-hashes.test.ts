@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { questionHash } from "../../../src/harness/reproduce/bisect/bisect.ts";
-import { digestOf } from "../../../src/harness/suite/open.ts";
+import { digestOf } from "../../../src/harness/suite/run/open.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const WRITTEN = {

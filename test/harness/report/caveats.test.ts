@@ -19,7 +19,7 @@ import { waivedLines } from "../../../src/harness/report/text/policy.ts";
 import { suiteCaveats } from "../../../src/harness/report/text/suite-caveats.ts";
 import { summarizeSeries } from "../../../src/harness/reproduce/trials/tally.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
-import { decideSuiteRun } from "../../../src/harness/suite/outcome.ts";
+import { decideSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
 import { runDocument, VERDICTS } from "../../commands/golden/screens.ts";
 import { queue, simulate } from "../bench/capacity/simulated.ts";
 import { verdictOf } from "../reproduce/failures.ts";

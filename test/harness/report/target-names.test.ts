@@ -7,7 +7,7 @@ import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
 import { resultMarkdown } from "../../../src/harness/report/document/markdown.ts";
 import { TargetNames } from "../../../src/harness/report/text/target-names.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
-import { suiteRunResult } from "../../../src/harness/suite/outputs.ts";
+import { suiteRunResult } from "../../../src/harness/suite/result/outputs.ts";
 import { fakeSuiteRunner, suiteOf } from "../suite/fake-runner.ts";
 
 const NEW = "ts=/home/ci/builds/new";

@@ -25,7 +25,7 @@ import { requireSelectable, selectFailure } from "../../../src/harness/reproduce
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
-import { withKnown } from "../../../src/harness/suite/known.ts";
+import { withKnown } from "../../../src/harness/suite/result/known.ts";
 import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
 import { temporaryDirectory } from "../cluster/support.ts";

@@ -8,11 +8,11 @@ import { ABOUT_RUN, about, classified, type Evidence, kindOfExitCode } from "../
 import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
-import type { ProbeTimes } from "../../../src/harness/suite/host-probes.ts";
-import type { DecidedSuiteRun } from "../../../src/harness/suite/outcome.ts";
-import { parseSuite } from "../../../src/harness/suite/parse.ts";
-import type { RunRequest } from "../../../src/harness/suite/run-once.ts";
-import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
+import { parseSuite } from "../../../src/harness/suite/file/parse.ts";
+import type { DecidedSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
+import type { ProbeTimes } from "../../../src/harness/suite/run/host-probes.ts";
+import type { RunRequest } from "../../../src/harness/suite/run/run-once.ts";
+import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import type { Suite } from "../../../src/harness/suite/suite.ts";
 import { runSuite } from "../../../src/harness/suite/suite-run.ts";
 import { findShipped } from "./find.ts";

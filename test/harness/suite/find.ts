@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { shippedFile } from "../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
-import { fingerprintOf } from "../../../src/harness/suite/fingerprint.ts";
-import type { PlanFinder } from "../../../src/harness/suite/parse.ts";
+import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
+import type { PlanFinder } from "../../../src/harness/suite/file/parse.ts";
 
 /** Loads shipped plans without any overrides. */
 export const findShipped: PlanFinder = async ({ argument, targets }) => {

@@ -7,8 +7,8 @@ import { test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { writeDashboard } from "../../../src/harness/report/dashboard/write.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
-import { historyEvidence } from "../../../src/harness/suite/against-history.ts";
-import { mergeShards } from "../../../src/harness/suite/merge.ts";
+import { historyEvidence } from "../../../src/harness/suite/result/against-history.ts";
+import { mergeShards } from "../../../src/harness/suite/result/merge.ts";
 import { fakeSuiteRunner } from "./fake-runner.ts";
 
 const FOLDER = "test/harness/suite/released";

@@ -8,7 +8,7 @@ import { gunzipSync } from "node:zlib";
 import { ABOUT_RUN } from "../../../src/harness/model/outcome.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
-import { argumentsOf } from "../../../src/harness/suite/run-arguments.ts";
+import { argumentsOf } from "../../../src/harness/suite/run/run-arguments.ts";
 import { jobsOf } from "../../../src/harness/suite/schedule.ts";
 import fc from "../../support/fast-check.ts";
 import { doubt } from "../reproduce/failures.ts";

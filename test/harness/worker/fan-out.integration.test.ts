@@ -16,11 +16,11 @@ import { type HuntInput, huntInPods } from "../../../src/harness/reproduce/hunt/
 import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcome.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
-import { type RunInput, runSuiteInPods } from "../../../src/harness/suite/fan-out.ts";
-import { mergeFolders } from "../../../src/harness/suite/merge-folders.ts";
-import { seedOf } from "../../../src/harness/suite/run-arguments.ts";
+import { mergeFolders } from "../../../src/harness/suite/folder/merge-folders.ts";
+import { type RunInput, runSuiteInPods } from "../../../src/harness/suite/run/fan-out.ts";
+import { seedOf } from "../../../src/harness/suite/run/run-arguments.ts";
 import { jobsOf } from "../../../src/harness/suite/schedule.ts";
-import { UNSHARDED } from "../../../src/harness/suite/shard.ts";
+import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
 import { withShards } from "../../../src/harness/worker/fan-out.ts";
 import { seedsOf } from "../../../src/harness/worker/split.ts";
 import { UNORDERED } from "../reproduce/failures.ts";

@@ -2,8 +2,8 @@
 import { Prng } from "../../../../src/base/prng.ts";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
-import { comparisonRecord } from "../../../../src/harness/suite/comparison-record.ts";
-import type { DecidedSuiteRun } from "../../../../src/harness/suite/outcome.ts";
+import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
+import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { CAPACITY, CPU, findingsOf, normal, pairOf } from "../../bench/compare/simulated.ts";
 import { type FakeSuiteRunner, suiteOf } from "../../suite/fake-runner.ts";
 

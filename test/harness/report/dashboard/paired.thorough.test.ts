@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { bencherJson, perfdashJson } from "../../../../src/harness/report/ci/trackers.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
-import { suiteRunResult } from "../../../../src/harness/suite/outputs.ts";
+import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "../../suite/fake-runner.ts";
 import { type Night, runPaired, times } from "./paired-history.ts";
 

@@ -15,7 +15,7 @@ import { type ShrinkRequest, shrinkRun } from "../../../../src/harness/reproduce
 import { recordedFailures, type TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
 import { readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
-import { JOURNAL_FILE, readJournals } from "../../../../src/harness/suite/journal.ts";
+import { JOURNAL_FILE, readJournals } from "../../../../src/harness/suite/folder/journal.ts";
 
 /** The verdict of release e8000bac on the recorded history of etcd issue 15247. */
 const VIOLATION = "test/harness/stored/released-violation";

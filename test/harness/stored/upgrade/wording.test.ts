@@ -8,8 +8,8 @@ import { amended, asShown } from "../../../../src/harness/model/wording.ts";
 import { headOf } from "../../../../src/harness/report/document/head.ts";
 import { gate } from "../../../../src/harness/run/evaluate/gate.ts";
 import { typedSuiteRun, typedVerdict } from "../../../../src/harness/stored/upgrade/causes.ts";
-import { onSharedNode } from "../../../../src/harness/suite/noise.ts";
-import { decideSuiteRun } from "../../../../src/harness/suite/outcome.ts";
+import { onSharedNode } from "../../../../src/harness/suite/result/noise.ts";
+import { decideSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { runDocument, VERDICTS } from "../../../commands/golden/screens.ts";
 import { verdictOf } from "../../reproduce/failures.ts";
 

@@ -1,0 +1,313 @@
+/** Parses a suite file into a validated `Suite`, with its plans loaded and its self-checks added. */
+
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { refuseOtherKind } from "../../plan/file-kind.ts";
+import { settingTexts } from "../../plan/settings.ts";
+import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
+import { readPlanText, type ValidationError } from "../../plan/text.ts";
+import type { Registry } from "../../registry.ts";
+import { secretsIn } from "../../secrets/find.ts";
+import { addSecrets } from "../../secrets/known.ts";
+import { locatedTarget, refuseUntrusted } from "../../targets/file/consent.ts";
+import { bugPlanName } from "../kinds/bug-plans.ts";
+import { ANY_GO_ETCD } from "../result/known.ts";
+import type { KnownFailure, Part, Suite, SuiteOverrides, SuitePlan } from "../suite.ts";
+import { withSuiteMetrics } from "./metrics.ts";
+import { ofPinnedStore } from "./pinned-store.ts";
+import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
+import { withThresholds } from "./thresholds.ts";
+import { validateSuite } from "./validate.ts";
+
+/** One plan of a suite, with the options that `faultline run` will get for it. */
+export type PlanRequest = Pick<
+  SuitePlan,
+  | "part"
+  | "argument"
+  | "scale"
+  | "set"
+  | "targets"
+  | "keepFaults"
+  | "comparesPrevious"
+  | "skipsIfUnsupported"
+  | "isBugPlan"
+> &
+  Pick<Suite, "against"> &
+  Partial<Pick<SuiteSettings, "fitSettings">>;
+
+/** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
+export type PlanFinder = (
+  request: PlanRequest,
+) => Promise<Pick<SuitePlan, "plan" | "fits" | "fingerprints" | "registry" | "argument"> | string>;
+
+/** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
+interface SuiteSource {
+  readonly folder: string;
+  readonly trust: boolean;
+}
+
+/**
+ * The reference run tracks CPU per request, which depends on the build and the host but not on time spent waiting. It
+ * keeps the proxies that it had in earlier releases, or the host would seem to have changed its speed.
+ */
+const REFERENCE = {
+  plan: "steady",
+  duration: "4s",
+  set: { proxy: "embedded" },
+  metrics: ["request.steady.cpu"],
+} as const;
+
+/**
+ * Parses a suite's YAML. `file` is used only in messages. Rejects with `PlanError`, with one line for each validation
+ * error: "file:line:column path: message".
+ */
+export async function parseSuite(
+  text: string,
+  file: string,
+  find: PlanFinder,
+  overrides: SuiteOverrides,
+  targetKinds: Registry["targets"],
+  { folder, trust }: SuiteSource = { folder: ".", trust: false },
+): Promise<Suite> {
+  const written = readPlanText(text, file, "suite");
+  addSecrets(secretsIn(written.value));
+  refuseOtherKind(written.value, file, "suite");
+  const data = withTargetsIn(folder, readSettings(written));
+  if (!trust) refuseTargetFiles(data, overrides, file);
+  const invalid = targetErrors(data, targetKinds);
+  if (invalid.length > 0) throw written.toError(invalid);
+  const against = overrides.against ?? data.against ?? null;
+  const findFitted: PlanFinder = (request) => find({ ...request, fitSettings: data.fitSettings });
+  const missing: ValidationError[] = [];
+  const listed: SuitePlan[] = [];
+  for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
+    const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
+    const found =
+      chosen.length === 0
+        ? await leftOutPlan(part, entry, find)
+        : await planOf(part, entry, chosen, against, findFitted);
+    if (typeof found === "string") missing.push({ path, message: found });
+    else listed.push(found);
+  }
+  listed.push(...(await bugPlansOf(data.bugs, overrides.targets ?? data.targets, find)));
+  // Further validation would only repeat that a plan is missing.
+  if (missing.length > 0) throw written.toError(missing);
+  const entries = withSuiteMetrics(listed, listedMetrics(data).names);
+  const suite: Suite = {
+    name: data.name,
+    description: data.description,
+    budgetMs: data.budget,
+    against,
+    ...(data.fitSettings && { fitsSettings: true }),
+    entries,
+    known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
+    failsOnRegression: data.regressions === "fail",
+    accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
+    label: null,
+    pluginArguments: [],
+    pluginHashes: hashPlugins(entries),
+    keep: data.keep,
+  };
+  const extended = withThresholds(suite, data.thresholds);
+  const errors = [
+    ...validateSuite(data, suite, overrides),
+    ...extended.errors.map(({ index, message }) => ({ path: ["thresholds", index], message })),
+  ];
+  if (errors.length > 0) throw written.toError(errors);
+  return {
+    ...extended.suite,
+    entries: withCoreFirst(extended.suite.entries, data.core).filter(({ targets }) => targets.length > 0),
+    leftOut: entries.filter(({ targets }) => targets.length === 0),
+    known: suite.known.flatMap((known) => forEachTarget(known, entries, targetKinds)),
+  };
+}
+
+function withCoreFirst(entries: readonly SuitePlan[], core: readonly string[]): readonly SuitePlan[] {
+  const first = entries.filter(({ part }) => part === "before" || part === "mustFail");
+  const rest = entries.filter((entry) => !first.includes(entry));
+  const isCore = ({ part, name }: SuitePlan): boolean => part !== "after" && core.includes(name);
+  return [
+    ...first,
+    ...rest.filter(isCore).map((entry) => ({ ...entry, isCore: true as const })),
+    ...rest.filter((entry) => !isCore(entry)),
+  ];
+}
+
+/** An entry for each of the plans, with those of the targets that can run it. */
+async function bugPlansOf(
+  plans: readonly string[],
+  targets: readonly string[],
+  find: PlanFinder,
+): Promise<readonly SuitePlan[]> {
+  const entries: SuitePlan[] = [];
+  for (const name of plans.map(bugPlanName)) {
+    const request = { part: "search", argument: name, scale: {}, set: [], isBugPlan: true } as const;
+    const found = await Promise.all(targets.map((target) => find({ ...request, targets: [target], against: null })));
+    const possible = found.filter((one) => typeof one !== "string");
+    const [loaded] = possible;
+    if (loaded === undefined) continue;
+    entries.push({
+      ...request,
+      name,
+      plan: loaded.plan,
+      registry: loaded.registry,
+      targets: targets.filter((_, i) => typeof found[i] !== "string"),
+      isOptional: true,
+      fingerprints: Object.assign({}, ...possible.map(({ fingerprints }) => fingerprints)),
+      thresholds: [],
+      limits: [],
+      metrics: [],
+    });
+  }
+  return entries;
+}
+
+/** Replaces an entry for any Go etcd with one for each that the suite runs. */
+export function forEachTarget(
+  known: KnownFailure,
+  entries: readonly SuitePlan[],
+  kinds: Registry["targets"],
+): readonly KnownFailure[] {
+  if (known.target !== ANY_GO_ETCD) return [known];
+  const goKinds = kinds.filter(({ implementation }) => implementation === "go-etcd");
+  return [...new Set(entries.flatMap(({ targets }) => targets))]
+    .filter((target) => parseTarget(target, goKinds) !== null)
+    .map((target) => ({ ...known, target }));
+}
+
+/** Rewrites the paths of target files, which are relative to the suite, for the working directory. */
+function withTargetsIn(folder: string, data: SuiteSettings): SuiteSettings {
+  const locate = (text: string): string => locatedTarget(text, folder);
+  const one = <T extends { readonly target?: string | undefined }>(item: T): T =>
+    item.target === undefined ? item : { ...item, target: locate(item.target) };
+  const list = (part: (typeof LISTS)[number]): readonly EntrySettings[] =>
+    data[part].map((entry) => (entry.targets === undefined ? entry : { ...entry, targets: entry.targets.map(locate) }));
+  return {
+    ...data,
+    ...Object.fromEntries(LISTS.map((part) => [part, list(part)])),
+    targets: data.targets.map(locate),
+    against: data.against && locate(data.against),
+    reference: data.reference && locate(data.reference),
+    mustFail: data.mustFail && one(data.mustFail),
+    known: data.known.map(one),
+    accepted: data.accepted.map(one),
+  };
+}
+
+/** Throws `PlanError` if the suite would run a target file that the command line does not name. */
+function refuseTargetFiles(data: SuiteSettings, { targets, against }: SuiteOverrides, file: string): void {
+  const allowed = [...(targets ?? []), against];
+  const used = [...entriesOf(data, targets).flatMap((entry) => entry.targets), against ?? data.against ?? ""];
+  for (const text of used) if (!allowed.includes(text)) refuseUntrusted(text, file, "--trust");
+}
+
+function targetErrors(data: SuiteSettings, kinds: TargetSpecs): readonly ValidationError[] {
+  const check = (text: string | undefined, ...path: ValidationError["path"]): readonly ValidationError[] =>
+    text === undefined || parseTarget(text, kinds) !== null ? [] : [{ path, message: whyNotTarget(text, kinds) }];
+  const checkAll = (texts: readonly string[] | undefined, ...path: ValidationError["path"]) =>
+    (texts ?? []).flatMap((text, i) => check(text, ...path, "targets", i));
+  return [
+    ...checkAll(data.targets),
+    ...check(data.against, "against"),
+    ...check(data.reference, "reference"),
+    ...check(data.mustFail?.target, "mustFail", "target"),
+    ...LISTS.flatMap((part) => data[part].flatMap(({ targets }, i) => checkAll(targets, part, i))),
+    ...knownTargetErrors(data.known, kinds),
+    ...data.accepted.flatMap(({ target }, i) => check(target, "accepted", i, "target")),
+  ];
+}
+
+export function knownTargetErrors(
+  known: readonly Pick<KnownFailure, "target">[],
+  kinds: TargetSpecs,
+): readonly ValidationError[] {
+  return known.flatMap(({ target }, i) =>
+    target === ANY_GO_ETCD || parseTarget(target, kinds) !== null
+      ? []
+      : [{ path: ["known", i, "target"], message: whyNotTarget(target, kinds) }],
+  );
+}
+
+function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {
+  const files = new Set(entries.flatMap(({ plan }) => plan.plugins ?? []));
+  return new Map([...files].map((file) => [file, createHash("sha256").update(readFileSync(file)).digest("hex")]));
+}
+
+interface LocatedEntry {
+  readonly part: Part;
+  readonly path: ValidationError["path"];
+  readonly entry: EntrySettings;
+  readonly targets: readonly string[];
+}
+
+function conformanceEntries({ conformance }: SuiteSettings, targets: readonly string[]): readonly LocatedEntry[] {
+  if (conformance === false) return [];
+  const entry = { plan: "", name: "conformance", ...(conformance !== true && { conformance }) };
+  return [{ part: "conformance", path: ["conformance"], entry, targets }];
+}
+
+/** All entries, including the self-checks, in the order of `PARTS`. */
+function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
+  const { reference, mustFail } = data;
+  const selfCheck = (part: Part, path: string, entry: EntrySettings, target: string): LocatedEntry => ({
+    part,
+    path: [path],
+    entry,
+    targets: [target],
+  });
+  const check = (part: Part): readonly LocatedEntry[] =>
+    reference === undefined ? [] : [selfCheck(part, "reference", REFERENCE, reference)];
+  return [
+    ...check("before"),
+    ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
+    ...conformanceEntries(data, targets ?? data.targets),
+    ...LISTS.flatMap((part) =>
+      data[part].map((entry, i) => ({
+        part,
+        path: [part, i],
+        entry,
+        targets: targets ?? entry.targets ?? data.targets,
+      })),
+    ),
+    ...check("after"),
+  ];
+}
+
+/** An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported. */
+async function leftOutPlan(part: Part, entry: EntrySettings, find: PlanFinder): Promise<SuitePlan | string> {
+  const found = await planOf(part, entry, ["ts"], null, find);
+  return typeof found === "string" ? found : { ...found, targets: [] };
+}
+
+async function planOf(
+  part: Part,
+  entry: EntrySettings,
+  targets: readonly string[],
+  against: string | null,
+  find: PlanFinder,
+): Promise<SuitePlan | string> {
+  const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
+  const metrics = listedMetrics(entry).names;
+  const name =
+    entry.name ?? { compare: `compare ${argument}`, hunts: `hunt ${argument}`.trim() }[part as string] ?? argument;
+  const scale = {
+    ...(rate === undefined ? {} : { rate }),
+    ...(duration === undefined ? {} : { duration }),
+    ...(members === undefined ? {} : { members }),
+    ...(budget === undefined ? {} : { budget }),
+  };
+  const set = settingTexts(entry.set);
+  const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
+  const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
+  const optional = entry.optional === true ? { isOptional: true as const } : {};
+  const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
+  const unsupported = entry.skipIfUnsupported === true ? { skipsIfUnsupported: true as const } : {};
+  const conformance = entry.conformance && {
+    conformance: { ...entry.conformance, differential: entry.conformance.differential && against !== null },
+  };
+  const switches = { ...conformance, ...bugs, ...faults, ...optional, ...previous, ...unsupported };
+  const found = await find({ part, argument, scale, set, targets, against, ...switches });
+  return typeof found === "string"
+    ? found
+    : { part, name, scale, set, targets, thresholds, limits, metrics, ...switches, ...found };
+}

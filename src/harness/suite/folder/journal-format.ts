@@ -1,0 +1,111 @@
+/** The format of a line of a suite run's journal. */
+import { z } from "zod";
+import type { OwnerProcess } from "../../host/owner.ts";
+import { DOUBT_CAUSES } from "../../model/doubts.ts";
+import type { SuiteHost } from "../../model/suite-run.ts";
+import { type Format, fileName, format, number, text, texts, timestamp } from "../../stored/formats/format.ts";
+import { BUILD, EVIDENCE, FAILURE, SHOWN_HEADLINE } from "../../stored/formats/shared.ts";
+import { ENTRY_COMPARISON, HOST, SUITE_METRIC } from "../../stored/formats/suite-run.ts";
+import type { Attempt } from "../attempt.ts";
+import type { ProbeTimes } from "../run/host-probes.ts";
+import { PARTS } from "../suite.ts";
+
+/** The facts that are fixed when a suite run starts. */
+export interface JournalHeader {
+  readonly format: 1;
+  readonly suite: string;
+  readonly seed: number;
+  readonly startedAt: string;
+  /** Identifies the suite's digest, label and shard. A suite run is resumed only if they are unchanged. */
+  readonly asks: string;
+  readonly faultlineVersion: string;
+  readonly machine: Omit<SuiteHost, "probes">;
+}
+
+/** Release 2d1094b did not store these fields. */
+type LaterField = "build" | "evidence" | "rules" | "crashes";
+export type StoredAttempt = Omit<Attempt, LaterField> & Partial<Pick<Attempt, LaterField>>;
+
+export type JournalLine =
+  | ({ readonly type: "night" } & JournalHeader)
+  | ({ readonly type: "owner" } & OwnerProcess)
+  | { readonly type: "left" }
+  | ({ readonly type: "run" } & StoredAttempt)
+  | { readonly type: "host"; readonly machine: JournalHeader["machine"] }
+  | { readonly type: "probe"; readonly times: ProbeTimes };
+
+const cause = z.union([
+  FAILURE,
+  z.object({ kind: z.literal("inconclusive"), cause: z.enum(["unresponsive", "no-verdict", "harness-failed"]) }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.literal("host-stall") }),
+  z.object({ kind: z.literal("inconclusive"), cause: z.literal("undecided"), check: text }),
+]);
+
+const serviceLevel = z.object({
+  name: text,
+  value: number,
+  samples: number,
+  durationNs: number,
+  isFaulted: z.boolean(),
+  higherNs: number.optional(),
+  isStalled: z.literal(true).optional(),
+});
+
+const attempt = z.object({
+  part: z.enum(PARTS),
+  plan: text,
+  target: text,
+  seed: number,
+  tookMs: number,
+  exitCode: z.int(),
+  headline: text,
+  shown: SHOWN_HEADLINE.optional(),
+  command: text,
+  version: text.nullable(),
+  build: BUILD.nullish(),
+  folder: fileName.nullable(),
+  evidence: z.array(EVIDENCE).optional(),
+  broken: texts,
+  rules: z.record(text, texts).optional(),
+  failures: z.array(FAILURE).optional(),
+  knownBugs: z.array(z.object({ bug: text, symptoms: z.array(FAILURE) })).optional(),
+  crashes: z.array(text.nullable()).optional(),
+  doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
+  causes: z.record(text, z.union([cause, z.array(cause)])).optional(),
+  missed: texts,
+  missedBeyondTiming: texts.optional(),
+  figures: z.array(SUITE_METRIC),
+  serviceLevels: z.array(serviceLevel).optional(),
+  comparison: ENTRY_COMPARISON.optional(),
+  bisectEnds: z.object({ good: text, bad: text }).optional(),
+  isPrevious: z.literal(true).optional(),
+  pod: number.optional(),
+  isNoisy: z.literal(true).optional(),
+});
+
+const header = z.object({
+  format: z.literal(1),
+  suite: text,
+  seed: z.int(),
+  startedAt: timestamp,
+  asks: text,
+  faultlineVersion: text,
+  machine: HOST,
+});
+
+export const JOURNAL_LINE: Format<JournalLine> = format(
+  z.discriminatedUnion("type", [
+    header.extend({ type: z.literal("night") }),
+    z.object({
+      type: z.literal("owner"),
+      pid: z.int().positive(),
+      start: text,
+      scope: text.optional(),
+      machine: text.optional(),
+    }),
+    z.object({ type: z.literal("left") }),
+    attempt.extend({ type: z.literal("run") }),
+    z.object({ type: z.literal("host"), machine: HOST }),
+    z.object({ type: z.literal("probe"), times: z.record(text, number) }),
+  ]),
+);

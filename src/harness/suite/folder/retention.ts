@@ -1,0 +1,154 @@
+/** Limits the disk space of suite runs: compresses members' data, and deletes what exceeds the `keep` limits. */
+import { createReadStream, createWriteStream, rmSync } from "node:fs";
+import { basename, relative } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createGzip } from "node:zlib";
+import { groupBy } from "../../../base/group-by.ts";
+import { leftAlone } from "../../host/owner.ts";
+import { EXIT } from "../../model/exit.ts";
+import { failureKey } from "../../model/failure.ts";
+import { formatBytes } from "../../model/format.ts";
+import {
+  allocatedBytes,
+  type ConfinedPath,
+  filesIn,
+  findConfined,
+  removeConfined,
+  requireConfined,
+} from "../../stored/confined-path.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
+import type { Attempt } from "../attempt.ts";
+import type { Retention, Suite } from "../suite.ts";
+import { readJournals, type SuiteJournal } from "./journal.ts";
+
+/** The gzip level. The data is mostly zeros that the WAL preallocated, which the fastest level removes just as well. */
+const LEVEL = 1;
+/**
+ * How long the journal of an `unknown` owner must be unchanged before its files count towards the limits. The owner may
+ * only be suspended, or be of a release up to 4da1c54c, which has no heartbeat.
+ */
+const ABANDONED_MS = 7 * 24 * 3_600_000;
+/** The large parts of a failed run, without which its report can still be read. The most useful is first. */
+const BULK: readonly string[] = [
+  RUN_FILES.history,
+  RUN_FILES.epochs,
+  RUN_FILES.logs,
+  RUN_FILES.profiles,
+  RUN_FILES.data,
+];
+
+/**
+ * Compresses each file of a run's member data in place. `gunzip -r data` restores them. Rejects with system errors, and
+ * then leaves the file that it was compressing as it was.
+ */
+export async function compressData(folder: string): Promise<void> {
+  const data = findConfined(folder, RUN_FILES.data, "folder");
+  if (data === null) return;
+  for (const path of filesIn(data)) {
+    if (path.endsWith(".gz")) continue;
+    const compressed = `${path}.gz`;
+    rmSync(compressed, { force: true });
+    try {
+      await pipeline(createReadStream(path), createGzip({ level: LEVEL }), createWriteStream(compressed));
+    } catch (error) {
+      rmSync(compressed, { force: true });
+      throw error;
+    }
+    rmSync(path);
+  }
+}
+
+/** Deletes what exceeds the suite's `keep` limits, and logs each deletion. Throws system errors. */
+export function pruneSuiteRuns(
+  reportsDir: string,
+  { name, keep }: Pick<Suite, "name" | "keep">,
+  log: (text: string) => void,
+): void {
+  const remove = ({ path, bytes, limit }: Deletion): void => {
+    removeConfined(path);
+    log(`deleted ${path} (${formatBytes(bytes)}) to stay within keep.${limit}`);
+  };
+  const all = readJournals(reportsDir, name);
+  const doubtful = all.filter(mayRunElsewhere).map(({ folder }) => folder);
+  for (const line of leftAlone("the suite run", doubtful)) log(line);
+  const journals = all.filter((journal) => !mayRunElsewhere(journal));
+  // A running suite run need not be the newest: another job may have started and ended since.
+  const expired = journals.slice(0, -keep.suiteRuns).filter(({ owner }) => owner !== "running");
+  for (const { folder } of expired)
+    remove({ path: folder, bytes: allocatedBytes(filesIn(folder)), limit: "suiteRuns" });
+  const kept = journals.filter((journal) => !expired.includes(journal));
+  for (const deletion of deletionsOf(kept.flatMap(runsIn), keep)) remove(deletion);
+}
+
+function mayRunElsewhere({ owner, modifiedMs }: SuiteJournal): boolean {
+  return owner === "unknown" && Date.now() - modifiedMs < ABANDONED_MS;
+}
+
+/** A file or folder, and the space that is allocated to it. */
+interface Sized {
+  readonly path: ConfinedPath;
+  readonly bytes: number;
+}
+
+interface KeptRun extends Sized {
+  /** Identifies how the run failed. Null if it passed. */
+  readonly kind: string | null;
+  /** The parts that `BULK` names, which `bytes` includes. A hunt's folder has them for each of its runs. */
+  readonly bulk: readonly (Sized & { readonly name: string })[];
+}
+
+interface Deletion extends Sized {
+  /** The key of `keep` that requires it. */
+  readonly limit: "suiteRuns" | "failuresPerKind" | "total";
+}
+
+/**
+ * What to delete of `runs`, which are ordered oldest first. The space goes to the reports of failures, then to their
+ * bulk, then to passes, newest first in each group. What does not fit takes no space, so it displaces nothing.
+ */
+export function deletionsOf(runs: readonly KeptRun[], { failuresPerKind, totalBytes }: Retention): readonly Deletion[] {
+  const deletions: Deletion[] = [];
+  let freeBytes = totalBytes;
+  const admit = ({ path, bytes }: Sized, neededBytes = bytes): boolean => {
+    const fits = neededBytes <= freeBytes;
+    if (fits) freeBytes -= neededBytes;
+    else deletions.push({ path, bytes, limit: "total" });
+    return fits;
+  };
+  const newestFirst = runs.toReversed();
+  const failures: KeptRun[] = [];
+  for (const run of newestFirst.filter(({ kind }) => kind !== null)) {
+    const alike = failures.filter(({ kind }) => kind === run.kind).length;
+    const reportBytes = run.bulk.reduce((rest, { bytes }) => rest - bytes, run.bytes);
+    if (alike >= failuresPerKind) deletions.push({ path: run.path, bytes: run.bytes, limit: "failuresPerKind" });
+    else if (admit(run, reportBytes)) failures.push(run);
+  }
+  const bulk = failures.flatMap((run) => run.bulk).sort((a, b) => BULK.indexOf(a.name) - BULK.indexOf(b.name));
+  const passes = newestFirst.filter(({ kind }) => kind === null);
+  for (const item of [...bulk, ...passes]) admit(item);
+  return deletions;
+}
+
+function runsIn({ folder, attempts }: SuiteJournal): readonly KeptRun[] {
+  return attempts.flatMap((attempt) => {
+    const path = attempt.folder === null ? null : findConfined(folder, attempt.folder, "folder");
+    if (path === null) return [];
+    const files = filesIn(path);
+    const bulk = [...groupBy(files, (file) => bulkPartOf(relative(path, file)))]
+      .filter(([part]) => part !== "")
+      .map(([part, own]) => ({ name: basename(part), path: requireConfined(path, part), bytes: allocatedBytes(own) }));
+    return [{ path, bytes: allocatedBytes(files), kind: kindOf(attempt), bulk }];
+  });
+}
+
+/** The start of a relative path up to the first name in `BULK`, such as "run-3/data". Empty if it has none. */
+function bulkPartOf(file: string): string {
+  const names = file.split("/");
+  return names.slice(0, names.findIndex((name) => BULK.includes(name)) + 1).join("/");
+}
+
+function kindOf({ plan, target, broken, failures = [], exitCode }: Attempt): string | null {
+  return exitCode === EXIT.pass
+    ? null
+    : [plan, target, exitCode, ...broken, ...failures.map(failureKey).sort()].join(" ");
+}

@@ -1,0 +1,107 @@
+/**
+ * The plans of Go etcd's bugs, with which a suite's search looks for old bugs that have come back. Versions are taken
+ * from the finished runs, so that no program is run to find them, and a resumed suite run or a pod decides alike.
+ */
+import { namedPrng } from "../../../base/named-prng.ts";
+import { failureKey } from "../../model/failure.ts";
+import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import type { PlanFlags } from "../../model/plan.ts";
+import type { Shard } from "../../model/suite-run.ts";
+import { amended } from "../../model/wording.ts";
+import { parseTarget } from "../../plan/target.ts";
+import { affects, BUGS, findBug } from "../../policy/known-issues.ts";
+import { matchesAny } from "../../policy/match.ts";
+import { waive } from "../../policy/waivers.ts";
+import { GO_ETCD } from "../../targets/go-etcd.ts";
+import { argumentsInRelease } from "../../targets/go-etcd-flags.ts";
+import type { Attempt } from "../attempt.ts";
+import { afterKnownCrashes } from "../result/known.ts";
+import type { Suite, SuitePlan } from "../suite.ts";
+
+/** The name of a plan of the catalogue, as `faultline run` takes it. */
+export function bugPlanName(plan: string): string {
+  return `bugs/${plan}`;
+}
+
+/** The suite with its bug plans in the order of the seed. Each shard starts at another point of that order. */
+export function withBugPlansShuffled(suite: Suite, seed: number, { index, of }: Shard): Suite {
+  const rankOf = ({ name }: SuitePlan): number => namedPrng(seed, `order of ${name}`).float();
+  const shuffled = suite.entries.filter(({ isBugPlan }) => isBugPlan).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const start = Math.floor((shuffled.length * (index - 1)) / of);
+  const others = suite.entries.filter(({ isBugPlan }) => !isBugPlan);
+  return { ...suite, entries: [...others, ...shuffled.slice(start), ...shuffled.slice(0, start)] };
+}
+
+/** A bug plan on one target, in a suite run. */
+interface BugPlanUse {
+  readonly entry: SuitePlan;
+  readonly target: string;
+  readonly against: string | null;
+  readonly attempts: readonly Attempt[];
+}
+
+/** The entry with the target's spelling of its flags, or left out if the previous build has its bug. */
+export function bugPlanFor(use: BugPlanUse): SuitePlan {
+  const { entry, target, attempts } = use;
+  const previous = previousVersion(use);
+  const own = BUGS.filter(({ plans }) => plans.map(bugPlanName).includes(entry.name));
+  const bug = own.find((one) => previous !== null && affects(one, previous));
+  // A version that is learnt later must not drop a result.
+  const hasRun = attempts.some((one) => one.plan === entry.name && one.target === target);
+  if (bug !== undefined && !hasRun) return { ...entry, whyUnfit: `etcd ${previous} is known to have bug ${bug.id}` };
+  if (parseTarget(target, [GO_ETCD]) === null) return entry;
+  return { ...entry, set: flagSettings(entry.plan.flags ?? {}, etcdVersion(target, attempts) ?? NEWEST_ETCD) };
+}
+
+/** The run's evidence, with each failure waived that its diagnosis traced in full to bugs that both builds have. */
+export function withPreviousBugs(attempt: Attempt, use: BugPlanUse): readonly Evidence[] {
+  const versions = [previousVersion(use), etcdVersion(use.target, [attempt])];
+  const bugOfFailure = new Map<string, string>();
+  for (const { bug: id, symptoms } of attempt.knownBugs ?? []) {
+    const bug = findBug(id);
+    if (bug === undefined || !versions.every((version) => version !== null && affects(bug, version))) continue;
+    const listed = [...bug.symptoms, ...(bug.consequences ?? [])];
+    for (const failure of symptoms) if (matchesAny(failure, listed)) bugOfFailure.set(failureKey(failure), id);
+  }
+  const evidence = attempt.evidence.map((found) => {
+    const bugs = (found.failures ?? []).map((failure) => bugOfFailure.get(failureKey(failure)));
+    // A crash without a signature is not among the failures if another has one.
+    const hasUnknownCrash = found.kind === "crash" && attempt.crashes.includes(null);
+    if (bugs.length === 0 || hasUnknownCrash || !bugs.every((id) => id !== undefined)) return found;
+    const issues = [...new Set(bugs)];
+    const named = amended(found, ({ summary }) => ({ summary: `${summary} (known, issue ${issues.join(", ")})` }));
+    return waive("known-bug", { ...named, issues });
+  });
+  const hasOnlyKnownCrashes =
+    attempt.crashes.length > 0 && bugOfFailure.size > 0 && !evidence.some(({ kind }) => kind === "crash");
+  return hasOnlyKnownCrashes ? evidence.map((one) => afterKnownCrashes(one, attempt)) : evidence;
+}
+
+/**
+ * The version of Go etcd whose bugs the previous build has; null if it is known to be another store. A target file may
+ * wrap Go etcd. The target stands in if the suite has no previous build, or this shard does not run it.
+ */
+function previousVersion({ entry, target, against, attempts }: BugPlanUse): string | null {
+  const previous = against ?? target;
+  const otherStores = entry.registry.targets.filter(({ implementation }) => implementation === "other");
+  if (otherStores.some((kind) => kind.name === previous.split(/[=@:+]/, 1)[0])) return null;
+  return etcdVersion(previous, attempts) ?? etcdVersion(target, attempts) ?? NEWEST_ETCD;
+}
+
+/** The version of etcd that a target has reported, or else the one in its name. */
+function etcdVersion(target: string, attempts: readonly Attempt[]): string | null {
+  const reported = attempts.find((one) => one.target === target && one.build !== null)?.build?.version;
+  if (reported?.startsWith("3.")) return reported;
+  const source = parseTarget(target, [GO_ETCD]) === null ? undefined : GO_ETCD.parse?.(target)?.source;
+  return source?.kind === "version" ? source.version : null;
+}
+
+/** A plan has the flags of a release with its bug. These values of `--set` rename or remove those that have changed. */
+function flagSettings(flags: PlanFlags, version: string): readonly string[] {
+  return Object.entries(flags).flatMap(([name, value]) => {
+    const spelled = argumentsInRelease(version, `--${name.replace(/^experimental-/, "")}=${value}`) ?? [];
+    if (spelled.includes(`--${name}=${value}`)) return [];
+    return [`flags.${name}=null`, ...spelled.map((argument) => argument.replace(/^--/, "flags."))];
+  });
+}

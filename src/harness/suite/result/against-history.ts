@@ -1,0 +1,294 @@
+/** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
+
+import { groupBy } from "../../../base/group-by.ts";
+import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
+import { type RatioRegression, ratioRegressionsOf } from "../../metrics/trends/paired-trends.ts";
+import {
+  evaluateAgainstBaseline,
+  findMetric,
+  type MetricSeries,
+  type Regression,
+  type SeriesRun,
+  type SeriesStanding,
+  seriesSubject,
+  standingsOf,
+} from "../../metrics/trends/standing.ts";
+import { formatChange, formatMetric, plural } from "../../model/format.ts";
+import type { Evidence } from "../../model/outcome.ts";
+import { rephrased } from "../../model/released.ts";
+import {
+  type BaselineThreshold,
+  type HistoryGate,
+  runSubject,
+  type SuiteEntry,
+  type SuiteRun,
+} from "../../model/suite-run.ts";
+import type { Wording } from "../../model/wording.ts";
+import { waive } from "../../policy/waivers.ts";
+import { methodChangeText } from "../../report/text/method.ts";
+import { pointText } from "../../report/text/open-limit.ts";
+import {
+  acceptanceText,
+  dateOf,
+  doubtText,
+  inheritanceText,
+  levelStartOf,
+  levelText,
+  onsetText,
+  planChangeText,
+  regressionSize,
+  UNCHECKED_SUBJECT,
+  unmeasuredText,
+} from "../../report/text/regression.ts";
+import type { Attempt } from "../attempt.ts";
+import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
+
+/** A comparison of costs has hundreds of ratios. */
+const OTHER_RATIOS_MAX = 20;
+
+/** Begins the subject of each note on a change of series. */
+const SERIES_OF = "series of";
+
+/**
+ * Checks the metrics of the `current` suite run against `history`, which holds every suite run of the reports
+ * directory.
+ */
+export function historyEvidence(
+  current: SeriesRun,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly Evidence[] {
+  const tracked = standingsOf(current, history, gate.accepted);
+  const regressions = tracked
+    .flatMap(({ run, series, regression }) => (regression === null ? [] : [{ run, series, regression }]))
+    .sort((a, b) => regressionSize(b.regression) - regressionSize(a.regression))
+    .map(({ run, series, regression }) => regressionEvidence(run, series, regression, gate));
+  const thresholds = tracked.flatMap((standing) =>
+    gate.thresholds
+      .filter(({ plan, metric }) => plan === standing.series.plan && metric === standing.series.metric)
+      .map((threshold) => thresholdEvidence(threshold, standing, current)),
+  );
+  const unchecked = tracked.filter(({ isChecked }) => !isChecked);
+  return [
+    ...openLimitEvidence(current, gate, history),
+    ...regressions,
+    ...thresholds,
+    ...leftOutLimitWarning(current, history),
+    ...ratioWarning(ratioRegressionsOf(current, history, gate.accepted)),
+    ...suspicionWarning(tracked),
+    ...targetChangeWarnings(tracked),
+    ...planChangeWarnings(tracked),
+    ...methodChangeWarnings(tracked),
+    ...(gate.failsOnRegression ? uncheckedWarning(unchecked, tracked.length) : []),
+  ];
+}
+
+/** The baseline thresholds that one run of `current` missed. It is then repeated, as for any other missed threshold. */
+export function missedAgainstBaseline(
+  { plan, target, figures }: Attempt,
+  current: SeriesRun,
+  gate: HistoryGate,
+  history: readonly SuiteRun[],
+): readonly string[] {
+  const thresholds = gate.thresholds.filter((one) => one.plan === plan);
+  if (thresholds.length === 0) return [];
+  const unmeasured = thresholds.map(({ metric }) => metric);
+  // The plan's other targets stay, without their metrics, because they tell which target this one has replaced.
+  const runs = current.runs
+    .filter((run) => run.plan === plan)
+    .map((run) => (run.target === target ? { ...run, figures, unmeasured } : { ...run, figures: [], unmeasured: [] }));
+  const standings = standingsOf({ ...current, runs }, history, gate.accepted);
+  return thresholds.flatMap((threshold) => {
+    const measured = findMetric(figures, threshold.metric);
+    const baseline = standings.find(({ series }) => series.metric === threshold.metric)?.baseline ?? [];
+    const isMissed =
+      measured !== undefined && evaluateAgainstBaseline(threshold, measured, baseline)?.status === "FAIL";
+    return isMissed ? [threshold.text] : [];
+  });
+}
+
+/** The sentences that say which targets continue the series of others. */
+export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
+  return notes.filter(({ replacedTargets }) => replacedTargets !== undefined).map(({ summary }) => summary);
+}
+
+/** The targets that those sentences name as replaced. */
+export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
+  return notes.flatMap(({ replacedTargets = [] }) => replacedTargets);
+}
+
+/** One warning for all regressions in paired ratios. Only its limit can fail a paired metric. */
+function ratioWarning([largest, ...others]: readonly RatioRegression[]): readonly Evidence[] {
+  if (largest === undefined) return [];
+  const describe = ({ trend, before, after, last, first }: RatioRegression): string =>
+    `${seriesSubject(trend)} went from ${formatChange(before)} to ${formatChange(after)} against the pinned build, between ${pointText(last)} and ${pointText(first)}`;
+  const more = others.length === 0 ? "" : `; ${plural(others.length, "other metric")} got worse too`;
+  const summary = `Worse than before, although its limit has not failed: ${describe(largest)}${more}`;
+  const { plan, target } = largest.trend;
+  const details = [
+    acceptanceText({ plan, target }, largest.first.suiteRun),
+    ...others.slice(0, OTHER_RATIOS_MAX).map(describe),
+  ];
+  return [{ subject: "paired changes", kind: "warning", summary, details }];
+}
+
+/** One warning for all far values and probable steps, because a noisy host moves many metrics. */
+function suspicionWarning(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const [largest, ...others] = tracked
+    .flatMap(({ series, suspicion }) => (suspicion === null ? [] : [{ series, ...suspicion }]))
+    .sort((a, b) => regressionSize(b) - regressionSize(a));
+  if (largest === undefined) return [];
+  const describe = (one: typeof largest): string => {
+    const levels = `${levelText(one, "before")} to ${levelText(one, "after")}`;
+    const since = one.kind === "step" ? ` since ${dateOf(one.first.suiteRun)}` : "";
+    return `${seriesSubject(one.series)}: ${levels} (${formatChange(one.after / one.before)})${since}`;
+  };
+  const finding = largest.kind === "far" ? "Far from its baseline" : "A probable step";
+  const more = others.length === 0 ? "" : `, and ${plural(others.length, "other metric")}`;
+  const summary = `${finding}, but not confirmed as a regression yet: ${describe(largest)}${more}`;
+  // A step may never be confirmed, and would then warn for ever.
+  const acceptance = largest.kind === "step" ? [acceptanceText(largest.series, largest.first.suiteRun)] : [];
+  const details = [...acceptance, ...others.map(describe)];
+  return [{ subject: "unconfirmed values", kind: "warning", summary, ...(details.length > 0 && { details }) }];
+}
+
+/**
+ * One warning for each path or checkout that has taken the place of others. A continued series is only a remark,
+ * because a job that builds into a new folder has one every night.
+ */
+function targetChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const warnings = new Map<string, Evidence>();
+  for (const { run, targetChange } of tracked) {
+    if (targetChange === null) continue;
+    const gone = targetChange.gone.join(" or ");
+    const summary = targetChange.isContinued
+      ? `${run.target} continues the series of ${gone}, which it replaced`
+      : `${run.target} starts a new series, because it is unclear which target replaced ${gone}; to track several builds, give each a path or branch that stays the same`;
+    const warning: Evidence = { subject: `${SERIES_OF} ${run.target}`, kind: "warning", summary };
+    warnings.set(
+      summary,
+      targetChange.isContinued ? { ...warning, isRemark: true, replacedTargets: targetChange.gone } : warning,
+    );
+  }
+  return [...warnings.values()];
+}
+
+/** One warning for each plan that was edited since its metrics were last measured. */
+function planChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const changes = new Map(tracked.flatMap(({ run, planChange }) => (planChange ? [[run.plan, planChange]] : [])));
+  return [...changes].map(([plan, { keys, after, revertsTo }]) => {
+    const effect = revertsTo === null ? "start a new series" : `continue the series that ended on ${dateOf(revertsTo)}`;
+    const summary = `${plan}: ${planChangeText(keys)} after ${dateOf(after)}, so its metrics ${effect}`;
+    return { subject: `${SERIES_OF} ${plan}`, kind: "warning", summary };
+  });
+}
+
+/** One warning for each reason, because an upgrade changes the method of many metrics at once. */
+function methodChangeWarnings(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const changes = tracked.flatMap(({ series: { plan, metric }, methodChange, planChange }) => {
+    if (methodChange === null || planChange?.revertsTo === null) return [];
+    const { before, after, isRevert } = methodChange;
+    const effect = isRevert ? "continues its earlier series" : "starts a new series";
+    return { name: `${metric} of ${plan}`, reason: methodChangeText(metric, before, after), effect };
+  });
+  return [...groupBy(changes, ({ reason, effect }) => `${reason} ${effect}`).values()].map((same) => {
+    const { name, reason, effect } = same[0] as (typeof changes)[number];
+    const names = [...new Set(same.map((change) => change.name))];
+    const warning = { subject: `${SERIES_OF} ${name}`, kind: "warning" } as const;
+    if (names.length === 1) return { ...warning, summary: `${name}: ${reason}, so it ${effect}` };
+    const summary = `${name} and ${plural(names.length - 1, "other metric")}: ${reason}, so each ${effect}`;
+    return { ...warning, summary, details: names };
+  });
+}
+
+function regressionEvidence(
+  run: SuiteEntry,
+  series: MetricSeries,
+  regression: Regression,
+  gate: HistoryGate,
+): Evidence {
+  const { first, before, after } = regression;
+  const levels = `${levelText(regression, "before")} to ${levelText(regression, "after")}`;
+  const change = formatChange(after / before);
+  const size = { stored: `${change} (${levels})`, shown: `${levels} (${change})` };
+  const doubt = doubtText(regression);
+  const day = dateOf(first.suiteRun);
+  const unmeasured = unmeasuredText(run, series.metric);
+  const measured = unmeasured === null ? run : regression.latest.run;
+  const opening = (wording: Wording): string =>
+    unmeasured === null
+      ? "Regression"
+      : `${unmeasuredText(run, series.metric, wording)}, so an earlier regression stays open`;
+  const evidence: Evidence = {
+    subject: seriesSubject(series),
+    kind: "regression",
+    entry: { plan: series.plan, target: series.target },
+    ...rephrased(
+      size,
+      (text, wording) =>
+        `${opening(wording)} in ${series.metric} of ${runSubject(measured)}: ${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression)}${doubtText(regression, wording)}`,
+    ),
+    details: [
+      acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),
+      `repeat: ${measured.command}`,
+    ],
+  };
+  if (!gate.failsOnRegression) return waive("ungated-metric", evidence);
+  return doubt === "" ? evidence : waive("changed-conditions", evidence);
+}
+
+function thresholdEvidence(
+  threshold: BaselineThreshold,
+  { run, baseline: earlier, planChange, methodChange }: SeriesStanding,
+  current: SeriesRun,
+): Evidence {
+  const { text, metric } = threshold;
+  const subject = `${runSubject(run)}: ${text}`;
+  const measured = findMetric(run.figures, metric);
+  const repeat = `repeat: ${run.command}`;
+  if (measured === undefined)
+    return {
+      subject,
+      kind: "inconclusive",
+      cause: "too-few-samples",
+      summary: `${subject}: not measured`,
+      details: [repeat],
+    };
+  const result = evaluateAgainstBaseline(threshold, measured, earlier);
+  if (result === null) {
+    const withSamePlan =
+      methodChange === null
+        ? " on this kind of host"
+        : `, because ${methodChangeText(metric, methodChange.before, methodChange.after)}`;
+    const why = planChange === null ? withSamePlan : `, because ${planChangeText(planChange.keys)}`;
+    const summary = `${subject}: no baseline yet${why}; this run starts one`;
+    return { subject, kind: "inconclusive", cause: "not-comparable", summary };
+  }
+  const level = (value: number): string => formatMetric({ value, unit: measured.unit });
+  const values = `${level(measured.value)} (baseline ${level(result.baseline)}, limit ${level(result.limit)})`;
+  // The table of metrics shows the baseline of regressions, which has these values too.
+  const leftOut =
+    result.misses === 0
+      ? []
+      : [`this baseline leaves out ${plural(result.misses, "earlier value")} that missed the threshold`];
+  if (result.status === "PASS")
+    return {
+      subject,
+      kind: "pass",
+      summary: `${subject}: met with ${values}`,
+      ...(result.misses > 0 && { details: leftOut }),
+    };
+  const entry = { plan: run.plan, target: run.target };
+  const details = [acceptanceText({ ...entry, metric }, current), ...leftOut, repeat];
+  return { subject, kind: "threshold", entry, summary: `${subject}: missed with ${values}`, details };
+}
+
+/** Warns of metrics without a baseline. A CI job that loses its history would otherwise pass silently forever. */
+function uncheckedWarning(unchecked: readonly { readonly series: MetricSeries }[], all: number): readonly Evidence[] {
+  const [first] = unchecked;
+  if (first === undefined) return [];
+  const summary =
+    `${unchecked.length} of ${all} metrics were not checked for regressions, such as ${seriesSubject(first.series)}: ` +
+    `not measured, or fewer than ${BASELINE_MIN} earlier values of this plan on this kind of host`;
+  return [{ subject: UNCHECKED_SUBJECT, kind: "warning", summary }];
+}

@@ -1,0 +1,195 @@
+/** The result of `suite` and `merge`, as a document. */
+
+import { dirname, join } from "node:path";
+import { type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
+import { measuredChanges } from "../../metrics/trends/paired-trends.ts";
+import { type SeriesStanding, seriesSubject } from "../../metrics/trends/standing.ts";
+import { buildText } from "../../model/build.ts";
+import { COST_CASES, COST_MEASURE_NAMES, costMetricName } from "../../model/costs.ts";
+import { isSystemError } from "../../model/exit.ts";
+import { formatDuration } from "../../model/format.ts";
+import { type Evidence, evidenceOf, failuresIn } from "../../model/outcome.ts";
+import { type PairedChange, runSubject, type SuiteRun } from "../../model/suite-run.ts";
+import { DASHBOARD_FILE } from "../../report/dashboard/write.ts";
+import { nextStepsOf } from "../../report/document/head.ts";
+import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import {
+  type BaselineRow,
+  BRIEF_ROWS,
+  baselineBlocks,
+  baselineRows,
+  coarseSeriesText,
+  shownStandings,
+} from "../../report/text/baselines.ts";
+import { openLimitSteps, openLimitSubject } from "../../report/text/open-limit.ts";
+import { morePairsStep, pairedBlocks } from "../../report/text/paired-change.ts";
+import { regressionAdvice } from "../../report/text/regression.ts";
+import { distinctWarnings } from "../../report/text/series-warnings.ts";
+import { suiteCaveats } from "../../report/text/suite-caveats.ts";
+import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
+import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
+import { RunFileError } from "../../stored/run-file-error.ts";
+import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
+import { acceptingSteps, deviationSteps } from "./accepting.ts";
+import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
+import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
+
+/** GitHub rejects a comment of more than 65,536 characters. */
+const MARKDOWN_ROWS_MAX = 200;
+
+/** `reportsDir` holds the suite run, and `baselineDir` the history with which it was compared. */
+export function suiteRunResult(
+  suiteRun: DecidedSuiteRun,
+  reportsDir: string,
+  baselineDir: string = reportsDir,
+): ResultDocument {
+  const { suite, outcome, runs, tookMs, night } = suiteRun;
+  const builds = buildsText(suiteRun);
+  const warnings = distinctWarnings(outcome.notes.filter(({ asCaveat }) => asCaveat === undefined));
+  const history = historyIn(baselineDir);
+  const standings = shownStandings(suiteRun, history);
+  const openLimits = failingLimits(suiteRun, history);
+  return {
+    name: suite,
+    outcome,
+    headline: suiteHeadline(runs, outcome, warnings.length, "shown"),
+    caveats: suiteCaveats(suiteRun),
+    json: suiteRun,
+    exported: exportedOf(suiteRun),
+    targets: [...targetsOfSuiteRun(suiteRun), ...replacedTargetsIn(outcome.notes)],
+    evidence: evidenceOf(outcome).filter((evidence) => evidence.kind !== "pass" && !isCutShort(evidence, suiteRun)),
+    next: [
+      ...stepsAfter(suiteRun, standings, openLimits, reportsDir),
+      ...openLimitSteps(openLimits),
+      ...deviationSteps(runs),
+      ...acceptingSteps(runs),
+    ],
+    opens: join(reportsDir, DASHBOARD_FILE),
+    terminal: {
+      label: `${suite}, ${formatDuration(tookMs * 1e6)}`,
+      footer: [
+        ["runs", join(reportsDir, night)],
+        ["history", join(reportsDir, SUITE_HISTORY_FILE)],
+        ["dashboard", join(reportsDir, DASHBOARD_FILE)],
+      ],
+    },
+    sections: [
+      { blocks: [builds === "" ? null : `Builds: ${builds}`] },
+      // With --verbose, these sentences are among the evidence.
+      { verbose: false, blocks: continuationsIn(outcome.notes) },
+      ...metricSections(baselineRows(standings), suiteRun),
+      { only: ["terminal"], verbose: false, blocks: pairedBlocks(suiteRun, true) },
+      { verbose: true, blocks: pairedBlocks(suiteRun) },
+    ],
+  };
+}
+
+/** The runs of a search are left out, because their faults differ. A run on a shared node has no `figures`. */
+function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
+  const costs = COST_CASES.flatMap((costCase) =>
+    COST_MEASURE_NAMES.map((measure) => costMetricName(costCase, measure)),
+  );
+  return runs
+    .filter(({ part }) => part !== "search")
+    .flatMap(({ plan, target, figures, comparison }) => {
+      const ratios = comparison === undefined ? [] : measuredChanges(comparison, costs).map(asRatio);
+      return [...figures, ...ratios].map((metric) => ({ ...metric, plan, target }));
+    });
+}
+
+/** A tracker's thresholds are relative to earlier values, which works for a ratio but not for a change around zero. */
+function asRatio({ metric, change, low, high }: PairedChange): Omit<ExportedMetric, "plan" | "target"> {
+  const interval = { ...(low !== null && { low: 1 + low }), ...(high !== null && { high: 1 + high }) };
+  return { name: metric, value: 1 + change, unit: "ratio", interval };
+}
+
+/** The open limits that fail the suite run. A shard lacks the history that tells when they began. */
+function failingLimits(suiteRun: DecidedSuiteRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
+  if ((suiteRun.shard?.of ?? 1) > 1) return [];
+  const subjects = new Set(suiteRun.outcome.reasons.map(({ subject }) => subject));
+  return openLimitsOf(suiteRun, history).filter(
+    (open) => open.current?.status === "FAIL" || subjects.has(openLimitSubject(open)),
+  );
+}
+
+/** A limit that fails ends its comparison, so the doubts about the others say only that. The table has them. */
+function isCutShort({ subject, cause }: Evidence, { runs }: SuiteRun): boolean {
+  const changes = runs.find((run) => runSubject(run) === subject)?.comparison?.changes ?? [];
+  return cause === "too-few-samples" && changes.some(({ status }) => status === "FAIL");
+}
+
+/** The advice for the first reason, and the report of the run that it comes from. */
+function stepsAfter(
+  { outcome, runs }: DecidedSuiteRun,
+  standings: readonly SeriesStanding[],
+  openLimits: readonly OpenLimit[],
+  reportsDir: string,
+): readonly NextStep[] {
+  const subject = outcome.reasons[0]?.subject;
+  const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
+  if (regression) return [{ text: regressionAdvice(regression) }];
+  if (openLimits.some((limit) => openLimitSubject(limit) === subject))
+    return [{ text: "If it is fixed, run the suite again: the regression closes when its limit passes." }];
+  const wanted = outcome.status === "FAIL" ? "failed" : "inconclusive";
+  const { part, report, previous, comparison } =
+    runs.find((run) => runSubject(run) === subject && run.outcome === wanted) ?? {};
+  // Each of the two runs has passed, so neither report alone shows what is wrong.
+  const previousReport = previous?.runs.at(-1)?.report;
+  if (report && previousReport && outcome.reasons[0]?.kind === "regression")
+    return [
+      { text: `Open the report of ${subject}, whose own checks passed: \`${join(reportsDir, report)}\`` },
+      { text: `Compare its timeline with that of the previous build: \`${join(reportsDir, previousReport)}\`` },
+    ];
+  const open = report ? [{ text: `Open the report of ${subject}: \`${join(reportsDir, report)}\`` }] : [];
+  const morePairs = morePairsStep(comparison, outcome.reasons[0]?.cause);
+  if (morePairs !== null) return [...open, morePairs];
+  const isLimit =
+    outcome.reasons[0]?.kind === "regression" && openLimits.some(({ run }) => runSubject(run) === subject);
+  // A run with a known failure has a pack too, which would not explain a missed threshold or a doubt.
+  const isPacked = failuresIn(outcome.reasons.slice(0, 1)).length > 0;
+  const download = report && isPacked ? downloadStep(dirname(join(reportsDir, report)), part === "hunts") : null;
+  if (download !== null) return [...open, download];
+  return isLimit ? open : [...open, ...nextStepsOf(outcome)];
+}
+
+/** `folder` has an entry's report. The runs of a hunt are beside it. */
+function downloadStep(folder: string, isHunt: boolean): NextStep | null {
+  const path = isHunt ? uploadedPacksIn(dirname(folder)) : uploadedPack(folder);
+  const what = isHunt ? "the packs that it names" : "its pack";
+  return path === null ? null : { text: `Download ${what}, which \`run\` and \`shrink\` take: \`${path}\`` };
+}
+
+/** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */
+function buildsText({ runs, label }: SuiteRun): string {
+  const builds = runs.flatMap(({ target, build, part }) =>
+    build === undefined || part === "mustFail" ? [] : [`${target}: ${buildText(build)}`],
+  );
+  return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
+}
+
+/** The largest changes, and the whole table for those who ask. */
+function metricSections(rows: readonly BaselineRow[], suiteRun: SuiteRun): readonly ResultSection[] {
+  const brief = baselineBlocks(rows, BRIEF_ROWS);
+  const isWhole = rows.length <= BRIEF_ROWS;
+  return [
+    { verbose: false, blocks: brief },
+    { only: ["terminal"], verbose: true, blocks: baselineBlocks(rows, rows.length) },
+    { blocks: [coarseSeriesText(rows, suiteRun)] },
+    {
+      title: "More metrics",
+      only: ["markdown"],
+      folded: true,
+      blocks: isWhole ? [] : baselineBlocks(rows, MARKDOWN_ROWS_MAX),
+    },
+  ];
+}
+
+/** An interrupted suite run or a shard has not read the history before, and must be published even if that fails. */
+function historyIn(folder: string): readonly SuiteRun[] {
+  try {
+    return readSuiteHistory(folder).suiteRuns;
+  } catch (error) {
+    if (isSystemError(error) || error instanceof RunFileError) return [];
+    throw error;
+  }
+}

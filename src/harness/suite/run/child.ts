@@ -1,0 +1,124 @@
+/** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
+import { spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import type { Comparison } from "../../bench/compare/comparison.ts";
+import type { TargetConformance } from "../../conformance/conformance.ts";
+import { watchChild } from "../../host/watchdog.ts";
+import type { StopSignal } from "../../model/events.ts";
+import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
+import type { Failure } from "../../model/failure.ts";
+import type { Metric } from "../../model/metric.ts";
+import type { Outcome } from "../../model/outcome.ts";
+import type { Samples } from "../../model/samples.ts";
+import type { Verdict } from "../../model/verdict.ts";
+import type { TrialProblem } from "../../reproduce/trials/problems.ts";
+import type { Interruption } from "../../run/hooks.ts";
+
+/** What `faultline run --json` prints. */
+export interface RunReport {
+  readonly samples: Samples;
+  readonly verdict: Verdict;
+  readonly figures: readonly Metric[];
+}
+
+/** What a suite reads of the output of `faultline hunt --json`. */
+export interface HuntReport {
+  readonly outcome: Outcome;
+  readonly kinds: readonly { readonly cause: TrialProblem }[];
+  readonly groups: readonly {
+    readonly cause: string;
+    readonly symptoms: readonly { readonly failure: Failure; readonly isWaived: boolean }[];
+  }[];
+}
+
+/** What a suite reads of the output of `faultline conformance --json`. */
+export interface ConformanceReport {
+  readonly outcome: Outcome;
+  readonly report: string | null;
+  readonly targets: readonly TargetConformance[];
+}
+
+/** What any command prints with `--json` when it ends without a result. */
+interface ErrorReport {
+  readonly outcome: Outcome;
+}
+
+interface ChildOptions {
+  /** Node, its flags, and faultline's main file. */
+  readonly program: readonly [string, ...string[]];
+  readonly args: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
+  readonly interruption: Interruption;
+  /** After this time the child gets SIGTERM, and a minute later SIGKILL. */
+  readonly timeoutMs: number;
+  /** Receives each line of the child's progress. */
+  readonly onLine: (line: string) => void;
+}
+
+export interface ChildEnd {
+  readonly exitCode: number;
+  /** The JSON that the child printed, or null if it printed none. */
+  readonly report: RunReport | Comparison | HuntReport | ConformanceReport | ErrorReport | null;
+  /** The child's first error line, or the reason why it died. Explains a missing `report`. */
+  readonly error: string;
+}
+
+const GRACE_MS = 60_000;
+/** Matches the timestamp that `Progress` puts before each progress line. */
+const CLOCK = /^\s*(\d+\.\ds|setup) /;
+const ERROR_MAX_LENGTH = 500;
+
+/**
+ * Runs faultline in a child process, so that no run inherits the heap, JIT state or sockets of earlier runs, which
+ * would make its metrics depend on its position. A run that exhausts its memory does not end the suite.
+ */
+export async function runChild(options: ChildOptions): Promise<ChildEnd> {
+  const { program, args, environment, interruption, timeoutMs, onLine } = options;
+  const [command, ...first] = program;
+  const child = spawn(command, [...first, ...args, "--json"], {
+    stdio: ["ignore", "pipe", "pipe"],
+    // Only the suite writes GitHub annotations.
+    env: { ...environment, GITHUB_ACTIONS: "", NO_COLOR: "1" },
+  });
+  watchChild(child, "process");
+  const forward = (): void => void child.kill(interruption.by ?? "SIGTERM");
+  interruption.signal.addEventListener("abort", forward);
+  void interruption.again.then(forward);
+  const stop = setTimeout(() => child.kill("SIGTERM"), timeoutMs);
+  const end = setTimeout(() => child.kill("SIGKILL"), timeoutMs + GRACE_MS);
+  let error = "";
+  const lines = createInterface({ input: child.stderr });
+  lines.on("line", (line) => {
+    if (!CLOCK.test(line) && line.trim() !== "" && error === "") error = line.slice(0, ERROR_MAX_LENGTH);
+    onLine(line.replace(CLOCK, ""));
+  });
+  try {
+    const ended = new Promise<number>((resolve) => {
+      child.on("error", ({ message }) => {
+        error = message;
+        resolve(EXIT.environment);
+      });
+      child.on("close", (code, signal) => {
+        if (signal !== null && error === "") error = `killed by ${signal}`;
+        // A child that was signalled before it installed its handlers gets the exit code that they would have used.
+        resolve(code ?? SIGNAL_EXITS[signal as StopSignal] ?? EXIT.bug);
+      });
+    });
+    const [exitCode, output] = await Promise.all([ended, text(child.stdout)]);
+    return { exitCode, report: reportIn(output), error };
+  } finally {
+    clearTimeout(stop);
+    clearTimeout(end);
+    interruption.signal.removeEventListener("abort", forward);
+  }
+}
+
+/** Parses the child's JSON output. Returns null if it is missing or truncated. */
+function reportIn(output: string): ChildEnd["report"] {
+  try {
+    return JSON.parse(output);
+  } catch {
+    return null;
+  }
+}

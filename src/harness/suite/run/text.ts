@@ -1,0 +1,39 @@
+/** The progress line that is printed when a run of a suite ends. */
+
+import { EXIT } from "../../model/exit.ts";
+import { formatDuration } from "../../model/format.ts";
+import { headlineOf } from "../../model/outcome.ts";
+import { asShown } from "../../model/wording.ts";
+import { shownSummary } from "../../report/text/caveats.ts";
+import { type Attempt, lastingEvidence } from "../attempt.ts";
+import { outcomeOfEntry } from "../result/outcome.ts";
+import { detectedBug } from "../schedule.ts";
+
+export function attemptText(attempt: Attempt): string {
+  const { plan, tookMs, command } = attempt;
+  const target = attempt.isPrevious ? `the previous build, ${attempt.target}` : attempt.target;
+  const word = wordOf(attempt);
+  // A run does not know the baseline thresholds, so its own headline may report a pass.
+  const unnamed = word === "MISSED" && attempt.exitCode === EXIT.pass;
+  const repeat = ["PASS", "FOUND", "KNOWN"].includes(word) ? "" : `\n         repeat: ${command}`;
+  const reason = reasonOf(attempt);
+  return `${word} ${plan} on ${target}, ${formatDuration(tookMs * 1e6)}: ${unnamed ? attempt.missed.join(", ") : reason}${repeat}`;
+}
+
+/** A run does not know which failures the suite lists, so its own headline may name one that decides nothing. */
+function reasonOf(attempt: Attempt): string {
+  const { evidence, headline, missed } = asShown(attempt);
+  const known = evidence.filter(({ kind }) => kind === "known").map(shownSummary);
+  if (known.length === 0) return headline;
+  // A hunt that waived its known bugs has passed, so its headline names none of them.
+  const ifKnown = attempt.exitCode === EXIT.pass ? known.join("; ") : headline;
+  return headlineOf(outcomeOfEntry(lastingEvidence(attempt)), missed.join(", ") || ifKnown, "shown");
+}
+
+function wordOf(attempt: Attempt): string {
+  if (attempt.part === "mustFail") return detectedBug(attempt) ? "FOUND" : "NOT FOUND";
+  const { status, notes } = outcomeOfEntry(lastingEvidence(attempt));
+  if (status !== "PASS") return status;
+  if (attempt.missed.length > 0) return "MISSED";
+  return notes.some(({ kind }) => kind === "known") ? "KNOWN" : "PASS";
+}

@@ -1,0 +1,111 @@
+/** Suites on target files that refuse their plans as written, in logical time. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { suiteListing } from "../../../../src/commands/suite/list.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
+import { loadSuite } from "../../../../src/harness/suite/load.ts";
+import { argumentsOf } from "../../../../src/harness/suite/run/run-arguments.ts";
+import { jobsOf } from "../../../../src/harness/suite/schedule.ts";
+import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
+import { slowTest } from "../../../support/effort.ts";
+import { fakeSuiteRunner } from "../fake-runner.ts";
+
+const FOLDER = mkdtempSync(join(tmpdir(), "faultline-fit-"));
+after(() => rmSync(FOLDER, { recursive: true }));
+
+function suiteOf(keys: string, options: object = {}) {
+  const text = `{ name: own, budget: 1h, mustFail: null, targets: [kine], ${keys} }`;
+  return loadSuite("-", { registry: BUILT_IN, ...options }, text);
+}
+
+slowTest("the release suite loads for kine, and its list shows what is fitted and skipped", async () => {
+  const suite = await loadSuite("release", { registry: BUILT_IN, target: ["kine"], against: "kine" });
+  const warnings = suiteWarnings(suite);
+  const { text } = suiteListing(suite, warnings);
+  assert.match(text, /^upgrade +upgrade, fitted +\d+ s +kine$/m);
+  assert.match(text, /^warning: upgrade: fitted to kine: .*concurrency 128 with 8.*phases\.aging\.untilRequests/m);
+  assert.match(text, /^locks +plan.* skipped +kine$/m);
+  assert.match(text, /^five-members +plan.* skipped +kine$/m);
+  assert.match(text, /^warning: soak: fitted to kine: .*the flag snapshot-count/m);
+  assert.doesNotMatch(warnings.join("\n"), /cannot run on|always INCONCLUSIVE/);
+});
+
+slowTest("each target runs its own fit, which its result reports and its command repeats", async (t) => {
+  const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50]", { target: ["kine", "ts"] });
+  const fake = fakeSuiteRunner(t);
+  const { runs, outcome } = await fake.run(suite, () => ({}));
+  assert.deepEqual(
+    runs.map(({ plan, target, outcome }) => `${plan} on ${target} ${outcome}`),
+    ["faults on kine passed", "faults on ts passed", "locks on kine skipped", "locks on ts passed"],
+  );
+  assert.equal(fake.ran.length, 3);
+  assert.match(runs[0].command, /--target kine .*--set leases=null/);
+  assert.deepEqual(runs[0].changes.at(-1), { kind: "metric", name: "put.run.p50" });
+  assert.match(outcome.notes.map(({ summary }) => summary).join("\n"), /faults on kine: Fitted the plan: replaced put/);
+  assert.deepEqual(outcome.waived, [{ by: "unfit-entry", count: 1 }]);
+  assert.deepEqual(readSuiteHistory(fake.reports).suiteRuns[0].runs, runs);
+
+  const alone = await fake.run(
+    await suiteOf("plans: [faults], metrics: [put.run.p50]", { target: ["ts"] }),
+    () => ({}),
+  );
+  assert.deepEqual(runs[1], { ...alone.runs[0], report: runs[1].report });
+});
+
+test("waiver unfit-entry stops at more than half of a target's entries", async (t) => {
+  const verdict = async (plans: string, options?: object) => {
+    const { outcome } = await fakeSuiteRunner(t).run(await suiteOf(plans, options), () => ({}));
+    return [outcome.status, ...outcome.reasons.map(({ cause }) => cause)];
+  };
+  const refused = ["INCONCLUSIVE", "mostly-skipped"];
+  assert.deepEqual(await verdict("plans: [objects, locks]"), ["PASS"]);
+  assert.deepEqual(await verdict("plans: [objects, locks, api]"), refused);
+  assert.deepEqual(await verdict("plans: [objects, locks, api]", { target: ["ts", "kine"] }), refused);
+  assert.deepEqual(await verdict("plans: [locks, { plan: objects, duration: 61m, rate: 1, optional: true }]"), refused);
+  const warnings = suiteWarnings(await suiteOf("plans: [objects, locks, api]"));
+  assert.match(warnings.at(-1), /^the suite cannot pass, because 2 of the 3 entries for kine/);
+});
+
+test("a threshold or a limit may name what is fitted in, and one on what is gone is reported", async () => {
+  const suite = await suiteOf(`against: kine,
+    plans: [{ plan: reads, thresholds: [put.run.p50 < 1s, update.run.p50 < 1s, put.run.p50 < baseline + 9%] }],
+    compare: [{ plan: steady, budget: 9m, limits: [put.steady.p50 +9%, update.steady.p50 +9%] }]`);
+  const [reads, comparison] = suite.entries;
+  assert.deepEqual([reads.thresholds, comparison.limits], [["update.run.p50 < 1s"], ["update.steady.p50 +9%"]]);
+  const warnings = suiteWarnings(suite).join("\n");
+  assert.match(warnings, /the thresholds put.run.p50 < 1s and put.run.p50 < baseline \+ 9%$/m);
+  assert.match(warnings, /the limit put.steady.p50 \+9%$/m);
+
+  const thresholds = join(FOLDER, "thresholds.yaml");
+  writeFileSync(thresholds, "- put.run.p50 < 1s");
+  await assert.rejects(suiteOf("plans: [reads]", { thresholds }), /no plan has this metric once it is fitted/);
+});
+
+slowTest("a typo in an entry stays an error", async () => {
+  await assert.rejects(suiteOf("plans: [{ plan: faults, thresholds: [putt.run.p50 < 1s] }]"), /putt/);
+  await assert.rejects(suiteOf("plans: [{ plan: faults, set: { faults.0.kill.member: n7 } }]"), /n7/);
+  await assert.rejects(suiteOf("plans: [faults], known: [{ target: kine, plan: faults, check: wach }]"), /wach/);
+});
+
+test("the previous build decides the fit too, wherever both run the plan", async () => {
+  const suite = await suiteOf(
+    "against: kine, plans: [{ plan: faults, comparePrevious: true }, reads], compare: [{ plan: steady, budget: 9m }]",
+    { target: ["ts"] },
+  );
+  const isFitted = jobsOf(suite, []).map((job) => argumentsOf(job, suite, 1).includes("--set"));
+  assert.deepEqual(isFitted, [true, false, true]);
+});
+
+test("another store that promises less gets a warning, also if only a plan compares it with the previous build", async () => {
+  const suite = await suiteOf("against: ts, plans: [{ plan: objects, comparePrevious: true }]");
+  assert.match(suiteWarnings(suite).join("\n"), /^kine promises less than ts: it gives up the profile etcd/m);
+});
+
+test("an entry that asks for another size than the target file has is skipped", async () => {
+  const { entries } = await suiteOf("plans: [{ plan: objects, members: 5 }]");
+  assert.equal(entries[0].whyUnfit, "it asks for 5 members, and the target file has 1");
+});
