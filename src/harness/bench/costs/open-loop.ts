@@ -2,8 +2,8 @@
 import { sum } from "../../../base/sum.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 
-/** Far below the 5,000 unapplied entries at which Go etcd refuses writes. Further requests are dropped. */
-const IN_FLIGHT_MAX = 2000;
+/** Far below the 5,000 unapplied entries at which Go etcd refuses writes. */
+export const IN_FLIGHT_MAX = 2000;
 
 export async function durationNs(send: () => Promise<unknown>): Promise<number> {
   const startMs = performance.now();
@@ -11,7 +11,11 @@ export async function durationNs(send: () => Promise<unknown>): Promise<number> 
   return (performance.now() - startMs) * 1e6;
 }
 
-/** Calls `send` at once and then at a fixed rate, until `job` has ended. Resolves with the mean latency. */
+/**
+ * Calls `send` at once and then at a fixed rate, until `job` has ended. Resolves with the mean latency. Each request
+ * waits for the one `IN_FLIGHT_MAX` before it, and that wait is part of its latency: dropping it instead would leave
+ * out just the requests that a long block delays.
+ */
 export async function meanLatencyNsBeside(
   job: Promise<unknown>,
   perSecond: number,
@@ -20,15 +24,16 @@ export async function meanLatencyNsBeside(
   const everyMs = 1000 / perSecond;
   const latencies: Promise<number>[] = [];
   let dueMs = performance.now();
-  let inFlight = 0;
-  const end = (): void => void inFlight--;
   // A late timer sends all that it has missed, so that a busy host does not lower the rate.
   const sendDue = (): void => {
     for (const nowMs = performance.now(); dueMs <= nowMs; dueMs += everyMs) {
-      if (inFlight === IN_FLIGHT_MAX) continue;
-      inFlight++;
-      const latency = durationNs(() => send(latencies.length));
-      latency.then(end, end);
+      const index = latencies.length;
+      const latency = durationNs(async () => {
+        await latencies[index - IN_FLIGHT_MAX];
+        await send(index);
+      });
+      // `allEnded` reports a failure once the job has ended.
+      latency.catch(() => undefined);
       latencies.push(latency);
     }
   };
