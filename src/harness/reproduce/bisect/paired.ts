@@ -64,7 +64,9 @@ export abstract class PairedSymptom<Question extends { readonly limit: Limit }> 
     const { series } = this.session;
     const whole = medianLogRatio(this.pairsOf(this.session.bad));
     const step = medianLogRatio(this.pairsOf(bad)) - medianLogRatio(this.pairsOf(good));
-    const sizes = `This change accounts for ${changeText(step)} of the ${changeText(whole)} between the ends.`;
+    // Each build has its own pairs, so by noise alone the step may exceed the whole.
+    const part = step / whole >= 1 ? "all" : changeText(step);
+    const sizes = `This change accounts for ${part} of the ${changeText(whole)} between the ends.`;
     const advice =
       step / whole < SOLE_CAUSE_SHARE ? " Other changes may contribute: bisect each side of this one." : "";
     const diagnosis = await diagnoseAfter(series, (status) => this.profile(good, bad, status));

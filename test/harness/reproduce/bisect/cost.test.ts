@@ -39,6 +39,17 @@ test("a build's cost is rounded, and a floor is shown as a bound", () => {
   assert.equal(symptom.levels([observation]), "≤ 10 bytes to 227 bytes");
 });
 
+test("a step that noise makes larger than the whole is called all of it", async () => {
+  const textFor = async (ratio: number) => {
+    const ratios = { good: 1, step: ratio, end: 5 };
+    const symptom = new CostSymptom({ series: { isInterrupted: true }, bad: { id: "end" } }, { limit: {} }, []);
+    symptom.pairsOf = ({ id }) => [{ kind: "measured", a: 1, b: ratios[id] }];
+    return (await symptom.explain({ good: { id: "good" }, bad: { id: "step" } })).text;
+  };
+  assert.match(await textFor(6), /accounts for all of the 5(\.0+)? times between/);
+  assert.match(await textFor(4), /accounts for 4(\.0+)? times of the/);
+});
+
 test("a question that the plan cannot answer is refused in one line, before any build", async () => {
   const ends = ["--good", "ts@git:missing#a", "--bad", "ts@git:missing#b"];
   for (const [options, message] of [
