@@ -1,6 +1,10 @@
 /** The measures of a plan with `costs`: their definitions, default limits and floors. */
-import type { CostMeasureName } from "../model/costs.ts";
+import type { CostMeasureName, RatioBound } from "../model/costs.ts";
 import type { MetricUnit } from "../model/metric.ts";
+
+/** The measures that are read around a burst, and those that are read after it. */
+export const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
+export const GAUGES = ["heap", "goroutines", "open-files"] as const;
 
 interface CostMeasure {
   /** The heading of a column. */
@@ -111,10 +115,11 @@ export function isWellWithin(ratio: number, factor: number): boolean {
   return ratio <= Math.sqrt(factor);
 }
 
-/** A change that only one pair has shown may be noise. */
-const MOVED_PAIRS_MIN = 2;
+/** A counter's floor falls with the length of its burst, so a ratio to it can be this much higher on a faster host. */
+const FLOOR_SPREAD = 10;
 
-/** Whether a cost has changed by more than its limit's `factor`, for better or for worse. */
-export function hasMoved({ pairs, ratio, factor }: Readonly<Record<"pairs" | "ratio" | "factor", number>>): boolean {
-  return pairs >= MOVED_PAIRS_MIN && (ratio > factor || ratio < 1 / factor);
+/** A limit that accepts `ratio` with the margin that the limit `factor` gave the old build. */
+export function acceptingFactor(measure: CostMeasureName, ratio: number, factor: number, bound?: RatioBound): number {
+  const isUncertain = bound === "lower" && COUNTERS.some((counter) => counter === measure);
+  return Number((ratio * (isUncertain ? FLOOR_SPREAD : factor)).toPrecision(2));
 }

@@ -192,6 +192,9 @@ export const COST_MEASURE_NAMES = [
 ] as const;
 export type CostMeasureName = (typeof COST_MEASURE_NAMES)[number];
 
+/** What a ratio is if the old build's value was at its floor ("lower"), or the new build's ("upper"). */
+export type RatioBound = "lower" | "upper";
+
 export interface CostMetric {
   readonly costCase: CostCase;
   readonly measure: CostMeasureName;

@@ -3,6 +3,7 @@
  * line.
  */
 import { type BuildIdentity, buildText } from "./build.ts";
+import type { RatioBound } from "./costs.ts";
 import type { PlanChange } from "./fit.ts";
 import type { MetricUnit } from "./metric.ts";
 import type { Evidence, Outcome } from "./outcome.ts";
@@ -246,6 +247,10 @@ export interface PairedChange {
   readonly high: number | null;
   readonly limit: PairedLimit;
   readonly status: "PASS" | "FAIL" | "INCONCLUSIVE";
+  /** For a cost of which one build's value was too small to measure, so that `change` is only a bound. */
+  readonly bound?: RatioBound;
+  /** For a cost that repeated pairs have found lower by more than its limit. */
+  readonly isImprovement?: true;
 }
 
 export interface PairedLimit {

@@ -14,7 +14,7 @@ import type { CostPair } from "./pair.ts";
 import { caseSubject } from "./problems.ts";
 import { byImportance, type CostResult, costResults, evaluateCosts, sentenceOf, shownValues } from "./results.ts";
 import { type Both, SIDES } from "./sides.ts";
-import { decideCost, ratiosOf } from "./verdict.ts";
+import { decideCost, decideImprovement, ratiosOf } from "./verdict.ts";
 
 export interface CostFindings {
   readonly names: Both<string>;
@@ -48,12 +48,11 @@ export function openCases(findings: CostFindings): readonly CostCase[] {
   return cases.filter((one) => !closed.includes(one.name) && (wanted.has(one) || !measured.has(one)));
 }
 
-function needsAnotherPair({ figure, factor, ratio, costCase }: CostResult, pairs: readonly Pair[]): boolean {
+function needsAnotherPair({ figure, factor, costCase }: CostResult, pairs: readonly Pair[]): boolean {
   const ratios = ratiosOf(pairs, figure);
-  if (decideCost(ratios, factor) === "inconclusive") return true;
-  // An improvement may be noise. And a job runs only once in a pair, so a stall during A's can hide a regression.
-  const isDoubtful = ratio < 1 / factor || (costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure)));
-  return ratios.length === 1 && isDoubtful;
+  if (decideCost(ratios, factor) === "inconclusive" || decideImprovement(ratios, factor) === "open") return true;
+  // A job runs only once in a pair, so a stall during A's can hide a regression.
+  return ratios.length === 1 && costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure));
 }
 
 /** Whether an excess beyond all noise vanished when the case ran without those before it. */

@@ -1,7 +1,7 @@
 /** The result of a comparison of costs, as a document. */
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { COST_MEASURES, hasMoved } from "../../metrics/cost-measures.ts";
+import { acceptingFactor, COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_CASES, type CostCase } from "../../model/costs.ts";
 import { formatBytes, formatDuration, plural } from "../../model/format.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
@@ -14,7 +14,7 @@ import {
   type Text,
   type TextBlock,
 } from "../../report/document/result.ts";
-import { factorText } from "../../report/text/cost.ts";
+import { ratioText } from "../../report/text/cost.ts";
 import type { Comparison } from "../compare/comparison.ts";
 import { limitSubject } from "../compare/conclude.ts";
 import { diagnosisJson, diagnosisSections } from "../compare/document.ts";
@@ -22,7 +22,6 @@ import { type BisectCommand, PAIRING } from "../compare/head.ts";
 import { buildTexts, namesOf, pairCaveats, syncText } from "../compare/text.ts";
 import { costGrid } from "./grid.ts";
 import { caseSubject } from "./problems.ts";
-import { COUNTERS } from "./readings.ts";
 import { byImportance, type CostResult, costResults, shownValues } from "./results.ts";
 
 interface CostCommands {
@@ -33,8 +32,6 @@ interface CostCommands {
 
 /** The most regressions, and the most improvements, in the closing block. */
 const ROWS_MAX = 8;
-/** A counter's floor falls with the length of its burst, so a ratio to it can be this much higher on a faster host. */
-const FLOOR_SPREAD = 10;
 const CALLER_TITLES = {
   anonymous: "Requests without authentication",
   user: "An ordinary user's requests",
@@ -46,7 +43,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
   const names = namesOf(comparison);
   const results = costResults(comparison);
   const worse = byImportance(results.filter(({ decision }) => decision !== "pass"));
-  const better = results.filter((one) => one.ratio < 1 && hasMoved(one)).sort((a, b) => a.ratio - b.ratio);
+  const better = results.filter(({ isImprovement }) => isImprovement).sort((a, b) => a.ratio - b.ratio);
   const moved = [...worse, ...better];
   const listed = [...worse.slice(0, ROWS_MAX), ...better.slice(0, ROWS_MAX)];
   const took = formatDuration(comparison.tookMs * 1e6);
@@ -107,7 +104,7 @@ function tableOf(results: readonly CostResult[], names: readonly string[]): Text
     rows: results.map((result) => [
       `${result.costCase.name}.${result.measure}`,
       ...shownValues(result),
-      `${factorText(result.ratio)}x`,
+      ratioText(result.ratio, result.bound),
       `${result.factor}x`,
       resultText(result),
     ]),
@@ -121,9 +118,8 @@ function resultText({ decision }: CostResult): Text {
 
 function stepsFor(result: CostResult, { diagnosis }: Comparison, { bisect }: CostCommands): readonly NextStep[] {
   if (result.decision === "inconclusive") return [{ text: "Repeat this case alone, or raise `--budget`." }];
-  const { limit, figure, ratio, factor, isFloor, measure } = result;
-  const isUncertain = isFloor.a && COUNTERS.some((counter) => counter === measure);
-  const sufficient = Math.min(LIMIT_MAX.factor, Math.ceil(ratio * (isUncertain ? FLOOR_SPREAD : factor)));
+  const { limit, figure, ratio, factor, bound, measure } = result;
+  const sufficient = Math.min(LIMIT_MAX.factor, acceptingFactor(measure, ratio, factor, bound));
   const advice = `If it is intended, raise each failed limit, as in \`--limit '${figure} ${sufficient}x'\`. Otherwise find the commit`;
   return [
     ...(diagnosis?.profile?.functions.length ? [{ text: 'Read "Where the CPU time went" in the report.' }] : []),

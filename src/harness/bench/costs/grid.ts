@@ -1,12 +1,12 @@
 /** The grid of cases and measures, as a Vega-Lite specification. */
-import { COST_MEASURES, hasMoved } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import { factorText } from "../../report/text/cost.ts";
+import { ratioText } from "../../report/text/cost.ts";
 import { type CostResult, sentenceOf, shownValues } from "./results.ts";
 
-const CELL = { width: 112, height: 32 } as const;
+const CELL = { width: 120, height: 32 } as const;
 /** They are translucent, so that the page's text colour is legible on them in both themes. */
 const FILLS = { fail: "#e5484d66", inconclusive: "#f5a52466", better: "#30a46c55", pass: "#8888881a" } as const;
 
@@ -48,15 +48,15 @@ export function costGrid(title: string, results: readonly CostResult[], [a, b]: 
 }
 
 function cellOf(result: CostResult): object {
-  const { costCase, measure, decision, ratio, factor, pairs } = result;
+  const { costCase, measure, decision, ratio, bound, factor, pairs, isImprovement } = result;
   const [a, b] = shownValues(result).map((value) => value.replace("bytes", "B"));
-  const state = decision === "pass" && hasMoved(result) && ratio < 1 ? "better" : decision;
+  const state = isImprovement ? "better" : decision;
   return {
     name: costCase.name,
     measure: COST_MEASURES[measure].label,
     a,
     b,
-    ratio: state === "pass" ? "" : `${factorText(ratio)}×`,
+    ratio: state === "pass" ? "" : ratioText(ratio, bound),
     fill: FILLS[state],
     description: `${capitalize(sentenceOf(result))} (${plural(pairs, "pair")}; the limit is ${factor} times)`,
   };

@@ -1,9 +1,6 @@
 /** Turns readings of a cluster's counters into costs per request. It has no side effects. */
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, COUNTERS, GAUGES } from "../../metrics/cost-measures.ts";
 import type { CostMeasureName } from "../../model/costs.ts";
-
-export const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
-export const GAUGES = ["heap", "goroutines", "open-files"] as const;
 
 /** What a store does not report is undefined. */
 export type Values = { readonly [Name in CostMeasureName]?: number | undefined };

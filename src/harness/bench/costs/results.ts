@@ -2,14 +2,14 @@
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
-import { type CostMetric, splitCostMetric } from "../../model/costs.ts";
+import { type CostMetric, type RatioBound, splitCostMetric } from "../../model/costs.ts";
 import { formatMetric } from "../../model/format.ts";
 import { costSentence } from "../../report/text/cost.ts";
 import { median } from "../../stats/median.ts";
 import { changeOf, UNTESTED_TAILS } from "../compare/changes.ts";
 import type { Comparison, Limit, LimitResult, Pair } from "../compare/comparison.ts";
 import { type Both, eachSide, SIDES } from "./sides.ts";
-import { decideCost, ratiosOf } from "./verdict.ts";
+import { decideCost, decideImprovement, ratiosOf } from "./verdict.ts";
 
 export interface CostResult extends LimitResult, CostMetric {
   /** The median of B's values over A's. */
@@ -17,6 +17,9 @@ export interface CostResult extends LimitResult, CostMetric {
   readonly factor: number;
   /** Whether a build's value was at the floor in most pairs, so that it is only an upper bound. */
   readonly isFloor: Both<boolean>;
+  /** Set if only one of the values was at the floor. */
+  readonly bound: RatioBound | undefined;
+  readonly isImprovement: boolean;
 }
 
 function partsOf({ figure, factor }: Limit): CostMetric & Pick<CostResult, "factor"> {
@@ -52,8 +55,15 @@ export function costResults({ judged, pairs }: Pick<Comparison, "judged" | "pair
     const isFloor = eachSide(
       (side) => withFloor.filter((pair) => pair[side][figure] === pair.floors?.[figure]).length > result.pairs / 2,
     );
-    return { ...result, ...partsOf(result.limit), ratio: 1 + result.median, isFloor };
+    const parts = partsOf(result.limit);
+    const isImprovement = decideImprovement(ratiosOf(pairs, figure), parts.factor) === "confirmed";
+    return { ...result, ...parts, ratio: 1 + result.median, isFloor, bound: boundOf(isFloor), isImprovement };
   });
+}
+
+function boundOf(isFloor: Both<boolean>): RatioBound | undefined {
+  if (isFloor.a === isFloor.b) return undefined;
+  return isFloor.a ? "lower" : "upper";
 }
 
 /** Failures first. Then the case that rose the most, and within a case its CPU, which explains the other measures. */
@@ -66,8 +76,8 @@ export function byImportance(results: readonly CostResult[]): readonly CostResul
   });
 }
 
-export function sentenceOf({ figure, ratio, isFloor }: CostResult): string {
-  return costSentence(figure, ratio, isFloor.a);
+export function sentenceOf({ figure, ratio, bound }: CostResult): string {
+  return costSentence(figure, ratio, bound);
 }
 
 /** A's value and B's. A floor is a constant of the measurement, so it is shown as a bound. */

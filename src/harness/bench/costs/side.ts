@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, GAUGES } from "../../metrics/cost-measures.ts";
 import type { Caller } from "../../model/costs.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import { type ActiveCase, workOf } from "./cases/catalogue.ts";
@@ -10,7 +10,7 @@ import type { Send } from "./cases/work.ts";
 import type { Connection } from "./connection.ts";
 import { CostMeter } from "./meter.ts";
 import { durationNs, meanLatencyNsBeside } from "./open-loop.ts";
-import { burstCosts, type Costs, GAUGES, idleCosts, type Overhead, remainsOf, type Values } from "./readings.ts";
+import { burstCosts, type Costs, idleCosts, type Overhead, remainsOf, type Values } from "./readings.ts";
 import { check, keyAt, revisionOf } from "./requests.ts";
 import { type FilledStore, SMALL_VALUE } from "./store.ts";
 

@@ -11,6 +11,9 @@ const CONFIRMING_PAIRS = 5;
 /** Of this many pairs, either `CONFIRMING_PAIRS` exceed a limit or most are within it. */
 export const COST_PAIRS_MAX: number = 2 * CONFIRMING_PAIRS - 1;
 
+/** Among a thousand costs, a few are lower in two pairs by chance. */
+const IMPROVING_PAIRS = 3;
+
 /** B's value over A's, in each pair that has the metric. */
 export function ratiosOf(pairs: readonly Pair[], metric: string): readonly number[] {
   return pairs.flatMap(({ a, b }) => {
@@ -36,4 +39,14 @@ export function decideCost(ratios: readonly number[], factor: number): Decision 
   if (ratios.length === 1) return isWellWithin(first, factor) ? "pass" : "inconclusive";
   // It takes two pairs to outweigh one excess, so a single outlier acquits nothing.
   return within > beyond.length ? "pass" : "inconclusive";
+}
+
+/**
+ * Whether B is better by more than the limit's `factor`. "open" asks for another pair. An improvement decides no
+ * outcome, so it gets no further pair once one has contradicted it.
+ */
+export function decideImprovement(ratios: readonly number[], factor: number): "confirmed" | "open" | "absent" {
+  const better = ratios.filter((ratio) => ratio < 1 / factor).length;
+  if (better >= IMPROVING_PAIRS && better > ratios.length / 2) return "confirmed";
+  return better === ratios.length ? "open" : "absent";
 }

@@ -1,11 +1,11 @@
 /** Reads the costs in a suite's history, which keeps only a ratio for each of the hundreds that have not moved. */
 import { splitCostMetric } from "../../model/costs.ts";
 import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
-import { COST_MEASURES, hasMoved } from "../cost-measures.ts";
+import { COST_MEASURES } from "../cost-measures.ts";
 
-/** Whether a cost has failed its limit, or has changed by more than that in either direction. */
-export function hasCostMoved({ status, pairs, change, limit }: PairedChange): boolean {
-  return status === "FAIL" || hasMoved({ pairs, ratio: 1 + change, factor: 1 + limit.share });
+/** Whether a cost has improved, or has exceeded its limit. An excess that only one pair has shown may be noise. */
+export function hasCostMoved({ status, pairs, change, limit, isImprovement }: PairedChange): boolean {
+  return status === "FAIL" || isImprovement === true || (pairs > 1 && change > limit.share);
 }
 
 /** The names of the costs that have moved in any of the comparisons. Only these are followed over suite runs. */

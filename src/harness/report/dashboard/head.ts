@@ -12,7 +12,7 @@ import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { costSentence } from "../text/cost.ts";
 import { metricWords } from "../text/metric-change.ts";
-import { morePairsStep, signed } from "../text/paired-change.ts";
+import { changeText, morePairsStep } from "../text/paired-change.ts";
 import {
   acceptanceEntry,
   doubtText,
@@ -101,8 +101,8 @@ function limitLead(
   const isCost = splitCostMetric(failure.metric) !== null;
   const change =
     isCost && hasFailedNow
-      ? costSentence(failure.metric, 1 + failure.change)
-      : `${metricWords(failure.metric)} ${hasFailedNow ? "is" : "was"} ${signed(failure.change)} against the pinned build`;
+      ? costSentence(failure.metric, 1 + failure.change, failure.bound)
+      : `${metricWords(failure.metric)} ${hasFailedNow ? "is" : "was"} ${changeText(failure)} against the pinned build`;
   const isOnlyCause =
     run.evidence?.every(({ kind }) => kind === "regression" || !isFailure(kind)) && run.outcome === "failed";
   return {

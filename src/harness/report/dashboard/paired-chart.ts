@@ -17,7 +17,7 @@ import {
   type Range,
   seriesColour,
 } from "../plot/model.ts";
-import { certaintyText, limitText, signed } from "../text/paired-change.ts";
+import { certaintyText, changeText, limitText } from "../text/paired-change.ts";
 import { planChangeText } from "../text/regression.ts";
 import { between, DOTS_MAX, dateAxis, dayOf } from "./date-axis.ts";
 import { dayOf as dayText } from "./text.ts";
@@ -53,7 +53,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
   const plot: LinePlot = {
     id,
     title: chart.metric,
-    caption: `${runSubject(chart)}. ${when}: ${signed(change.change)} (${certaintyText(change)})`,
+    caption: `${runSubject(chart)}. ${when}: ${changeText(change)} (${certaintyText(change)})`,
     kind: "lines",
     unit: "ratio",
     log: true,

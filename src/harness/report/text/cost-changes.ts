@@ -4,9 +4,10 @@ import { sum } from "../../../base/sum.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import { buildText } from "../../model/build.ts";
 import type { CostCase } from "../../model/costs.ts";
-import { formatChange, plural } from "../../model/format.ts";
+import { plural } from "../../model/format.ts";
 import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
 import { statusText, type Text, type TextBlock } from "../document/result.ts";
+import { ratioText } from "./cost.ts";
 
 /** A build that is slower in general moves hundreds of costs, and the comparison's own report has them all. */
 export const LISTED_COSTS_MAX = 10;
@@ -25,14 +26,14 @@ export function costBlocks(subject: string, { pinned, changes, costs = {} }: Ent
   const rows = moved.slice(0, LISTED_COSTS_MAX).map(cellsOf);
   return [
     caption,
-    { columns: [{ title: "metric", kind: "name" }, "change", "pairs", "limit", "result"], rows },
+    { columns: [{ title: "metric", kind: "name" }, "ratio", "pairs", "limit", "result"], rows },
     ...(rows.length === moved.length ? [] : [`The comparison's report has ${moved.length - rows.length} more.`]),
   ];
 }
 
-function cellsOf({ metric, change, pairs, limit, status }: PairedChange): readonly Text[] {
+function cellsOf({ metric, change, bound, pairs, limit, status }: PairedChange): readonly Text[] {
   const result: Text = status === "INCONCLUSIVE" ? { text: "undecided", style: "warning" } : statusText(status);
-  return [metric, formatChange(1 + change), String(pairs), `${limit.factor} times`, result];
+  return [metric, ratioText(1 + change, bound), String(pairs), `${limit.factor}x`, result];
 }
 
 /** A `compare` command that runs only `costCase`, if there is one. The last `--set` of a path overrides the others. */

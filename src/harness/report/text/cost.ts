@@ -1,5 +1,5 @@
 /** Puts the change of a cost into words, for a comparison, a suite and a bisection. */
-import { type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
+import { type CostMeasureName, type RatioBound, splitCostMetric } from "../../model/costs.ts";
 
 /** What a case does, where TIMES stands for a factor such as "3 times". */
 const PREDICATES: Readonly<Record<CostMeasureName, string>> = {
@@ -17,14 +17,27 @@ const PREDICATES: Readonly<Record<CostMeasureName, string>> = {
   "open-files": "keeps TIMES as many descriptors open",
 };
 
+const BOUND_SIGNS: Readonly<Record<RatioBound, string>> = { lower: "≥ ", upper: "≤ " };
+const BOUND_WORDS: Readonly<Record<RatioBound, string>> = { lower: "at least ", upper: "at most " };
+
 /** A ratio with the two digits that a few pairs support: "0.21", "1.5", "150". */
-export function factorText(ratio: number): string {
+function factorText(ratio: number): string {
   return Number(ratio.toPrecision(2)).toLocaleString("en-US", { maximumSignificantDigits: 2 });
 }
 
-/** For example "a user's keepalive takes 150 times the CPU". The ratio is a lower bound if A's value is a floor. */
-export function costSentence(metric: string, ratio: number, isLowerBound = false): string {
-  const times = `${isLowerBound ? "at least " : ""}${factorText(ratio)} times`;
+/** A ratio for a table: "1.5x", "≥ 14x". */
+export function ratioText(ratio: number, bound?: RatioBound): string {
+  return `${bound === undefined ? "" : BOUND_SIGNS[bound]}${factorText(ratio)}x`;
+}
+
+/** A ratio for a sentence: "1.5 times", "at least 14 times". */
+export function timesText(ratio: number, bound?: RatioBound): string {
+  return `${bound === undefined ? "" : BOUND_WORDS[bound]}${factorText(ratio)} times`;
+}
+
+/** For example "a user's keepalive takes 150 times the CPU". */
+export function costSentence(metric: string, ratio: number, bound?: RatioBound): string {
+  const times = timesText(ratio, bound);
   const parts = splitCostMetric(metric);
   if (parts === null) return `${metric} is ${times} as high`;
   return `${parts.costCase.label} ${PREDICATES[parts.measure].replace("TIMES", times)}`;

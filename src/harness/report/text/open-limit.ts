@@ -2,6 +2,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { shellLine, shellWord } from "../../../base/shell-word.ts";
+import { acceptingFactor } from "../../metrics/cost-measures.ts";
 import type { LimitPoint, OpenLimit } from "../../metrics/trends/open-limits.ts";
 import { buildText, isSameSource } from "../../model/build.ts";
 import { splitCostMetric } from "../../model/costs.ts";
@@ -9,7 +10,7 @@ import { LIMIT_MAX } from "../../model/limit.ts";
 import { type PairedChange, runSubject, testedBuild } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
 import { LISTED_COSTS_MAX } from "./cost-changes.ts";
-import { certaintyText, limitText, signed } from "./paired-change.ts";
+import { certaintyText, changeText, limitText } from "./paired-change.ts";
 import { dateOf } from "./regression.ts";
 
 export function openLimitSubject({ run, lastBad }: OpenLimit): string {
@@ -18,12 +19,12 @@ export function openLimitSubject({ run, lastBad }: OpenLimit): string {
 
 /** One sentence on the regression, and on why it is still open if the current suite run has not failed it. */
 export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit): string {
-  const { metric, change, limit } = lastBad.change;
-  const size = `${signed(change)} against ${lastBad.comparison.pinned.target} (limit ${limitText(limit)})`;
+  const { metric, limit } = lastBad.change;
+  const size = `${changeText(lastBad.change)} against ${lastBad.comparison.pinned.target} (limit ${limitText(limit)})`;
   const found = `Regression in ${metric} of ${runSubject(run)}: ${size} since ${dateOf(firstBad.suiteRun)}`;
   if (current?.status === "FAIL") return found;
   const why =
-    current === null ? "did not measure it" : `is undecided at ${signed(current.change)} (${certaintyText(current)})`;
+    current === null ? "did not measure it" : `is undecided at ${changeText(current)} (${certaintyText(current)})`;
   return `${found}; it stays open, because this suite run ${why}`;
 }
 
@@ -67,12 +68,14 @@ function acceptanceStep({ run, lastBad }: OpenLimit, ofEntry: readonly OpenLimit
  * The limit that leaves the measured change the margin that the pinned build had, since one right beside the change
  * would stay undecided. Null if no limit can be that wide.
  */
-function raisedLimit({ metric, change, limit }: PairedChange): string | null {
+function raisedLimit({ metric, change, bound, limit }: PairedChange): string | null {
   const ratio = (1 + change) * (1 + limit.share);
   if (limit.factor !== undefined) {
-    const exact = Math.max(ratio, 1 / ratio);
-    // The limit of a cost may be below 2.
-    const factor = splitCostMetric(metric) === null ? Math.round(exact) : Number(exact.toPrecision(2));
+    const cost = splitCostMetric(metric);
+    const factor =
+      cost === null
+        ? Math.round(Math.max(ratio, 1 / ratio))
+        : acceptingFactor(cost.measure, 1 + change, limit.factor, bound);
     return factor > LIMIT_MAX.factor ? null : `${metric} ${factor}x`;
   }
   const percent = Math.ceil(Math.abs(ratio - 1) * 100);

@@ -12,6 +12,7 @@ import {
   type SuiteRun,
 } from "../../model/suite-run.ts";
 import { type NextStep, statusText, type Text, type TextBlock } from "../document/result.ts";
+import { timesText } from "./cost.ts";
 import { costBlocks } from "./cost-changes.ts";
 
 const MORE_PAIRS: NextStep = {
@@ -31,6 +32,11 @@ export function morePairsStep(comparison: EntryComparison | undefined, cause: Do
 /** A relative change with the precision that a limit needs: "+10.2 %", "130 times". */
 export function signed(share: number): string {
   return formatChange(1 + share, 1);
+}
+
+/** A measured change, which for a cost may be only a bound: "+10.2 %", "at least 14 times". */
+export function changeText({ change, bound }: PairedChange): string {
+  return bound === undefined ? signed(change) : timesText(1 + change, bound);
 }
 
 /** For example "+5 %" or "3 times": a percentage or a factor, as the user wrote it. */

@@ -48,6 +48,8 @@ const pairedChange = z.object({
   high: share.nullable(),
   limit: z.object({ text, share, factor: number.optional(), required: z.boolean() }),
   status: z.enum(["PASS", "FAIL", "INCONCLUSIVE"]),
+  bound: z.enum(["lower", "upper"]).optional(),
+  isImprovement: z.literal(true).optional(),
 });
 const caseRatios = z.object({
   ratios: z.record(text, z.number().positive()),

@@ -1,6 +1,7 @@
 /** What a suite keeps of a comparison's result. */
 
 import type { Comparison, LimitResult } from "../../bench/compare/comparison.ts";
+import { type CostResult, costResults } from "../../bench/costs/results.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import {
@@ -20,12 +21,12 @@ const RATIO_DIGITS = 3;
 
 /** `settings` are the plan's `costs`. In full, their changes would add over 200 kB to the history each night. */
 export function comparisonRecord(
-  { a, judged }: Pick<Comparison, "a" | "judged">,
+  { a, judged, pairs }: Pick<Comparison, "a" | "judged" | "pairs">,
   settings?: CostSettings,
 ): EntryComparison {
   const pinned = { target: a.target, build: a.build };
-  const changes = judged.map(changeRecord);
-  if (settings === undefined) return { pinned, changes };
+  if (settings === undefined) return { pinned, changes: judged.map(changeRecord) };
+  const changes = costResults({ judged, pairs }).map(costRecord);
   const plain = new Map(changes.filter(isPlainPass).map((change) => [change.metric, change]));
   return {
     pinned,
@@ -54,6 +55,11 @@ function caseRecord(costCase: CostCase, changes: ReadonlyMap<string, PairedChang
     ...(pairs > 1 && { pairs }),
     ...(revision !== undefined && { revision }),
   };
+}
+
+function costRecord(result: CostResult): PairedChange {
+  const { bound, isImprovement } = result;
+  return { ...changeRecord(result), ...(bound !== undefined && { bound }), ...(isImprovement && { isImprovement }) };
 }
 
 function changeRecord(result: LimitResult): PairedChange {

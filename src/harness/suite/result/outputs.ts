@@ -98,9 +98,12 @@ function exportedOf({ runs }: SuiteRun): readonly ExportedMetric[] {
 }
 
 /** A tracker's thresholds are relative to earlier values, which works for a ratio but not for a change around zero. */
-function asRatio({ metric, change, low, high }: PairedChange): Omit<ExportedMetric, "plan" | "target"> {
-  const interval = { ...(low !== null && { low: 1 + low }), ...(high !== null && { high: 1 + high }) };
-  return { name: metric, value: 1 + change, unit: "ratio", interval };
+function asRatio({ metric, change, low, high, bound }: PairedChange): Omit<ExportedMetric, "plan" | "target"> {
+  const ratio = { name: metric, value: 1 + change, unit: "ratio" } as const;
+  // A ratio to a floor is one end of an interval whose other end is unknown.
+  if (bound !== undefined)
+    return { ...ratio, interval: bound === "lower" ? { low: 1 + change } : { high: 1 + change } };
+  return { ...ratio, interval: { ...(low !== null && { low: 1 + low }), ...(high !== null && { high: 1 + high }) } };
 }
 
 /** The open limits that fail the suite run. A shard lacks the history that tells when they began. */

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { costFlags } from "../../../../src/harness/bench/costs/builds.ts";
 import { concludeCosts, openCases } from "../../../../src/harness/bench/costs/conclude.ts";
 import { readCostLimits, withDefaultCostLimits } from "../../../../src/harness/bench/costs/limits.ts";
+import { costResults } from "../../../../src/harness/bench/costs/results.ts";
 import { casesOf, DEFAULT_COSTS } from "../../../../src/harness/model/costs.ts";
 
 const SETTINGS = { ...DEFAULT_COSTS, cases: ["get", "user-keepalive"] };
@@ -33,12 +34,21 @@ const problem = (evidence) => [
   { side: "b", evidence: { subject: "case user-keepalive", summary: "failed", ...evidence } },
 ];
 
-test("only the cases that are undecided are repeated, and an improvement once", () => {
+test("only the cases that are undecided are repeated", () => {
   assert.deepEqual(repeated(), ["get", "user-keepalive"]);
   assert.deepEqual(repeated(sample({ [CPU]: 1.1 })), []);
   assert.deepEqual(repeated(sample({ [CPU]: 1.5 })), ["user-keepalive"]);
-  assert.deepEqual(repeated(sample({ [CPU]: 0.1 })), ["user-keepalive"]);
-  assert.deepEqual(repeated(sample({ [CPU]: 0.1 }), sample({ [CPU]: 0.1 })), []);
+});
+
+test("an improvement takes three pairs, and is given up after one that contradicts it", () => {
+  const state = (...ratios) => {
+    const samples = ratios.map((ratio) => sample({ [CPU]: ratio }));
+    const results = costResults({ ...concluded(...samples), pairs: samples.map(({ pair }) => pair) });
+    if (results.some(({ isImprovement }) => isImprovement)) return "better";
+    return repeated(...samples).length > 0 ? "repeated" : "unchanged";
+  };
+  assert.deepEqual([state(0.1), state(0.1, 0.1), state(0.1, 0.1, 0.1)], ["repeated", "repeated", "better"]);
+  assert.deepEqual([state(0.01, 1), state(0.1, 0.1, 1), state(0.1, 0.1, 1, 0.1)], ["unchanged", "unchanged", "better"]);
 });
 
 test("a large excess that vanishes in its case alone is repeated after the earlier cases", () => {

@@ -25,6 +25,8 @@ interface Night {
   /** The ratio of all other metrics. */
   readonly general?: number;
   readonly pairs?: number;
+  /** The metric whose value on the pinned build is at the floor. */
+  readonly floored?: string;
   readonly limits?: readonly string[];
   readonly cases?: readonly string[];
   readonly before?: () => void;
@@ -43,7 +45,8 @@ const load = (entries: object, options: object = {}) => {
   return loadSuite("-", { registry: BUILT_IN, against: "ts=pin", ...options }, text);
 };
 
-function resultOf({ ratios = {}, general = 1.0123, pairs = 5, limits: texts = [], cases }: Night): ScriptedResult {
+function resultOf(night: Night): ScriptedResult {
+  const { ratios = {}, general = 1.0123, pairs = 5, limits: texts = [], cases, floored } = night;
   const settings = { ...DEFAULT_COSTS, cases };
   const explicitLimits = readCostLimits(texts, settings).limits;
   const limits = withDefaultCostLimits(settings, explicitLimits);
@@ -51,6 +54,7 @@ function resultOf({ ratios = {}, general = 1.0123, pairs = 5, limits: texts = []
   const pair = {
     a: Object.fromEntries(metrics.map((metric) => [metric, 1e6])),
     b: Object.fromEntries(metrics.map((metric) => [metric, 1e6 * (ratios[metric] ?? general)])),
+    floors: floored === undefined ? {} : { [floored]: 1e6 },
   };
   const sample = { pair, problems: [], skipped: [], refused: [], lacked: { a: new Set(), b: new Set() } };
   const samples = Array(pairs).fill(sample);
@@ -62,7 +66,7 @@ function resultOf({ ratios = {}, general = 1.0123, pairs = 5, limits: texts = []
     exitCode: report.exitCode,
     headline: report.headline,
     evidence: evidenceOf(report.outcome).filter(isNotable),
-    comparison: comparisonRecord({ ...report, a }, settings),
+    comparison: comparisonRecord({ ...report, a, pairs: Array(pairs).fill(pair) }, settings),
     bisectEnds: { good: "A", bad: "B" },
   };
   return briefCostAttempt(attempt, report);
@@ -118,6 +122,15 @@ test("only what moved is listed and charted, and the advice runs only the failed
   for (const output of [text, page.split('id="paired"')[1]])
     assert.deepEqual([...new Set(output.match(/cost\.[\w-]+\.[\w-]+/g))], Object.keys(ratios));
   assert.match(page, /has regressed: a put writes 1.3 times as many bytes to the WAL/);
+});
+
+test("a ratio to a floor is a bound in every output, and its accepting limit has room for a lower floor", async (t) => {
+  const { text, result, dashboard } = await runNights(t, [{ ...BAD, floored: CPU }]);
+  assert.match(text, /cost\.keepalive\.cpu ≥ 5x/);
+  assert.match(text, /cost\.keepalive\.cpu 50x/);
+  assert.match(dashboard(), /has regressed: a keepalive takes at least 5 times the CPU/);
+  const { value, interval } = result.exported.find(({ name }) => name === CPU);
+  assert.deepEqual(interval, { low: value });
 });
 
 test("a build that is worse in everything floods no output", async (t) => {

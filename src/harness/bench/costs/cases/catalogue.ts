@@ -1,5 +1,5 @@
 /** The work and the measures of each case, and what a store needs for it. */
-
+import { COUNTERS, GAUGES } from "../../../metrics/cost-measures.ts";
 import type { Capability } from "../../../model/capabilities.ts";
 import type { CostCase, CostMeasureName, CostRequest } from "../../../model/costs.ts";
 import { memberCount, type Plan, roleOf } from "../../../model/plan.ts";
@@ -7,7 +7,6 @@ import { declares, firstMissing } from "../../../model/store-traits.ts";
 import { hasChange } from "../../../policy/known-issues.ts";
 import { GO_ETCD_FORMAT } from "../../../targets/go-etcd.ts";
 import type { BenchBuild } from "../../compare/bench.ts";
-import { COUNTERS, GAUGES } from "../readings.ts";
 import { USERS } from "../store.ts";
 import { AUTH_WORK } from "./auth.ts";
 import { JOB_WORK } from "./jobs.ts";
