@@ -8,6 +8,7 @@ import { bugText, uncaughtFailure } from "./bug-text.ts";
 import type { Command as DefinedCommand } from "./shared/command.ts";
 import { HandedOver, OUTER_NETWORK_VARIABLE } from "./shared/handover.ts";
 import { printable } from "./shared/printable.ts";
+import { explainUnknownOptions } from "./shared/unknown-options.ts";
 
 const COMMANDER_PREFIX = /^error: /;
 
@@ -252,5 +253,6 @@ export async function programFor(argv: readonly string[], exit: (code: number) =
       else (await load())(program, exit);
       program.commands.at(-1)?.description(description).helpGroup(heading);
     }
+  explainUnknownOptions(program);
   return program.commandsGroup("Get help:").helpCommand(true);
 }

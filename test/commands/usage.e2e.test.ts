@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, cpSync, existsSync, mkdirSync, openSync, writeFileSync } from "node:fs";
+import { closeSync, cpSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { FAULTLINE, Faultline, faultline, SMALL_PLAN, Workspace } from "../support/faultline.ts";
@@ -14,6 +14,28 @@ after(() => place.remove());
 /** An invalid plan whose fault ends after its phase. `LATE_LINE` is the line that the error must point to. */
 const LATE_PLAN = SMALL_PLAN.replace("duration: 2500ms", "duration: 9s");
 const LATE_LINE = LATE_PLAN.split("\n").indexOf("    duration: 9s") + 1;
+
+test("an unknown option is echoed without its value", async () => {
+  const markdown = join(place.folder, "unknown.md");
+  for (const [args, line] of [
+    [["compare", "--user=root:Example123"], "unknown option '--user'"],
+    [["run", "--usr=root:Example123"], "unknown option '--usr' (Did you mean --user?)"],
+    [["run", "--user root:Example123"], "unknown option '--user'"],
+    [["run", "-uroot:Example123"], "unknown option '-u'"],
+    [["run", "-user=root:Example123"], "unknown option '-user' (Did you mean --user?)"],
+    [["run", "--docker=Example123"], "unknown option '--docker' (Did you mean --runtime docker?)"],
+    [["run", "--yes=Example123"], "option '--yes' takes no value"],
+    [["--password=Example123", "run"], "unknown option '--password'"],
+    [["bench", "--password=Example123"], "unknown option '--password'"],
+    [["bench", "disk", "--password", "Example123"], "unknown option '--password'"],
+  ] as const) {
+    rmSync(markdown, { force: true });
+    const { code, stdout, stderr } = await faultlineInProcess(...args, "--markdown", markdown);
+    assert.equal(code, 64);
+    assert.ok(stderr.startsWith(`faultline: ${line}`), stderr);
+    assert.doesNotMatch(stdout + stderr + readFileSync(markdown, "utf8"), /Example123/);
+  }
+});
 
 test("an unknown flag, command or seed gives a one-line error and exit code 64", async () => {
   for (const [args, line] of [

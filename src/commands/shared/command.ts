@@ -11,7 +11,6 @@ import { publishResult, publishUnfinished } from "./outputs.ts";
 import { print } from "./print.ts";
 import { commandText } from "./program-text.ts";
 import { showProgress } from "./progress.ts";
-import { suggestOptionsForValues } from "./value-flags.ts";
 
 /** Adds a command to `parent`. `exit` gets the command's exit code. */
 export type Command = (parent: commander.Command, exit: (code: number) => void) => void;
@@ -53,7 +52,6 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
   return (parent, exit) => {
     const command = parent.command(name).description(description);
     if (examples !== undefined) command.addHelpText("after", examples);
-    suggestOptionsForValues(command);
     const texts: Texts = new Map();
     for (const [key, one] of Object.entries(options)) {
       const { isPositional, placeholder = "", help, defaultText } = one.syntax;
