@@ -75,6 +75,8 @@ export interface Measure {
   readonly isIncident?: true;
   /** Set if it is read from a gauge that only etcd's own members export. */
   readonly isEtcdGauge?: true;
+  /** Set if it is read from the members' /metrics: always, or only if the OS does not report on their processes. */
+  readonly scraped?: "always" | "without-os";
   /** Whether a comparison can limit its ratio. That takes a value above zero which the request rate does not set. */
   readonly isComparable?: boolean;
   /**
@@ -277,6 +279,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     aggregation: "ratio",
     subjects: ["request"],
     read: readCpu,
+    scraped: "always",
   },
   "warm-cpu": {
     ...TIME,
@@ -291,6 +294,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
         : "needs 4s of its interval after the first 30s of load; lengthen the phases, or use cpu",
     read: ({ interval }) =>
       interval?.warmCpu && { value: interval.warmCpu.microsPerRequest * 1e3, samples: interval.warmCpu.requests },
+    scraped: "always",
   },
   "hit-rate": {
     ...SHARE,
@@ -312,6 +316,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isEtcdGauge: true,
     isComparable: true,
     read: ({ interval }) => ({ value: interval?.dbBytes }),
+    scraped: "always",
   },
   memory: {
     label: "memory",
@@ -322,6 +327,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     subjects: ["member"],
     isComparable: true,
     read: ({ interval }) => interval?.memory && { value: interval.memory.peakBytes, samples: interval.memory.readings },
+    scraped: "without-os",
   },
   "memory-growth": {
     ...GROWTH,
@@ -330,6 +336,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       "The rise per hour of the resident set of the member in which it is steepest, or of faultline itself. It is fitted between restarts, after a warm-up.",
     unit: "bytes-per-hour",
     subjects: ["member", "harness"],
+    scraped: "without-os",
   },
   "memory-rise": {
     ...GROWTH,
@@ -340,12 +347,14 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     // A healthy heap wanders by tens of megabytes.
     floor: 0.2,
     read: readMemoryRise,
+    scraped: "without-os",
   },
   "open-files-growth": {
     ...GROWTH,
     label: "growth of open files",
     definition: "The steepest rise per hour of any member's open file descriptors, which include its sockets.",
     unit: "count-per-hour",
+    scraped: "always",
   },
   "watchers-growth": {
     ...GROWTH,
@@ -353,6 +362,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     definition: "The steepest rise per hour of the number of watchers that any member reported.",
     unit: "count-per-hour",
     isEtcdGauge: true,
+    scraped: "always",
   },
   "db-size-growth": {
     ...GROWTH,
@@ -361,6 +371,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
       "The steepest rise per hour of the bytes in use in any member's database, at the lowest point of each compaction cycle. Without compactions, every reading counts.",
     unit: "bytes-per-hour",
     isEtcdGauge: true,
+    scraped: "always",
   },
   "latency-growth": {
     ...GROWTH,

@@ -52,7 +52,7 @@ export interface RunFacts
 
 /** Leaves the tallies unchanged. */
 export function summarizeRun(tallies: RunTallies, facts: RunFacts): Samples {
-  const samples = new Summarizer(tallies, facts).samples();
+  const samples = { ...new Summarizer(tallies, facts).samples(), ...membersWithoutMetrics(facts) };
   if (tallies.account === undefined) return samples;
   const recoveryNs = tallies.recovery.durationNs;
   const degradationNs = degradationNsOf(facts.events);
@@ -62,6 +62,12 @@ export function summarizeRun(tallies: RunTallies, facts: RunFacts): Samples {
     ...(recoveryNs === null ? {} : { recoveryNs }),
     ...(degradationNs === null ? {} : { degradationNs }),
   };
+}
+
+function membersWithoutMetrics({ cpu, server }: RunFacts): Pick<Samples, "withoutMetrics"> {
+  const silent = (server?.members ?? []).filter(({ metrics }) => metrics.length === 0);
+  // Before the first reading at a phase's start, no member need have been asked.
+  return silent.length === 0 || cpu.length === 0 ? {} : { withoutMetrics: silent.map(({ member }) => member) };
 }
 
 interface SummaryOptions {

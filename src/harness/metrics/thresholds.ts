@@ -247,9 +247,18 @@ export function evaluateRunThresholds(
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
     }
     if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
+    if (plain.value === null && needsMissingMetrics(plain.figure, samples))
+      return { ...plain, reason: `/metrics failed on ${listText(samples.withoutMetrics ?? [])}`, lacksMetrics: true };
     return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
   return results.map((result) => ({ ...withLowerBound(result, scopes), ...coverageOf(result, samples) }));
+}
+
+/** Whether the metric is read from the members' /metrics, which some of them did not serve. */
+function needsMissingMetrics(name: string, { withoutMetrics, total }: Samples): boolean {
+  if (withoutMetrics === undefined || splitMetricName(name)?.what === "harness") return false;
+  const scraped = measureOf(name)?.scraped;
+  return scraped === "always" || (scraped === "without-os" && total?.memory === undefined);
 }
 
 /** A lower bound can miss an upper limit, but not meet it. */

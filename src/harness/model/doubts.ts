@@ -183,4 +183,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
 };
 
+/** Replaces the advice of `too-few-samples` if the samples would have come from /metrics. */
+export const NO_METRICS_ADVICE =
+  "The metric is read from each member's `/metrics`, which k3s and RKE2, for example, do not serve on the client port. Make the store serve it, or remove the threshold.";
+
 export const DOUBT_CAUSES: readonly DoubtCause[] = Object.keys(DOUBTS) as DoubtCause[];

@@ -469,6 +469,8 @@ export interface Samples {
   readonly restore?: RestoreCost;
   /** The lists that API servers began after cancelled watches, and how many of them completed. Absent if none. */
   readonly relists?: { readonly started: number; readonly completed: number };
+  /** The members from whose /metrics nothing could be read. Absent if there are none, and up to 0.6.0. */
+  readonly withoutMetrics?: readonly string[];
   /** The failovers of each application that had any. */
   readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
 }

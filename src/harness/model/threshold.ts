@@ -30,6 +30,8 @@ export interface ThresholdResult extends Threshold {
   readonly onlyInStalls?: true;
   /** Set if `value` is within an upper limit, but the true value may be higher. */
   readonly isLowerBound?: true;
+  /** Set if there is no value because a member's /metrics could not be read. */
+  readonly lacksMetrics?: true;
   /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */
   readonly partial?: { readonly coveredNs: number; readonly phaseNs: number; readonly instead: string };
 }

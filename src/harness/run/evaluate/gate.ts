@@ -5,6 +5,7 @@ import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
+import { NO_METRICS_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
 import { about, classified, type Evidence } from "../../model/outcome.ts";
@@ -97,6 +98,7 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
   return {
     ...about("threshold", result.text),
     ...classified(KINDS[result.verdict], result.isLowerBound ? "lower-bound" : "too-few-samples"),
+    ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),
     ...(isUnmeasured ? rephrased(measured, summaryWith) : { summary: summaryWith(measured.stored) }),
   };
 }

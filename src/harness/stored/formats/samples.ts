@@ -244,6 +244,7 @@ export const SAMPLES: Format<Samples> = format(
     degradationNs: number.optional(),
     electionsWithoutFault: number.optional(),
     restore: z.object({ lostWrites: number, lostRevisions: number, downtimeNs: number }).optional(),
+    withoutMetrics: texts.optional(),
     failovers: z.array(z.object({ app: text, count: number, maxNs: number })).optional(),
   }),
 );
