@@ -21,7 +21,8 @@ const INTERVAL_MS = 30_000;
 /** The share of the interval by which it may be off without a warning. */
 const TIMING_ERROR_MAX = 0.05;
 
-const TLS_OPTIONS = { cacert: ACCESS_OPTIONS.cacert, cert: ACCESS_OPTIONS.cert, key: ACCESS_OPTIONS.key };
+const { cacert, cert, key, insecureSkipTlsVerify } = ACCESS_OPTIONS;
+const TLS_OPTIONS = { cacert, cert, key, insecureSkipTlsVerify };
 
 const OPTIONS = {
   file: argument("[file]", "the plan to create, or - for standard output (default: plan.yaml)"),

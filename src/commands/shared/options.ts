@@ -15,6 +15,7 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   cacert: option("<file>", "CA bundle for verifying https endpoints"),
   cert: option("<file>", "client certificate for https endpoints"),
   key: option("<file>", "private key of the client certificate"),
+  insecureSkipTlsVerify: toggle("accept any certificate from https endpoints, even an impostor's"),
   // Repeat commands omit the password, because reports get shared.
   user: option("<name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)").with({
     repeatAs: (text) => text.split(":")[0] as string,

@@ -2,8 +2,9 @@
  * Reads TLS files and CA bundles strictly. Node treats an empty bundle as "use the public CAs" and skips what it cannot
  * parse. Also writes PEM.
  */
-import { X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
+import { createSecureContext } from "node:tls";
 
 /** Size limit for a certificate, key, CA bundle or CRL file. */
 export const TLS_FILE_MAX_BYTES: number = 16 * 1024 * 1024;
@@ -82,6 +83,19 @@ export function readCaFile(path: string): string {
     throw new Error(`${path}: ${(error as Error).message}`);
   }
   return text;
+}
+
+/** Throws as `readPemFile` does, or if the key is not that of the certificate. */
+export function readKeyPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {
+  const pair = { cert: readPemFile(certFile), key: readPemFile(keyFile) };
+  try {
+    createSecureContext(pair);
+    // OpenSSL checks that a key matches the certificate only if both use the same algorithm.
+    if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair;
+    throw new Error("the private key does not match the certificate");
+  } catch (error) {
+    throw new Error(`${certFile}, ${keyFile}: ${(error as Error).message}`);
+  }
 }
 
 /** A client's TLS files as PEM texts; the path "" means none. Throws as `readCaFile` does. */

@@ -14,8 +14,13 @@ const BACKLOG = 1_024;
  * The error for a TLS connection that closes right after the handshake. In TLS 1.3 that is when a client certificate is
  * rejected, and Node's servers send no alert for it.
  */
-const CERT_REJECTED_MESSAGE =
-  "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)";
+export class ClosedAfterHandshake extends Error {
+  constructor() {
+    super(
+      "remote error: tls: bad certificate (presumably: the server closed the connection right after the handshake)",
+    );
+  }
+}
 
 export class SocketStream implements ByteStream {
   readonly remote: string;
@@ -61,7 +66,7 @@ export class SocketStream implements ByteStream {
       this.#error = error;
     });
     socket.on("close", () =>
-      handler.closed(this.#awaitsFirstByte && !this.#closedLocally ? new Error(CERT_REJECTED_MESSAGE) : this.#error),
+      handler.closed(this.#awaitsFirstByte && !this.#closedLocally ? new ClosedAfterHandshake() : this.#error),
     );
   }
 

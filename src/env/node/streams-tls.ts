@@ -1,11 +1,12 @@
 /** TLS over TCP as a `StreamNetwork`: listeners with client authentication, and dialling. */
 import { constants, X509Certificate } from "node:crypto";
+import { statSync } from "node:fs";
 import net from "node:net";
 import tls from "node:tls";
 import { assert } from "../../base/assert.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../streams.ts";
 import { commonNameOf, handshakeError, needsIssuers, type PeerRules, whyRejected } from "./peer-certificates.ts";
-import { trustOnly } from "./pem.ts";
+import { readKeyPair, readPemFile, trustOnly } from "./pem.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 import {
   HIGH_WATER_MARK_BYTES,
@@ -30,6 +31,11 @@ export interface TlsSecrets {
 export interface TlsOptions extends TlsSecrets, PeerRules {
   /** Called before each connection; return a new object to rotate the secrets. Default: they never change. */
   readonly secrets?: () => TlsSecrets;
+  /**
+   * The files that `cert` and `key` were read from. They are read again before each connection, so that a renewed
+   * certificate is used. Unlike `secrets`, this can be sent to another thread.
+   */
+  readonly keyPairFiles?: { readonly cert: string; readonly key: string };
   /** The allowed TLS versions. Default: TLSv1.2 up to the newest version. */
   readonly minVersion?: tls.SecureVersion;
   readonly maxVersion?: tls.SecureVersion;
@@ -179,11 +185,42 @@ function setContext(server: tls.Server, options: TlsOptions, secrets: TlsSecrets
   Object.assign(server, { _sharedCreds: tls.createSecureContext(context) });
 }
 
+/** Returns a function for the secrets of the next connection. Their identity changes whenever they do. */
+export function renewedSecrets(options: TlsOptions): () => TlsSecrets {
+  const { secrets, keyPairFiles: files } = options;
+  if (secrets !== undefined || files === undefined) return secrets ?? (() => options);
+  let last: TlsSecrets = options;
+  return () => {
+    try {
+      // A pipe gives its content only once, and opening it again may block.
+      if (!statSync(files.cert).isFile() || !statSync(files.key).isFile()) return last;
+      if (readPemFile(files.cert) !== last.cert || readPemFile(files.key) !== last.key)
+        last = { ...last, ...readKeyPair(files.cert, files.key) };
+    } catch {
+      // A renewal replaces the two files one after the other, so the last pair serves until they match again.
+    }
+    return last;
+  };
+}
+
+/** Returns a function for the secure context of the next connection, for Node's own clients. */
+export function renewedContext(options: TlsOptions): () => tls.SecureContext {
+  let context: tls.SecureContext;
+  const renew = renewal(options, (secrets) => {
+    context = tls.createSecureContext(contextOptions(options, secrets));
+  });
+  return () => {
+    renew();
+    return context;
+  };
+}
+
 /** Calls `install` with the secrets now, and returns a function that calls it again if they have changed. */
 function renewal(options: TlsOptions, install: (secrets: TlsSecrets) => void): () => void {
+  const current = renewedSecrets(options);
   let installed: TlsSecrets | null = null;
   const renew = (): void => {
-    const found = options.secrets?.() ?? options;
+    const found = current();
     if (found !== installed) install(found);
     installed = found;
   };

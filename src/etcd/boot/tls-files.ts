@@ -2,10 +2,8 @@
  * Loads the client or peer TLS files, and checks them for changes before each connection. The key pair, the CA bundle
  * and the CRL reload independently, so that one broken file cannot delay a revocation or the removal of a CA.
  */
-import { createPrivateKey, X509Certificate } from "node:crypto";
 import { statSync } from "node:fs";
-import { createSecureContext } from "node:tls";
-import { readCaFile, readPemFile, readTlsFile } from "../../env/node/pem.ts";
+import { readCaFile, readKeyPair, readTlsFile } from "../../env/node/pem.ts";
 import type { TlsSecrets } from "../../env/node/streams-tls.ts";
 import type { Trace } from "../../env/trace.ts";
 import type { TlsConfig } from "../config/tls.ts";
@@ -103,18 +101,6 @@ class Reloaded<Value> {
   #stat(): string {
     const stats = this.#paths.map((path) => statSync(path, { bigint: true }));
     return stats.map(({ ino, size, mtimeNs, ctimeNs }) => `${ino} ${size} ${mtimeNs} ${ctimeNs}`).join();
-  }
-}
-
-function readKeyPair(certFile: string, keyFile: string): { readonly cert: string; readonly key: string } {
-  const pair = { cert: readPemFile(certFile), key: readPemFile(keyFile) };
-  try {
-    createSecureContext(pair);
-    // OpenSSL checks that a key matches the certificate only if both use the same algorithm.
-    if (new X509Certificate(pair.cert).checkPrivateKey(createPrivateKey(pair.key))) return pair;
-    throw new Error("the private key does not match the certificate");
-  } catch (error) {
-    throw new Error(`${certFile}, ${keyFile}: ${messageOf(error)}`);
   }
 }
 

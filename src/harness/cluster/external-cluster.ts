@@ -12,7 +12,9 @@ import { nodeStreams } from "../../env/node/streams.ts";
 import { type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 import { pollUntil } from "../../env/poll.ts";
 import type { StreamNetwork } from "../../env/streams.ts";
+import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 import type { Member, StatusResponse } from "../../proto/gen/etcdserverpb.ts";
+import { whyHandshakeFails } from "../host/handshake.ts";
 import { MemberHttp } from "../host/member-http.ts";
 import { classifyError, ETCD_MESSAGES, isDenied } from "../model/etcd-errors.ts";
 import { declares, type HasTraits, offers } from "../model/store-traits.ts";
@@ -146,13 +148,22 @@ async function identify(endpoint: string, options: EndpointsOptions, user: Login
       throw new TargetError(
         `${endpoint} refuses the request: ${message}; it has authentication enabled, so pass --user`,
       );
-    if (!isDenied(message)) throw new TargetError(`${endpoint} does not respond: ${message}`);
+    if (!isDenied(message)) {
+      const ofTls = wasUnreachable(error) ? await whyHandshakeFails(endpoint, options.tls) : null;
+      throw new TargetError(ofTls ?? `${endpoint} does not respond: ${message}`);
+    }
     if (options.needsStatus === true)
       throw new TargetError(`${endpoint} denies this user the Status request, which faults need: log in as root`);
     return await identifyWithoutStatus(endpoint, client, options);
   } finally {
     client.close();
   }
+}
+
+/** Whether a request failed without a response, so that its connection may be at fault. */
+export function wasUnreachable(error: unknown): boolean {
+  const { code } = error as GrpcError;
+  return code === StatusCode.UNAVAILABLE || code === StatusCode.DEADLINE_EXCEEDED;
 }
 
 /** Some releases reserve Status for root. A read has the same header, and `/version` needs no login. */

@@ -6,7 +6,9 @@ import { GrpcError } from "../../grpc/status.ts";
 import { KV, Maintenance } from "../../proto/gen/rpc.ts";
 import type { BenchTarget } from "../bench/target.ts";
 import type { LaunchedCluster, MemberExit } from "../cluster/cluster.ts";
+import { wasUnreachable } from "../cluster/external-cluster.ts";
 import { exitText } from "../cluster/ready.ts";
+import { whyHandshakeFails } from "../host/handshake.ts";
 import { readLogEnd } from "../host/managed-process.ts";
 import { isDenied } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
@@ -251,9 +253,9 @@ async function whileInjected(
 async function greet(
   store: Store,
   endpoints: readonly string[],
-  { access: { user } }: BenchTarget,
+  { access: { user, tls } }: BenchTarget,
 ): Promise<string | null> {
-  let at = endpoints[0];
+  let at = endpoints[0] as string;
   try {
     if (user !== undefined && "password" in user) await store.logIn(user.username, user.password);
     const clusterIds = new Set<bigint | undefined>();
@@ -265,6 +267,8 @@ async function greet(
     return (await store.unary(Maintenance.Status, {}).catch(() => null))?.version || null;
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
+    const ofTls = wasUnreachable(error) ? await whyHandshakeFails(at, tls) : null;
+    if (ofTls !== null) throw new RunError(ofTls, "environment");
     const advice = isDenied(error.message) ? RIGHTS_ADVICE : "";
     throw new RunError(`cannot read ${store.scope.prefix} from ${at}: ${errorText(error)}${advice}`, "environment");
   }

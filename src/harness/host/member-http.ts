@@ -1,15 +1,15 @@
 /** HTTP requests to a member's client port, for its metrics and profiles. */
 import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
-import { createSecureContext, type SecureContext } from "node:tls";
+import type { SecureContext } from "node:tls";
 import { Exposition } from "../../base/exposition.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
-import { contextOptions, type TlsOptions } from "../../env/node/streams-tls.ts";
+import { renewedContext, type TlsOptions } from "../../env/node/streams-tls.ts";
 
 export const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
 const METRICS_TIMEOUT_MS = 2000;
 
-const secureContexts = new WeakMap<TlsOptions, SecureContext>();
+const secureContexts = new WeakMap<TlsOptions, () => SecureContext>();
 
 export interface HttpResponse {
   readonly status: number;
@@ -78,10 +78,19 @@ export async function readMetrics(
   return response === null ? null : new Exposition(response.body.toString("latin1"), names);
 }
 
-/** An agent that keeps its connections, and builds no secure context for them. The owner must destroy it. */
+/** An agent that keeps its connections, and shares their secure context. The owner must destroy it. */
 export function httpsAgentOf(tls: TlsOptions): HttpsAgent {
-  const secureContext = getOrAdd(secureContexts, tls, () => createSecureContext(contextOptions(tls)));
-  return new HttpsAgent({ secureContext, keepAlive: true });
+  const currentContext = getOrAdd(secureContexts, tls, () => renewedContext(tls));
+  const agent = new HttpsAgent({
+    keepAlive: true,
+    ...(tls.verifyServer === false && { rejectUnauthorized: false }),
+    // A resumed session would show the certificate from before a renewal.
+    ...(tls.keyPairFiles !== undefined && { maxCachedSessions: 0 }),
+  });
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (options, done) =>
+    connect(Object.assign(options, { secureContext: currentContext() }), done);
+  return agent;
 }
 
 export interface HttpEndpoint {

@@ -4,6 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Exposition } from "../../base/exposition.ts";
 import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
+import { handshakeAdvice } from "../host/handshake.ts";
 import { BODY_MAX_BYTES, MemberHttp } from "../host/member-http.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
@@ -18,7 +19,7 @@ export function originOf(text: string, isSecure: boolean): string {
   if (url !== null && url.username + url.password !== "") throw new PlanError("--from: a URL cannot hold credentials");
   if (url === null || !/^https?:$/.test(url.protocol) || !["/", "/metrics"].includes(url.pathname + url.search))
     throw new PlanError(`--from ${text}: expected a member's client or metrics URL, such as http://127.0.0.1:2379`);
-  if (isSecure && url.protocol === "http:") throw new PlanError("--cacert, --cert and --key require https URLs");
+  if (isSecure && url.protocol === "http:") throw new PlanError(`--from ${text}: the TLS options require https URLs`);
   return url.origin;
 }
 
@@ -52,7 +53,8 @@ async function scrape(origin: string, tls: TlsOptions) {
     .request("/metrics", TIMEOUT_MS)
     .catch((error: NodeJS.ErrnoException) => {
       // A name with several addresses fails with an error that has only a code.
-      throw new EnvironmentError(`cannot read ${source}: ${error.message.trim() || error.code}`);
+      const reason = handshakeAdvice(error, tls) ?? (error.message.trim() || error.code);
+      throw new EnvironmentError(`cannot read ${source}: ${reason}`);
     })
     .finally(() => http.close());
   // The member read its counters at some time in between.

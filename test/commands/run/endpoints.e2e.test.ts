@@ -219,7 +219,7 @@ test("TLS options make a schemeless endpoint https, and both certificates are ve
       tls: trusted,
     });
   const refused = (error: unknown) =>
-    error instanceof TargetError && /^https:\S+ does not respond: /.test(error.message);
+    error instanceof TargetError && /^the TLS handshake with https:\S+ failed: /.test(error.message);
   await assert.rejects(() => connectWith({ ...CLIENT, ca: UNTRUSTED.cert }), refused);
   await assert.rejects(() => connectWith({ ca: CA }), refused, "a client without a certificate is rejected");
 });

@@ -4,8 +4,8 @@
  * when it stops.
  */
 import type { EventEmitter } from "node:events";
-import { type ConnectionOptions, createSecureContext, type TLSSocket } from "node:tls";
-import { contextOptions, type TlsOptions } from "../../../env/node/streams-tls.ts";
+import type { ConnectionOptions, TLSSocket } from "node:tls";
+import { renewedContext, type TlsOptions } from "../../../env/node/streams-tls.ts";
 import { Tally } from "../../metrics/tally.ts";
 import { DEADLINE_REASON } from "../../model/history.ts";
 
@@ -68,7 +68,7 @@ export class Reads {
 export async function runRound(options: RoundOptions, reads: Reads): Promise<void> {
   const { default: autocannon } = await import("autocannon");
   const { endpoints, tls, token, key, value, serializable, connections, durationMs, timeoutMs, signal } = options;
-  const secureContext = createSecureContext(contextOptions(tls));
+  const secureContext = renewedContext(tls)();
   const elapsedBeforeMs = reads.elapsedMs;
   let [startMs, before] = [Infinity, performance.eventLoopUtilization()];
   let opening = connections;
@@ -110,7 +110,7 @@ export async function runRound(options: RoundOptions, reads: Reads): Promise<voi
       setupClient(client: Client) {
         // One context for all connections, because creating it is slow. It is set here, after autocannon's deep copy.
         client.opts.tlsOptions = { secureContext };
-        observe(client, observer);
+        observe(client, observer, tls);
       },
     };
     // autocannon's type declarations lack a list of URLs and the client's internals.
@@ -149,7 +149,7 @@ interface Observer {
   responseError(): string | null;
 }
 
-function observe(client: Client, observer: Observer): void {
+function observe(client: Client, observer: Observer, tls: TlsOptions): void {
   let socket: TLSSocket | null = null;
   let sentMs: number | null = null;
   let isFirst = true;
@@ -162,7 +162,7 @@ function observe(client: Client, observer: Observer): void {
     // After a timeout autocannon destroys the socket and sends the next request, before it emits "timeout".
     const isTimeout = socket?.destroyed === true && !socket.readableEnded;
     end(isTimeout ? TIMED_OUT : "the connection was closed");
-    if (client.conn !== socket) verifyServer(client.conn);
+    if (client.conn !== socket && tls.verifyServer !== false) verifyServer(client.conn);
     socket = client.conn;
     if (observer.started()) sentMs = performance.now();
   });

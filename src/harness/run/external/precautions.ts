@@ -1,6 +1,7 @@
 /** What a run does for an external cluster around its load: it tries the user's rights, and guards the quota. */
 import { HASHES } from "../../checks/hashes.ts";
 import type { ExternalCluster } from "../../cluster/external-cluster.ts";
+import { expiryOf, whyHandshakeFails } from "../../host/handshake.ts";
 import { Keys } from "../../load/keys.ts";
 import { BATCH_MAX_BYTES } from "../../load/preload-batch.ts";
 import { isBatched, maxValueBytes, meanValueBytes } from "../../model/data-set.ts";
@@ -19,7 +20,7 @@ export interface Precautions {
   readonly rootPrefix: string;
   /** Null for a load that only reads. The caller must stop it, even if the load fails. */
   readonly guard: QuotaGuard | null;
-  /** Call it after the load. It records if the user has lost a right, whose errors say nothing about the store. */
+  /** Call it after the load. It records a lost right or an expired certificate, whose errors are not the store's. */
   finish(): Promise<void>;
 }
 
@@ -53,6 +54,8 @@ export async function takePrecautions(
   const guard = needed === "read" ? null : await guardQuota(endpoints, access, options);
   const finish = async (): Promise<void> => {
     await guard?.stop();
+    const lockout = expiryOf(access.tls) === null ? null : await whyHandshakeFails(endpoints[0] as string, access.tls);
+    if (lockout !== null) journal.record({ atNs: journal.nowNs(), kind: "harness-broke", reason: lockout });
     // After a fault, a lost right may well be the store's doing.
     const lost = plan.faults.length > 0 ? null : await cluster.rights.whyNotKeys(needed);
     if (lost !== null)

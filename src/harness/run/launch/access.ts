@@ -5,7 +5,7 @@ import type { Credentials } from "../../../client/credentials.ts";
 import { readCaFile, readPemFile } from "../../../env/node/pem.ts";
 import { type TlsOptions, tlsStreams } from "../../../env/node/streams-tls.ts";
 import { CAPABILITIES } from "../../model/capabilities.ts";
-import { isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../../model/plan.ts";
+import { type ExternalTarget, isDeclaredDisposable, isExternal, isFileTarget, type Target } from "../../model/plan.ts";
 import { parseQuota } from "../../model/quota.ts";
 import { PlanError } from "../../plan/error.ts";
 import { addSecrets } from "../../secrets/known.ts";
@@ -15,12 +15,15 @@ import type { Access } from "./launch.ts";
 import { partsRequiring } from "./requirements.ts";
 
 const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
+const TLS_NAMES = ["cacert", "cert", "key", "insecureSkipTlsVerify"] as const;
+const ACCESS_NAMES = [...TLS_NAMES, "user", "quota", "yes", "disposable"] as const;
 
 /** The options for an external cluster. They have the same names as etcdctl's flags. */
 export interface AccessOptions {
   readonly cacert?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
+  readonly insecureSkipTlsVerify?: true | undefined;
   /** The user, as NAME or NAME:PASSWORD. */
   readonly user?: string | undefined;
   /** The cluster's backend quota, such as "8GiB", or "none". */
@@ -34,11 +37,12 @@ export interface AccessOptions {
 }
 
 /** Resolves `--target`. If a TLS option is given, endpoints without a scheme default to https. Throws `PlanError`. */
-export function targetOf(text: string, { cacert, cert, key }: AccessOptions): Target | string {
-  if ((cacert ?? cert ?? key) === undefined || parseEndpoints(text, "http") === null) return text;
+export function targetOf(text: string, options: AccessOptions): Target | string {
+  const flag = firstFlag(TLS_NAMES, options);
+  if (flag === undefined || parseEndpoints(text, "http") === null) return text;
   const target = parseEndpoints(text, "https");
   if (target !== null) return target;
-  throw new PlanError("--cacert, --cert and --key require https endpoints: use https://HOST:PORT");
+  throw new PlanError(`${flag} requires https endpoints: use https://HOST:PORT`);
 }
 
 /**
@@ -51,12 +55,10 @@ export function accessOf(
   environment: NodeJS.ProcessEnv = process.env,
 ): Access {
   const { target } = plan;
-  const given = (["cacert", "cert", "key", "user", "quota", "yes", "disposable"] as const).filter(
-    (name) => options[name] !== undefined,
-  );
   if (!isExternal(target)) {
-    if (given.length === 0) return { tls: {} };
-    throw new PlanError(`--${given[0]} requires an external cluster: --target endpoints=HOST:PORT,...`);
+    const flag = firstFlag(ACCESS_NAMES, options);
+    if (flag === undefined) return { tls: {} };
+    throw new PlanError(`${flag} requires an external cluster: --target endpoints=HOST:PORT,...`);
   }
   const launchOption = (["runtime", "proxy"] as const).find((name) => options[name] !== undefined);
   if (launchOption !== undefined)
@@ -69,15 +71,31 @@ export function accessOf(
     throw new PlanError(
       `plan ${plan.name} cannot run against external endpoints: it uses ${unsupported.join(" and ")}, which requires ${CAPABILITIES["own-cluster"]}; try a plan such as steady`,
     );
-  const secure = target.endpoints.every((endpoint) => endpoint.startsWith("https:"));
-  const tlsOption = given.find((name) => name === "cacert" || name === "cert" || name === "key");
-  if (!secure && tlsOption !== undefined)
-    throw new PlanError(`--${tlsOption} requires https endpoints: use https://HOST:PORT`);
-  const remote = target.endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
-  if (remote !== undefined && options.yes !== true && !disposable)
+  return disposable
+    ? { ...accessTo(target, { ...options, yes: true }, environment), disposable }
+    : accessTo(target, options, environment);
+}
+
+/** The part of `accessOf` that holds for any plan. Throws `PlanError`. */
+function accessTo(
+  { endpoints }: Pick<ExternalTarget, "endpoints">,
+  options: AccessOptions,
+  environment: NodeJS.ProcessEnv,
+): Access {
+  const tlsFlag = firstFlag(TLS_NAMES, options);
+  if (tlsFlag !== undefined && !endpoints.every((endpoint) => endpoint.startsWith("https:")))
+    throw new PlanError(`${tlsFlag} requires https endpoints: use https://HOST:PORT`);
+  const remote = endpoints.find((endpoint) => !isLoopback(new URL(endpoint).hostname));
+  if (remote !== undefined && options.yes !== true)
     throw new PlanError(`${remote} is not a loopback address; pass --yes to confirm sending load to it`);
   const [tls, user] = [tlsOf(options), userOf(options, environment)];
-  return { tls, ...(user === null ? {} : { user }), ...(disposable && { disposable }), ...quotaOf(options) };
+  return { tls, ...(user === null ? {} : { user }), ...quotaOf(options) };
+}
+
+/** The flag of the first of these options that is given. */
+function firstFlag(names: readonly (keyof AccessOptions)[], options: AccessOptions): string | undefined {
+  const name = names.find((one) => options[one] !== undefined);
+  return name && `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
 function quotaOf({ quota }: AccessOptions): Pick<Access, "quotaBytes"> {
@@ -88,17 +106,17 @@ function quotaOf({ quota }: AccessOptions): Pick<Access, "quotaBytes"> {
 }
 
 /** Reads the files of `--cacert`, `--cert` and `--key`. Throws `PlanError` if they are unusable. */
-export function tlsOf(options: Pick<AccessOptions, "cacert" | "cert" | "key">): TlsOptions {
-  if ((options.cert === undefined) !== (options.key === undefined))
-    throw new PlanError("--cert and --key must be given together");
-  const pem = {
-    ...(options.cacert === undefined ? {} : { ca: read("cacert", options.cacert) }),
-    ...(options.cert === undefined ? {} : { cert: read("cert", options.cert) }),
-    ...(options.key === undefined ? {} : { key: read("key", options.key) }),
+export function tlsOf({ cacert, cert, key, insecureSkipTlsVerify }: AccessOptions): TlsOptions {
+  if ((cert === undefined) !== (key === undefined)) throw new PlanError("--cert and --key must be given together");
+  const tls = {
+    ...(cacert !== undefined && { ca: read("cacert", cacert) }),
+    ...(cert !== undefined &&
+      key !== undefined && { cert: read("cert", cert), key: read("key", key), keyPairFiles: { cert, key } }),
+    ...(insecureSkipTlsVerify && { verifyServer: false }),
   };
   try {
-    if (Object.keys(pem).length > 0) tlsStreams(pem);
-    return pem;
+    if (Object.keys(tls).length > 0) tlsStreams(tls);
+    return tls;
   } catch (error) {
     throw new PlanError(`invalid --cacert, --cert or --key: ${(error as Error).message}`);
   }
