@@ -11,9 +11,9 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { isExternal } from "../../harness/model/plan.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
+import { whyTargetUnavailable } from "../../harness/run/launch/given-image.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions, randomSeed } from "../../harness/run/plan-file.ts";
-import { whyTargetMissing } from "../../harness/targets/missing.ts";
 import { CLIENT_TLS, targetsOf, targetsOption } from "../bench/options.ts";
 import { type Command, type CommandLine, defineCommand, type Printout } from "../shared/command.ts";
 import { CommandError } from "../shared/exit.ts";
@@ -117,7 +117,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
 
 /** The previous build starts only if a row fails, so a mistyped path would go unnoticed until then. */
 async function requirePresent({ name, plan, registry }: BenchTarget): Promise<void> {
-  const reason = await whyTargetMissing(plan, registry.targets, process.env);
+  const reason = await whyTargetUnavailable(plan, registry.targets, process.env);
   if (reason !== null) throw new CommandError(`--against ${name} is missing: ${reason}`, EXIT.environment);
 }
 

@@ -219,7 +219,7 @@ export interface DisasterRecovery {
 export interface LaunchedCluster extends Cluster {
   /** Toxiproxy's HTTP API; empty if there is none. `clientProxy` and `peerProxy` (proxies.ts) name its proxies. */
   readonly proxyUrl: string;
-  /** The proxy and the other helpers that run as processes on this host, if any do. */
+  /** The proxy and the other helpers that run on this host, as processes or in containers. */
   readonly helperPids?: readonly number[] | undefined;
   /** The members that currently run on this host, as processes or in containers. */
   readonly memberPids?: readonly number[];

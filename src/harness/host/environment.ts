@@ -38,6 +38,14 @@ export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironm
   };
 }
 
+/** Records that a server for Node runs on the same one as this process. */
+export function withOwnNode(
+  machine: MachineEnvironment,
+  server: { readonly runsOnNode?: boolean },
+): MachineEnvironment {
+  return server.runsOnNode === true ? { ...machine, memberNode: process.version } : machine;
+}
+
 /** Whether a file system of this type keeps its data only in memory. */
 export function isInMemory(filesystem: string): boolean {
   return filesystem === "tmpfs" || filesystem === "ramfs";

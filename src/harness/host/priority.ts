@@ -10,7 +10,8 @@ import { isMainThread } from "node:worker_threads";
 import type { Clock, Timer } from "../../env/clock.ts";
 import { busySeconds } from "./cpu-times.ts";
 import { runCommand } from "./exec.ts";
-import { hasDefaultPolicy, processUsage } from "./pid.ts";
+import { hasDefaultPolicy } from "./pid.ts";
+import { runCpuSeconds } from "./run-processes.ts";
 
 const WINDOW_MS = 500;
 /** The cores that other programs use on a host that is idle, or busy. The gap keeps the priority from flapping. */
@@ -98,7 +99,7 @@ export function hostScheduler(): Scheduler | null {
   const isDefault = process.platform === "linux" && getPriority() === 0 && hasDefaultPolicy(process.pid);
   if (!isDefault || !isMainThread || availableParallelism() < 2) return null;
   return {
-    otherSeconds: () => (busySeconds() ?? Number.NaN) - (processUsage(process.pid)?.cpuSeconds ?? Number.NaN),
+    otherSeconds: () => (busySeconds() ?? Number.NaN) - runCpuSeconds(),
     async setRealTime(isRealTime) {
       // Only the main thread changes, and members that it restarts do not inherit the policy.
       const policy = isRealTime ? ["--rr", "--pid", "1"] : ["--other", "--pid", "0"];

@@ -2,11 +2,12 @@
 import { cpuLimits } from "./cpu-limits.ts";
 import { type CpuTimes, cpuTimes } from "./cpu-times.ts";
 import { type ProcessTimes, procEntries, processTree, procFile, threadState } from "./pid.ts";
+import { runCpuSeconds } from "./run-processes.ts";
 
 /** Counters, of which only differences have a meaning. The CPU times are those of the cpuset. */
 export interface HostCounters extends CpuTimes {
   readonly throttledSeconds: number;
-  /** The CPU time of faultline and all that it has started, including the members. */
+  /** The CPU time of all of the run's processes, including the members. */
   readonly runSeconds: number;
   readonly memberSeconds: number;
   readonly memberWrittenBytes: number;
@@ -45,12 +46,10 @@ export function waitCounters(currentPids: () => ClusterPids): WaitCounters {
       const times = members.length === 0 ? null : cpuTimes(limits.cpus);
       if (times === null) return null;
       servers = [...members, ...pids.helpers.flatMap((pid) => processTree(pid))];
-      // A member in a container is not a descendant of this process, so the servers are read separately.
-      const rest = processTree(process.pid, [...pids.members, ...pids.helpers]);
       return {
         ...times,
         throttledSeconds: limits.throttledSeconds(),
-        runSeconds: sum([...servers, ...rest].map(({ cpuSeconds }) => cpuSeconds)),
+        runSeconds: runCpuSeconds(),
         memberSeconds: sum(members.map(({ cpuSeconds }) => cpuSeconds)),
         memberWrittenBytes: sum(members.map(({ pid }) => writtenBytes(pid))),
         stoppedPids: servers.filter(({ isStopped }) => isStopped).map(({ pid }) => pid),

@@ -25,6 +25,11 @@ export interface ResourceUse {
   readonly generatorCores: number | null;
   /** The busiest of the single-threaded processes that relay the traffic of a launched cluster. */
   readonly proxyCores: number | null;
+  /**
+   * All of the run's processes besides the members and the load generator: every proxy, and what forwards the ports of
+   * containers. Absent up to 0.6.0.
+   */
+  readonly helperCores?: number | null;
   /** All processes on the load generator's host. */
   readonly hostCores: number | null;
   /** CPU steal: the time for which a hypervisor ran other guests while that host had work. */

@@ -229,13 +229,21 @@ export function memberCount(target: Target, planned: number): number {
   return roleOf(target)?.count ?? planned;
 }
 
-/** Where a Go etcd comes from: an existing binary, a release that is found or built, or a repository. */
+/** Where a Go etcd comes from: an existing binary, a release that is found or built, a repository or an image. */
 export type EtcdSource =
   /** A path, or a name looked up on the PATH. */
   | { readonly kind: "binary"; readonly binary: string }
   /** An etcd release, such as "3.7.3". */
   | { readonly kind: "version"; readonly version: string }
-  | GitSource;
+  | GitSource
+  | ImageSource;
+
+/** A container image with the layout of etcd's official ones. */
+export interface ImageSource {
+  readonly kind: "image";
+  /** As Docker takes it: a name with an optional tag or digest, or an image's ID. */
+  readonly reference: string;
+}
 
 /** Flags for every member, keyed by etcd's flag name without the leading dashes. */
 export type PlanFlags = Readonly<Record<string, string | number | boolean>>;

@@ -380,6 +380,8 @@ export interface Starvation {
 /** The properties of the host that affect performance. */
 export interface MachineEnvironment {
   readonly node: string;
+  /** The Node that ran the members. Absent if the store does not use Node, and up to 0.6.0. */
+  readonly memberNode?: string;
   readonly platform: string;
   readonly cpu: string;
   readonly cores: number;
@@ -401,6 +403,8 @@ export interface Environment extends MachineEnvironment {
   readonly target: string;
   /** The build that the members started with. Absent in runs of earlier versions. */
   readonly build?: BuildIdentity;
+  /** The builds that the plan's faults switch members to. Absent if there are none, and up to 0.6.0. */
+  readonly otherBuilds?: readonly BuildIdentity[];
   /** Such as "etcd 3.7.3 (go1.26.8)". Absent for an external cluster, and in runs of earlier versions. */
   readonly buildName?: string;
   /** What people are shown instead. */

@@ -31,6 +31,7 @@ import { findConfined, requireConfined } from "../stored/confined-path.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { absoluteTarget, locatedTarget, refuseUntrusted } from "../targets/file/consent.ts";
 import { isTargetPath } from "../targets/file/kind.ts";
+import { isImageTarget } from "../targets/go-etcd-image.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import { unpackFiles } from "./embedded-files.ts";
 import { withTestedBuild } from "./tested-source.ts";
@@ -131,10 +132,10 @@ function listsChecks(written: unknown, { plan, registry }: LoadedPlan): boolean 
   return !isFields(written["target"]) || !isDeepStrictEqual(plan.checks, defaultChecks(plan, registry));
 }
 
-/** Throws `PlanError` if the plan would build source code or run a target file that no override names. */
+/** Throws `PlanError` if the plan would build source code, or run an image or a target file, that no override names. */
 function refuseUntrustedSources({ plan, registry }: LoadedPlan, overrides: PlanOverrides, source: string): void {
   const initial = formatTarget(plan.target, registry.targets);
-  if (overrides.target == null && isSourceTarget(initial)) refuseUntrusted(initial, source);
+  if (overrides.target == null && (isSourceTarget(initial) || isImageTarget(initial))) refuseUntrusted(initial, source);
   const others = plan.faults.flatMap(
     ({ fault }) => registry.faults.find(({ name }) => name === fault.kind)?.programs?.(fault) ?? [],
   );

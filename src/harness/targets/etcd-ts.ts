@@ -72,6 +72,7 @@ const ANY_PACKAGE = {
   // V8 charges the samples of an inlined function to its caller, and no two processes inline alike.
   profilerOptions: ["--no-turbo-inlining"],
   flags: etcdTsFlags,
+  runsOnNode: true,
 } as const satisfies Partial<ServerBuild>;
 
 /** A build that has the mutants' program too. */

@@ -10,7 +10,7 @@ import { type ResolveContext, TargetError } from "./target.ts";
 const VERSION_TIMEOUT_MS = 20_000;
 
 /** A suite tells this from a build that fails to start. */
-class NoRestoreProgram extends TargetError {
+export class NoRestoreProgram extends TargetError {
   override readonly missing = "restore-program";
 }
 

@@ -1,23 +1,34 @@
 /**
- * The targets `etcd`, `etcd=BINARY`, `etcd@VERSION` and `etcd@git:DIR`: Go etcd, with `+failpoints` if it is built with
- * gofail, `+instrumented` with the hooks of go-overlay.ts, and `+race` with Go's race detector.
+ * The targets `etcd`, `etcd=BINARY`, `etcd@VERSION`, `etcd@git:DIR` and `etcd@image:REF`: Go etcd, with `+failpoints`
+ * if it is built with gofail, `+instrumented` with the hooks of go-overlay.ts, and `+race` with Go's race detector.
  */
 
 import { existsSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
 import { onPath, programIn, runCommand } from "../host/exec.ts";
 import { commitText } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
-import type { EtcdSource, GitSource, GoEtcdTarget } from "../model/plan.ts";
+import type { EtcdSource, GitSource, GoEtcdTarget, ImageSource } from "../model/plan.ts";
 import { HTTP_LISTENER_SINCE, hasChange, knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
 import { architectureOptIn, goEtcdFlags, raceBuildFlags } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
 import { argumentsInRelease } from "./go-etcd-flags.ts";
-import { OFFICIAL_PROGRAM } from "./go-etcd-image.ts";
+import {
+  findEtcdImage,
+  formatImage,
+  IMAGE_NEEDS_DOCKER,
+  memberImageOf,
+  officialLabel,
+  officialRestoreProgram,
+  parseImage,
+  restoreToolIn,
+  whyNotImage,
+} from "./go-etcd-image.ts";
 import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
+import { type GoEtcdVersion, parseVersion } from "./go-etcd-version.ts";
 import { overlayDigest } from "./go-overlay.ts";
 import { buildGoSource, buildGoTool } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
@@ -56,17 +67,15 @@ const VERSION_TIMEOUT_MS = 20_000;
 const ADVICE = `name another with --target etcd=BINARY, or build one with --target etcd@${NEWEST_ETCD}`;
 
 /** A Go etcd binary, and what its `--version` prints. */
-export interface GoEtcd {
+export interface GoEtcd extends GoEtcdVersion {
   /** A path, or a name on the PATH. */
   readonly binary: string;
-  readonly version: string;
-  /** The Go version that built the binary, such as "go1.26.8". Reports show it, because it affects performance. */
-  readonly compiler: string;
-  /** The `Git SHA` that `--version` prints. Absent if the binary was built without one, as by a plain `go build`. */
-  readonly commit?: string;
   /** What a source target was built from. */
   readonly builtFrom?: SourceIdentity;
 }
+
+/** The sources that lead to a binary on this machine. */
+type BinarySource = Exclude<EtcdSource, ImageSource>;
 
 /** The `dataFormat` of every build of Go etcd. */
 export const GO_ETCD_FORMAT = "Go etcd";
@@ -74,7 +83,8 @@ export const GO_ETCD_FORMAT = "Go etcd";
 export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   implementation: "go-etcd",
-  description: "Go etcd: the one on the PATH, a given binary, or a release or checkout, which is built on first use.",
+  description:
+    "Go etcd: the one on the PATH, a given binary or image, or a release or checkout, which is built on first use.",
   forms: [
     "etcd",
     "etcd=BINARY",
@@ -83,6 +93,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     `etcd@${NEWEST_ETCD}+instrumented`,
     `etcd@${NEWEST_ETCD}+race`,
     "etcd@git:DIR[#REVISION]",
+    "etcd@image:REF",
   ],
   parse(text) {
     const target = parseVariant(text);
@@ -93,7 +104,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     if (target !== null) return `"${text}": ${whyImpossible(target)}`;
     const [, minor, suffix = ""] = /^etcd@v?(\d+\.\d+)(?:\.x)?(\+[a-z+]+)?$/.exec(text) ?? [];
     return minor === undefined
-      ? whyNotSource(text)
+      ? (whyNotSource(text) ?? whyNotImage(text))
       : `"${text}" lacks the patch version, as in etcd@${minor}.0${suffix}`;
   },
   guess(text) {
@@ -105,10 +116,12 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const { source } = target;
     const suffix = suffixOf(target);
     if (source.kind === "git") return `${formatSource("etcd", source)}${suffix}`;
+    if (source.kind === "image") return `${formatImage(source)}${suffix}`;
     if ("version" in source) return `etcd@${source.version}${suffix}`;
     return source.binary === "etcd" && suffix === "" ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
   async resolve(target, context) {
+    if (target.source.kind === "image") throw new TargetError(IMAGE_NEEDS_DOCKER);
     const etcd = await findGoEtcd(target.source, context, target);
     return { command: [etcd.binary], ...nameOf(etcd, target, context) };
   },
@@ -157,7 +170,9 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
       },
       image: (context, builder) => findImage(target, context, builder),
       findRestoreTool: (context, builder) => findRestoreTool(target, context, builder),
-      hasLocalImage: source.kind !== "version" || suffixOf(target) !== "",
+      ...(source.kind === "image"
+        ? { givenImage: source.reference }
+        : { hasLocalImage: source.kind !== "version" || suffixOf(target) !== "" }),
     };
   },
 };
@@ -178,6 +193,11 @@ async function versionWithoutBuild(
   if (source.kind === "git") {
     const texts = await Promise.all(VERSION_FILES.map((file) => readSourceFile(source, file, context)));
     return /^\s*Version\s*=\s*"(\d[^"]*)"/m.exec(texts.join("\n"))?.[1];
+  }
+  if (source.kind === "image") {
+    if (!mayRun || context.readImage === undefined) return undefined;
+    const found = await findEtcdImage(source, context.readImage).catch(() => null);
+    return found?.version;
   }
   if (!mayRun && source.binary !== "etcd") return undefined;
   const found = await findBinary(source.binary, context).catch(() => null);
@@ -200,7 +220,7 @@ function parseVariant(text: string): GoEtcdTarget | null {
 
 function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
   if (source.kind === "git") return null;
-  if (source.kind === "binary")
+  if (source.kind !== "version")
     return instrumented
       ? `only a release or a checkout can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}`
       : null;
@@ -212,7 +232,7 @@ function suffixOf({ failpoints, instrumented, race }: BuildVariant): string {
 }
 
 function parsePlain(text: string): GoEtcdTarget | null {
-  const source = parseSource(text);
+  const source = parseSource(text) ?? parseImage(text);
   if (source !== null) return { kind: "etcd", source };
   const argument = text.slice("etcd=".length);
   if (text === "etcd" || (text.startsWith("etcd=") && argument !== ""))
@@ -222,8 +242,8 @@ function parsePlain(text: string): GoEtcdTarget | null {
 }
 
 /**
- * Finds the container image for a Go etcd: the release's official image if available, or else one built from the
- * binary.
+ * Finds the container image for a Go etcd: the one that it names, the release's official image if available, or else
+ * one built from the binary.
  */
 async function findImage(
   target: GoEtcdTarget,
@@ -231,11 +251,12 @@ async function findImage(
   builder: ImageBuilder,
 ): Promise<ContainerImage> {
   const { source } = target;
+  if (source.kind === "image") return await memberImageOf(source, suffixOf(target), builder);
   if (source.kind === "version" && suffixOf(target) === "") {
     const { version } = source;
     const image = await builder.fromRelease(version);
     const identity = { version, commit: null, dirty: false };
-    if (image !== null) return { image, label: `etcd ${version} (official image)`, identity };
+    if (image !== null) return { image, label: officialLabel(version, context.environment), identity };
   }
   const etcd = await findGoEtcd(source, context, target);
   return { image: await builder.fromBinary(etcd.binary, etcd.version), ...nameOf(etcd, target, context) };
@@ -247,9 +268,10 @@ async function findRestoreTool(
   builder?: ImageBuilder,
 ): Promise<RestoreTool> {
   const { source } = target;
+  if (source.kind === "image") return await restoreToolIn(source, builder);
   if (builder !== undefined && source.kind === "version" && suffixOf(target) === "") {
     const image = await builder.fromRelease(source.version);
-    if (image !== null) return { image, command: [join(dirname(OFFICIAL_PROGRAM), restoreToolName(source.version))] };
+    if (image !== null) return { image, command: [officialRestoreProgram(source.version)] };
   }
   const etcd = await findGoEtcd(source, context, target);
   const program = await withBuildErrors(restoreProgramOf(source, etcd, context), context.signal);
@@ -259,7 +281,7 @@ async function findRestoreTool(
 }
 
 /** A checkout's restore tool is under test too, so no stock one may stand in for it. */
-async function restoreProgramOf(source: EtcdSource, etcd: GoEtcd, context: ResolveContext): Promise<string> {
+async function restoreProgramOf(source: BinarySource, etcd: GoEtcd, context: ResolveContext): Promise<string> {
   const { binary, version, builtFrom } = etcd;
   if (source.kind !== "git") return await findRestoreProgram(binary, version, context);
   assert(builtFrom !== undefined, "a source build has an identity");
@@ -284,7 +306,7 @@ function nameOf(
  * the cache, which takes minutes. Rejects with `TargetError`, or with the signal's reason.
  */
 export async function findGoEtcd(
-  source: EtcdSource,
+  source: BinarySource,
   context: ResolveContext,
   variant: BuildVariant = {},
 ): Promise<GoEtcd> {
@@ -318,6 +340,7 @@ export async function whyGoEtcdMissing(
   variant: BuildVariant = {},
 ): Promise<string | null> {
   const { environment } = context;
+  if (source.kind === "image") return IMAGE_NEEDS_DOCKER;
   if (source.kind === "binary") {
     const { binary } = source;
     if (binary.includes("/"))
@@ -376,9 +399,7 @@ async function readVersion(binary: string, { environment, signal }: ResolveConte
     throw error;
   });
   if (output === null) return null;
-  const version = /^etcd Version: (\S+)$/m.exec(output)?.[1];
-  if (version === undefined) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);
-  const compiler = /^Go Version: (\S+)$/m.exec(output)?.[1] ?? "unknown compiler";
-  const commit = /^Git SHA: ([0-9a-f]{7,64})\b/m.exec(output)?.[1];
-  return { binary, version, compiler, ...(commit === undefined ? {} : { commit }) };
+  const version = parseVersion(output);
+  if (version === null) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);
+  return { binary, ...version };
 }

@@ -49,7 +49,22 @@ export interface ResolveContext {
   readonly restoresBackup?: boolean | undefined;
   /** The members will be profiled. Default: false. */
   readonly profile?: boolean | undefined;
+  /** @internal Lets `flagSupport` look into an image. Default: its flags are unknown. */
+  readonly readImage?: ImageReader;
 }
+
+/** @internal An image that a Docker engine has. Its methods reject with `ImageError`. */
+export interface EngineImage {
+  /** What it consists of, whatever its name, its labels and the engine. */
+  readonly content: readonly string[];
+  /** Runs a command in it, without a network. Resolves with null if it lacks the program. */
+  outputOf(command: readonly string[]): Promise<string | null>;
+  /** Builds the image for members on top of it. It must have the layout of etcd's official images. */
+  asMember(version: string): Promise<string>;
+}
+
+/** @internal Finds an image in the engine, or pulls it. Rejects with `EnvironmentError`. */
+export type ImageReader = (reference: string) => Promise<EngineImage>;
 
 /** Names the build in reports. */
 export interface BuildName {
@@ -84,6 +99,8 @@ export interface ImageBuilder {
   fromTool?(binary: string, version: string): Promise<string>;
   /** Uses the official image of an etcd release. Resolves with null if that is not available. */
   fromRelease(version: string): Promise<string | null>;
+  /** @internal Absent where there is no Docker engine. */
+  readonly fromEngine?: ImageReader;
   /** Builds a stage of this package's docker/Dockerfile, from the built package in `root` (default: this one). */
   fromStage(stage: string, root?: string): Promise<string>;
 }
@@ -217,6 +234,10 @@ export interface ServerBuild extends HasTraits {
   findRestoreTool?(context: ResolveContext, builder?: ImageBuilder): Promise<RestoreTool>;
   /** Whether `image` is always built on this machine, so that pods cannot pull it. Default: false. */
   readonly hasLocalImage?: boolean;
+  /** @internal The reference of the image that is the build itself, which only a Docker engine can run. */
+  readonly givenImage?: string;
+  /** @internal Whether the server is a program for Node, whose version the run records. Default: false. */
+  readonly runsOnNode?: boolean;
 }
 
 /** A program with etcdutl's `snapshot restore`. */

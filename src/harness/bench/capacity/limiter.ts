@@ -46,19 +46,23 @@ export function limiterOf(miss: Miss, host: Host): Limiter {
 
 /** The cores that neither the members nor the harness used. */
 export function otherCores(resources: ResourceUse, { sharesHost }: Host): number {
-  const { hostCores, generatorCores, proxyCores } = resources;
-  const known = (sharesHost ? serverCores(resources) : 0) + (generatorCores ?? 0) + (proxyCores ?? 0);
+  const { hostCores, generatorCores } = resources;
+  const known = (sharesHost ? serverCores(resources) : 0) + (generatorCores ?? 0) + helperCores(resources);
   return Math.max(0, (hostCores ?? 0) - known);
 }
 
 /** What used the most CPU on a saturated host that the members share. Null for any other host. */
 export function largestUser(resources: ResourceUse, host: Host): Limiter | null {
   if (!host.sharesHost || (resources.hostCores ?? 0) < BUSY_SHARE * host.cores) return null;
-  const [generator, proxy] = [resources.generatorCores ?? 0, resources.proxyCores ?? 0];
+  const [generator, proxy] = [resources.generatorCores ?? 0, helperCores(resources)];
   const [server, others] = [serverCores(resources), otherCores(resources, host)];
   if (server >= Math.max(generator + proxy, others)) return "server";
   if (others > generator + proxy) return "host";
   return generator >= proxy ? "generator" : "proxy";
+}
+
+function helperCores(resources: ResourceUse): number {
+  return resources.helperCores ?? resources.proxyCores ?? 0;
 }
 
 function serverCores({ memberCores }: ResourceUse): number {

@@ -1,14 +1,15 @@
 /**
  * Follows a series through targets that replace each other, as in a nightly job that builds into a new folder or names
- * a new commit. A new path or checkout continues the series of the one of its kind that has gone, if there is exactly
- * one of each. A target that returns is still part of that series, unless it must stay apart from one that ran since.
+ * a new commit or tag. A new path, checkout or image continues the series of the one of its kind that has gone, if
+ * there is exactly one of each. A target that returns is still part of that series, unless it must stay apart from one
+ * that ran since.
  */
 import { SUFFIXES_PATTERN } from "../../model/plan.ts";
 import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { BASELINE_MIN } from "./baseline.ts";
 
-/** A path or a checkout, with its store and its suffixes. Bare `ts` and `etcd`, and releases, do not match. */
-const OWN_BUILD = new RegExp(`^(etcd|ts)(?:=|@git:).*?(${SUFFIXES_PATTERN})$`, "s");
+/** A path, a checkout or an image, with its store and suffixes. Bare `ts` and `etcd`, and releases, do not match. */
+const OWN_BUILD = new RegExp(`^(etcd@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
 
 type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard">;
 
@@ -97,12 +98,12 @@ export class Successions {
   }
 }
 
-/** Whether both targets are paths or checkouts of one store, with the same suffixes. */
+/** Whether both targets are paths or checkouts of one store, or both images, with the same suffixes. */
 export function canReplace(a: string, b: string): boolean {
   return kindOf(a) !== null && kindOf(a) === kindOf(b);
 }
 
-/** Whether the target is a path or a checkout, which may share its series with others. */
+/** Whether the target is a path, a checkout or an image, which may share its series with others. */
 export function isReplaceable(target: string): boolean {
   return kindOf(target) !== null;
 }

@@ -158,6 +158,10 @@ function hostRows({ starvation = [], cpuSaturation = [] }: Samples): (readonly [
   return rows;
 }
 
+function nodeText({ node, memberNode = node }: Samples["environment"]): string {
+  return memberNode === node ? node : `${node}, and ${memberNode} in the members' containers`;
+}
+
 function coresText({ cores, usableCores = cores }: Samples["environment"]): string {
   return usableCores < cores ? `${cores} cores, ${Number(usableCores.toFixed(2))} usable` : `${cores} cores`;
 }
@@ -174,7 +178,7 @@ export function environment(plan: Plan, samples: Samples): Html {
       : [["sites", topologyText(plan.topology, memberNames(plan.members))] as const]),
     ["proxy", environment.proxy],
     ["faultline", environment.faultlineVersion],
-    ["Node", environment.node],
+    ["Node", nodeText(environment)],
     ["platform", environment.platform],
     ["CPU", `${environment.cpu}, ${coresText(environment)}`],
     ...hostRows(samples),

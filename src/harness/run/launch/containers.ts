@@ -12,14 +12,14 @@ import type { Registry } from "../../registry.ts";
 import { sweepEngine } from "../../runtimes/docker/cleanup.ts";
 import { connectEngine, type Engine } from "../../runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed } from "../../runtimes/docker/engine/host-network.ts";
-import { findMemberImage, findProxyImage, requireImage } from "../../runtimes/docker/images/images.ts";
+import { findMemberImage, findProxyImage, readImage, requireImage } from "../../runtimes/docker/images/images.ts";
 import { ContainerHost, launchOnHostNetwork } from "../../runtimes/docker/local-host.ts";
 import { launchInContainers } from "../../runtimes/docker/star-host.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { buildHash } from "../../targets/build-hash.ts";
 import { findRoles } from "../../targets/file/programs.ts";
 import { describeFound, findServers, withHash } from "../../targets/resolve.ts";
-import { type Program, type ResolveContext, TargetError } from "../../targets/target.ts";
+import { type ImageReader, type Program, type ResolveContext, TargetError } from "../../targets/target.ts";
 import { needsDiskHooks } from "./disk-hooks.ts";
 import type { Runtime, RuntimeOptions } from "./model.ts";
 
@@ -50,7 +50,7 @@ export async function findContainers(options: RuntimeOptions): Promise<Runtime> 
     builds: { initial: target, others, whyNoDiskFault: (fault) => whyNotInContainers(target, fault) },
     launch: async (runDir, seed, extras) => {
       const cluster = await launchInContainers({ ...launchOptions, ...extras, runDir, seed });
-      const machine = { ...inspectMachine(), ...(await cluster.host.storage()) };
+      const machine = { ...inspectMachine(), ...(await cluster.host.storage()), ...(await cluster.host.nodeVersion()) };
       return { cluster, machine, runsAs: `containers (${engine.product} ${engine.version})` };
     },
   };
@@ -64,6 +64,14 @@ export async function findImage(
 ): Promise<Program> {
   const { dockerode, environment } = await connectEngine(context.environment);
   return await findMemberImage(target, kinds, { ...context, dockerode, environment });
+}
+
+/** Reads images outside a run. It connects to the engine only when it is called. */
+export function imageReader(context: ResolveContext): ImageReader {
+  return async (reference) => {
+    const { dockerode, environment } = await connectEngine(context.environment);
+    return await readImage(reference, { ...context, dockerode, environment });
+  };
 }
 
 /** Prepares a target file's roles, whose containers share this host's network with a proxy that is a process. */

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { whyNoDiskFault } from "../../cluster/disks/process-disks.ts";
 import { proxyProgram } from "../../faults/network/proxy-program.ts";
-import { inspectEnvironment, storageEnvironment } from "../../host/environment.ts";
+import { inspectEnvironment, storageEnvironment, withOwnNode } from "../../host/environment.ts";
 import { sweep } from "../../host/sweep.ts";
 import { isFileTarget } from "../../model/plan.ts";
 import { launchCluster } from "../../runtimes/process/launch.ts";
@@ -64,7 +64,7 @@ async function findProcesses(options: RuntimeOptions): Promise<Runtime> {
         powerLoss || isSmall ? storageEnvironment(powerLoss ? "ext4 on a loop device" : "tmpfs", null) : {};
       const machine = { ...inspectEnvironment(join(runDir, RUN_FILES.data), options.measuresSyncs), ...mounted };
       const cluster = await launchCluster({ ...launchOptions, ...extras, runDir, seed });
-      return { cluster, machine, runsAs: "processes" };
+      return { cluster, machine: withOwnNode(machine, target), runsAs: "processes" };
     },
   };
 }

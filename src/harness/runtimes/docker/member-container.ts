@@ -6,6 +6,7 @@ import { isInContainer } from "../../host/pid.ts";
 import { type EngineContainer, isAlreadyDone, withTimeout } from "./engine/engine.ts";
 import { packTar } from "./images/tar.ts";
 import { type ContainerOutput, flushed } from "./output.ts";
+import { adoptContainer } from "./processes.ts";
 
 const KEY_FOLDER = "faultline-keys";
 
@@ -93,8 +94,10 @@ export abstract class MemberContainer implements ProcessHandle {
   }
 
   async pid(): Promise<number | null> {
-    const { Id, State } = await this.#container.inspect(withTimeout());
+    const inspected = await this.#container.inspect(withTimeout());
+    const { Id, State } = inspected;
     this.#containerId = Id;
+    adoptContainer(inspected);
     return State.Running ? State.Pid : null;
   }
 

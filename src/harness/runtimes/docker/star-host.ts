@@ -28,6 +28,7 @@ import type { Command } from "../../cluster/supervisor.ts";
 import type { StorageEnvironment } from "../../host/environment.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import { Ports } from "../../host/ports.ts";
+import type { MachineEnvironment } from "../../model/samples.ts";
 import { describeLogTail } from "../../targets/crash-signature.ts";
 import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
@@ -46,8 +47,9 @@ import { ClusterLayout, type DockerLaunchOptions, RESTORE_PART } from "./layout.
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
 import { flushed } from "./output.ts";
+import { adoptContainer } from "./processes.ts";
 import { restoreInContainer } from "./restore.ts";
-import { inspectStorage } from "./storage.ts";
+import { inspectStorage, nodeVersionIn } from "./storage.ts";
 import { DATA_DIR, type MemberNode, proxySpecs } from "./topology.ts";
 
 export type DockerCluster = RoleCluster<StarHost>;
@@ -61,6 +63,8 @@ class StarHost implements Host {
   readonly proxyUrl: string;
   readonly control: ProxyControl;
   readonly disks: DockerDisks;
+  /** The proxy's process, once it runs on this host. */
+  readonly helperPids: number[] = [];
   readonly #options: DockerLaunchOptions;
   readonly #layout: ClusterLayout;
   readonly #ports: Ports;
@@ -138,6 +142,13 @@ class StarHost implements Host {
     return await inspectStorage(this.#options.engine, this.#nodeOf("n1").objectName, DATA_DIR);
   }
 
+  /** The Node of the first member's image, which need not be this host's. Empty if the server does not use it. */
+  async nodeVersion(): Promise<Pick<MachineEnvironment, "memberNode">> {
+    const { engine, target } = this.#options;
+    const memberNode = target.runsOnNode === true && (await nodeVersionIn(engine, this.#nodeOf("n1").objectName));
+    return memberNode ? { memberNode } : {};
+  }
+
   async close(): Promise<void> {
     this.#isClosing = true;
     const proxy = this.#container(this.#layout.topology.proxyContainer);
@@ -184,9 +195,10 @@ class StarHost implements Host {
       const tail = await this.logTail(PROXY_NAME);
       throw new LaunchError(`the proxy does not respond at ${this.proxyUrl}: ${error.message}; ${advice}; ${tail}`);
     });
-    const { NetworkSettings } = await this.#container(topology.proxyContainer).inspect(withTimeout());
+    const inspected = await this.#container(topology.proxyContainer).inspect(withTimeout());
+    if (adoptContainer(inspected)) this.helperPids.push(inspected.State.Pid);
     const addressIn = ({ objectName }: MemberNode): string => {
-      const address = NetworkSettings.Networks[objectName]?.IPAddress ?? "";
+      const address = inspected.NetworkSettings.Networks[objectName]?.IPAddress ?? "";
       assert(address !== "", "the proxy has an address in every member's network", { objectName });
       return address;
     };

@@ -1,5 +1,6 @@
-/** Measures the storage under a container's data directory. */
+/** Describes what a running container's server depends on: the storage under its data directory, and its Node. */
 import { statSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import {
   linuxMounts,
   longestMount,
@@ -42,6 +43,13 @@ export async function inspectStorage(engine: Engine, container: string, folder: 
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** Such as "v24.1.0". Null if the container does not tell in time, which must not cost the run. */
+export async function nodeVersionIn(engine: Engine, container: string): Promise<string | null> {
+  const asking = outputOf(engine, container, ["node", "--version"]).catch(() => null);
+  const output = await Promise.race([asking, delay(MEASURE_TIMEOUT_MS, null, { ref: false })]);
+  return output?.trim() ?? null;
 }
 
 /** Whether the data volume is on the same device as `folder`. `mountInfo` is a member's /proc/PID/mountinfo. */

@@ -140,6 +140,7 @@ const comparison = z.object({
 
 const environment = z.object({
   node: text,
+  memberNode: text.optional(),
   platform: text,
   cpu: text,
   cores: number,
@@ -152,6 +153,7 @@ const environment = z.object({
   faultlineVersion: text,
   target: text,
   build: BUILD.optional(),
+  otherBuilds: z.array(BUILD).optional(),
   buildName: text.optional(),
   path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
   hasProxyContainer: z.literal(true).optional(),

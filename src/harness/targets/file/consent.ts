@@ -1,10 +1,11 @@
 /**
- * A target file runs commands, and a source target builds and runs code. So one that only a plan or a suite names needs
- * the user's consent, as a plugin does.
+ * A target file runs commands, a source target builds and runs code, and an image is pulled and run. So one that only a
+ * plan or a suite names needs the user's consent, as a plugin does.
  */
 import { isAbsolute, join, resolve } from "node:path";
 import { pathArgument, shellWord } from "../../../base/shell-word.ts";
 import { PlanError } from "../../plan/error.ts";
+import { isImageTarget } from "../go-etcd-image.ts";
 import { isSourceTarget } from "../source/spec.ts";
 import { isTargetPath } from "./kind.ts";
 
@@ -26,6 +27,10 @@ export function refuseUntrusted(text: string, source: string, flags = `--target 
   if (isSourceTarget(text))
     throw new PlanError(
       `${source} names the source target ${text}, whose code is built and run with your permissions; to allow it, add ${flags}`,
+    );
+  if (isImageTarget(text))
+    throw new PlanError(
+      `${source} names the image ${text}, which is pulled and run in your Docker engine; to allow it, add ${flags}`,
     );
   if (!isTargetPath(text)) return;
   throw new PlanError(

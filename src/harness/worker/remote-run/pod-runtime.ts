@@ -2,6 +2,7 @@
 
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { LaunchError } from "../../cluster/cluster.ts";
+import { withOwnNode } from "../../host/environment.ts";
 import type { EnvironmentQualifier } from "../../model/qualifiers.ts";
 import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Runtime, RuntimeOptions } from "../../run/launch/model.ts";
@@ -47,7 +48,7 @@ export async function podRuntime(
       });
       return {
         cluster,
-        machine: withEnvironmentQualifiers(machine, crowding),
+        machine: withEnvironmentQualifiers(withOwnNode(machine, builds.initial), crowding),
         runsAs: `pods (Kubernetes ${kubernetesVersion})`,
       };
     },

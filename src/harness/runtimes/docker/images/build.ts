@@ -25,17 +25,25 @@ const OUTPUT_LINES_KEPT = 4;
  */
 const requested = new Set<string>();
 
+export interface InspectedImage {
+  readonly id: string;
+  readonly labels: Readonly<Record<string, string>>;
+  /** The digests of its layers, and its variables. Unlike `id`, they depend neither on labels nor on the engine. */
+  readonly content: readonly string[];
+}
+
 /** Resolves with null if the engine does not have the image. */
 export async function inspectImage(
   reference: string,
   { dockerode, signal }: ImageOptions,
-): Promise<{ readonly id: string; readonly labels: Readonly<Record<string, string>> } | null> {
+): Promise<InspectedImage | null> {
   try {
     const abortSignal = withTimeout(signal, INSPECT_TIMEOUT_MS);
     // dockerode's types omit `abortSignal` for this call.
     const limits: object = { abortSignal };
     const found = await dockerode.getImage(reference).inspect(limits);
-    return { id: found.Id, labels: found.Config.Labels ?? {} };
+    const { Labels, Env } = found.Config;
+    return { id: found.Id, labels: Labels ?? {}, content: [...(found.RootFS?.Layers ?? [found.Id]), ...(Env ?? [])] };
   } catch (error) {
     signal.throwIfAborted();
     if ((error as { readonly statusCode?: number }).statusCode === 404) return null;

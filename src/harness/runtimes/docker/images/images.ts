@@ -10,9 +10,10 @@ import { buildHash } from "../../../targets/build-hash.ts";
 import { architectureOptIn } from "../../../targets/command-line.ts";
 import { OFFICIAL_PROGRAM, officialImage } from "../../../targets/go-etcd-image.ts";
 import { describeFound, describeTarget, withHash } from "../../../targets/resolve.ts";
-import type { ImageBuilder, Program, TargetKind } from "../../../targets/target.ts";
-import { buildImage, builtImage, inspectImage, isContentTag, pullImage } from "./build.ts";
+import type { EngineImage, ImageBuilder, Program, TargetKind } from "../../../targets/target.ts";
+import { buildImage, builtImage, type InspectedImage, inspectImage, isContentTag, pullImage } from "./build.ts";
 import { ImageError, type ImageOptions, type ProxyImage } from "./model.ts";
+import { outputInImage } from "./run-command.ts";
 import type { TarFile } from "./tar.ts";
 
 const BASE_IMAGE = "node:24-bookworm-slim";
@@ -59,6 +60,7 @@ export async function findMemberImage(
     fromBinary: (binary, version) => binaryImage(binary, version, options),
     fromTool: (binary, version) => binaryImage(binary, version, options, TOOL),
     fromRelease: (version) => releaseImage(version, options),
+    fromEngine: (reference) => readImage(reference, options),
     fromStage: (stage, root) => serverImage(stage, options, root),
   };
   const found = await describeTarget(target, kinds).image?.(options, builder);
@@ -75,18 +77,32 @@ export async function findMemberImage(
 
 /** Pulls the image unless the engine has it, and resolves with its ID. Rejects with `ImageError` if that fails. */
 export async function requireImage(reference: string, options: ImageOptions): Promise<string> {
-  const id = await ensurePulled(reference, options);
-  if (id === null) throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
-  return id;
+  return (await findOrPull(reference, options)).id;
 }
 
-/** Pulls the image unless the engine has it. Resolves with its ID, or with null if the engine still lacks it. */
-async function ensurePulled(reference: string, options: ImageOptions): Promise<string | null> {
+/** Implements `ImageReader`. What it returns refers to the image by its ID, because a tag may move. */
+export async function readImage(reference: string, options: ImageOptions): Promise<EngineImage> {
+  const { id, content } = await findOrPull(reference, options);
+  return {
+    content,
+    outputOf: (command) => outputInImage({ id, name: reference }, command, options),
+    asMember: (version) => officialLayoutImage("etcd-image", version, { reference: id, id }, options),
+  };
+}
+
+async function findOrPull(reference: string, options: ImageOptions): Promise<InspectedImage> {
+  const found = await ensurePulled(reference, options);
+  if (found === null) throw new ImageError(`${reference} is not in the Docker engine and cannot be pulled`);
+  return found;
+}
+
+/** Pulls the image unless the engine has it. Resolves with null if the engine still lacks it. */
+async function ensurePulled(reference: string, options: ImageOptions): Promise<InspectedImage | null> {
   const present = await inspectImage(reference, options);
-  if (present !== null) return present.id;
+  if (present !== null) return present;
   const failure = await pullImage(reference, options);
   if (failure !== null) options.log(`${reference} cannot be pulled: ${failure}`);
-  return (await inspectImage(reference, options))?.id ?? null;
+  return await inspectImage(reference, options);
 }
 
 /** Finds the image of the embedded proxy, unless `choice` is "toxiproxy". Rejects with `ImageError`. */
@@ -158,9 +174,12 @@ async function releaseImage(version: string, options: ImageOptions): Promise<str
     found = await inspectImage(official, options);
   }
   if (found === null) return null;
-  const base = { reference: official, id: found.id };
-  const files = [text("Dockerfile", officialDockerfile(official)), text("data/.keep", "")];
-  const kind = "etcd-official";
+  return await officialLayoutImage("etcd-official", version, { reference: official, id: found.id }, options);
+}
+
+/** Like `binaryImage`, on top of an image with the layout of etcd's official ones. */
+async function officialLayoutImage(kind: string, version: string, base: Base, options: ImageOptions): Promise<string> {
+  const files = [text("Dockerfile", officialDockerfile(base.reference)), text("data/.keep", "")];
   return await buildImage({ kind, version, files, dockerfile: "Dockerfile", target: null, base }, options);
 }
 

@@ -1,0 +1,50 @@
+/** What refuses `etcd@image:REF` before any engine is asked. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { mockEngine } from "../harness/runtimes/docker/mock-engine.ts";
+import { faultline, Workspace } from "../support/faultline.ts";
+
+const IMAGE = "etcd@image:example/etcd:v1";
+const place = new Workspace();
+after(() => place.remove());
+
+function written(name: string, content: object): string {
+  const file = join(place.folder, name);
+  writeFileSync(file, JSON.stringify(content));
+  return file;
+}
+
+test("an image needs the runtime docker", async () => {
+  const { code, stderr } = await place.run("--target", IMAGE).ended;
+  assert.equal(code, 64, stderr);
+  assert.match(stderr, /etcd@image:example\/etcd:v1 is an image, which needs --runtime docker\n/);
+});
+
+test("an image that only a file names does not reach the engine without --trust", async (t) => {
+  const engine = await mockEngine(t);
+  const before = process.env["DOCKER_HOST"];
+  t.after(() => {
+    if (before === undefined) delete process.env["DOCKER_HOST"];
+    else process.env["DOCKER_HOST"] = before;
+  });
+  process.env["DOCKER_HOST"] = `tcp://${engine.at}`;
+  const phases = [{ name: "steady", open: { ratePerSecond: 10 }, duration: "2s", mix: { put: 1 } }];
+  const plan = { name: "own", runtime: "docker", phases };
+  const upgrade = { upgrade: { to: IMAGE }, phase: "steady", at: "1s" };
+  const entry = { plan: "small.yaml", comparePrevious: true, set: { "flags.snapshot-count": 10 } };
+  const suite = { name: "own", budget: "5m", fitSettings: true, against: "ts", plans: [entry] };
+  for (const command of [
+    ["run", written("target.yaml", { ...plan, target: IMAGE })],
+    ["run", written("upgrade.yaml", { ...plan, target: "etcd", faults: [upgrade] })],
+    ["suite", written("targets.yaml", { ...suite, targets: [IMAGE] })],
+    ["suite", written("against.yaml", { ...suite, against: IMAGE }), "--list"],
+    ["suite", written("reference.yaml", { ...suite, reference: IMAGE })],
+  ]) {
+    const { code, stderr } = await faultline(...command, "--runtime", "docker", "--out", place.reports);
+    assert.equal(code, 64, stderr);
+    assert.match(stderr, /names the image etcd@image:example\/etcd:v1, which is pulled and run .* --trust\n/);
+  }
+  assert.deepEqual(engine.requests, []);
+});
