@@ -6,6 +6,7 @@ import type { BenchTarget } from "../bench/target.ts";
 import { evidenceOfLogs } from "../checks/logs.ts";
 import type { ApiRow } from "../model/api-rows.ts";
 import type { RunEvent } from "../model/events.ts";
+import { throwOfPreviousBuild } from "../model/exit.ts";
 import {
   classified,
   decideOutcome,
@@ -121,7 +122,9 @@ export async function testConformance(options: ConformanceOptions, context: Seri
       continue;
     }
     // If the previous build cannot be tested, it excuses nothing.
-    const compared = await series.run(null, () => withPreviousBuild(result, options, context));
+    const compared = await series.run(null, () =>
+      withPreviousBuild(result, options, context).catch(throwOfPreviousBuild),
+    );
     if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
     const final = compared.result ?? result;
     const { result: differential, error: untested } = await series.run(null, () =>
@@ -145,7 +148,7 @@ async function compareResponses(
 ): Promise<DifferentialResult | undefined> {
   const { against, differentialSeed: seed } = options;
   if (against === undefined || seed === undefined || context.interruption.by !== null) return undefined;
-  const previous = await buildOf(against, options, context);
+  const previous = await buildOf(against, options, context).catch(throwOfPreviousBuild);
   return await testDifferential(previous, await buildOf(target, options, context), { seed }, context);
 }
 

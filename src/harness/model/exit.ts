@@ -38,12 +38,24 @@ export class EnvironmentError extends Error {
 export interface ErrorFacts {
   readonly missing?: Prerequisite;
   readonly advice?: string;
+  readonly isOfPreviousBuild?: true;
+}
+
+/** Errors of any class can be the previous build's, and must keep their class and their message. */
+const errorsOfPreviousBuild = new WeakSet<Error>();
+
+/** Rethrows an error of finding, launching or loading the previous build, so that its evidence says whose it is. */
+export function throwOfPreviousBuild(error: unknown): never {
+  if (error instanceof Error) errorsOfPreviousBuild.add(error);
+  throw error;
 }
 
 export function factsOfError(error: unknown): ErrorFacts {
-  if (!(error instanceof EnvironmentError)) return {};
+  const owner: ErrorFacts =
+    error instanceof Error && errorsOfPreviousBuild.has(error) ? { isOfPreviousBuild: true } : {};
+  if (!(error instanceof EnvironmentError)) return owner;
   const { missing, advice } = error;
-  return { ...(missing && { missing }), ...(advice && { advice }) };
+  return { ...(missing && { missing }), ...(advice && { advice }), ...owner };
 }
 
 /** Whether a call to the operating system failed. Every command reports that as a problem of the environment. */

@@ -125,6 +125,8 @@ export type Evidence = Classification & {
   readonly fault?: string;
   /** For an error of the environment: what the host lacks, if a suite can do without it. */
   readonly missing?: Prerequisite;
+  /** It comes from a cluster that has only ever run the previous build, or the baseline of a comparison. */
+  readonly isOfPreviousBuild?: true;
   /** The issues that a known failure is listed with, or the id of the bug of Go etcd that it matches. */
   readonly issues?: readonly string[];
   /** For a regression or a missed baseline threshold: the suite's entry whose metric it is. */
@@ -337,6 +339,11 @@ export function withPrefix(prefix: string, evidence: Evidence): Evidence {
     ...amended(evidence, ({ summary }) => ({ summary: `${prefix}: ${summary}` })),
     ...(evidence.example !== undefined && { example: `${prefix}: ${evidence.example}` }),
   };
+}
+
+/** Marks evidence that keeps the previous build from passing as that build's. Returns any other unchanged. */
+export function ofPreviousBuild(evidence: Evidence): Evidence {
+  return statusOf(evidence.kind) === "PASS" ? evidence : { ...evidence, isOfPreviousBuild: true };
 }
 
 /** The evidence with `more` after its own details. */

@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { sum } from "../../base/sum.ts";
 import type { ApiRow } from "../model/api-rows.ts";
+import type { RunEvent } from "../model/events.ts";
 import { type MaybeNamed, withNames } from "../model/fault-names.ts";
 import { formatCount } from "../model/format.ts";
 import {
@@ -211,6 +212,13 @@ export function withUpgradeTargets(
       ? { ...planned, fault: { ...fault, to: replace(String(fault["to"])) } }
       : planned;
   });
+}
+
+/** Whether the plan has an upgrade that has not begun, so that its members have only run the previous build. */
+export function isBeforeUpgrade(faults: readonly PlannedFault[], events: readonly RunEvent[]): boolean {
+  const upgrades = faults.filter(({ fault }) => fault.kind === UPGRADE_KIND).map(({ name }) => name);
+  const hasBegun = events.some((event) => event.kind === "fault-injected" && upgrades.includes(event.fault));
+  return upgrades.length > 0 && !hasBegun;
 }
 
 /** Checks each fault against the phases, the other faults and the cluster size. */

@@ -16,10 +16,11 @@ import { makeSparse } from "../host/sparse.ts";
 import { sweep } from "../host/sweep.ts";
 import { LoadError } from "../load/kind.ts";
 import { WATCH_CONNECTIONS_MAX } from "../load/watchers.ts";
-import { EXIT, isFullDisk } from "../model/exit.ts";
+import { EXIT, isFullDisk, throwOfPreviousBuild } from "../model/exit.ts";
 import { plural } from "../model/format.ts";
 import { isExternal, type LaunchedTarget, type Plan } from "../model/plan.ts";
 import { hasProxies } from "../model/proxies.ts";
+import { isBeforeUpgrade } from "../plan/faults.ts";
 import { addSecretsOfPlan } from "../secrets/known.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { environmentOf, measurementsOf, type Recorded } from "./evaluate/samples.ts";
@@ -129,7 +130,9 @@ class Run {
     } catch (error) {
       // Ignore errors from closing the history, so that the original error is reported.
       await this.#recording?.abandon().catch(() => undefined);
-      throw this.#toRunError(error);
+      const ending = this.#toRunError(error);
+      if (isBeforeUpgrade(plan.faults, journal.events)) throwOfPreviousBuild(ending);
+      throw ending;
     }
     if (interruption.by !== null)
       journal.record({ atNs: journal.nowNs(), kind: "interrupted", signal: interruption.by });

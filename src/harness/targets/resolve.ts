@@ -2,6 +2,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { BuildIdentity } from "../model/build.ts";
+import { throwOfPreviousBuild } from "../model/exit.ts";
 import type { LaunchedTarget, Target } from "../model/plan.ts";
 import { formatTarget } from "../plan/target.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
@@ -59,7 +60,9 @@ export async function findServers<Server>(
   wanted: { readonly target: LaunchedTarget; readonly others?: ReadonlyMap<string, LaunchedTarget> },
   find: (target: LaunchedTarget) => Promise<Server>,
 ): Promise<{ readonly target: Server; readonly others: ReadonlyMap<string, Server> }> {
-  const target = await find(wanted.target);
+  const finding = find(wanted.target);
+  // A cluster that switches to other builds starts with the previous one.
+  const target = await ((wanted.others?.size ?? 0) > 0 ? finding.catch(throwOfPreviousBuild) : finding);
   const others = new Map<string, Server>();
   for (const [name, other] of wanted.others ?? []) others.set(name, await find(other));
   return { target, others };

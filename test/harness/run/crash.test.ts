@@ -13,6 +13,8 @@ import type { Runtime } from "../../../src/harness/run/launch/model.ts";
 import { crashSignature } from "../../../src/harness/targets/crash-signature.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
+const builds = { others: new Map() };
+
 test("a crashed member is recorded with its crash signature, and a killed member without one", async (t) => {
   const folder = temporaryDirectory(t);
   const log = memberLogFile(folder, "n1");
@@ -26,7 +28,7 @@ test("a crashed member is recorded with its crash signature, and a killed member
     onStart: () => undefined,
     onExit: (listener: typeof exit) => (exit = listener),
   };
-  const runtime = { label: "etcd", launch: async () => ({ cluster, machine: {}, place: "here" }) };
+  const runtime = { label: "etcd", builds, launch: async () => ({ cluster, machine: {}, place: "here" }) };
   const logged: string[] = [];
   const journal = new Journal({ log: (text) => logged.push(text), status: () => undefined, end: () => undefined });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
@@ -52,7 +54,7 @@ test("a missing log is a doubt for every process that has started, and for no ot
     onStart: (listener: (typeof listeners)[number]) => listeners.push(listener),
     onExit: () => undefined,
   };
-  const runtime = { launch: async () => ({ cluster }) } as unknown as Runtime;
+  const runtime = { builds, launch: async () => ({ cluster }) } as unknown as Runtime;
   const journal = new Journal({ log() {}, status() {}, end() {} });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
   const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);
@@ -67,7 +69,7 @@ test("a missing log is a doubt for every process that has started, and for no ot
 test("a log whose copy has failed is a doubt", async (t) => {
   const members = [{ name: "n1", pid: null }];
   const cluster = { members, spares: [], onStart() {}, onExit() {}, whyLogIncomplete: () => "reset" };
-  const runtime = { launch: async () => ({ cluster }) } as unknown as Runtime;
+  const runtime = { builds, launch: async () => ({ cluster }) } as unknown as Runtime;
   const journal = new Journal({ log() {}, status() {}, end() {} });
   const plan = { target: { kind: "etcd" }, clients: {} } as Plan;
   const { logs } = await launchMembers(runtime, plan, temporaryDirectory(t), new Prng(1), journal);

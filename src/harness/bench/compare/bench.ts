@@ -9,6 +9,7 @@ import { faultlineVersion } from "../../host/package.ts";
 import type { ObservedPhase } from "../../metrics/difference/server.ts";
 import { measuredIntervals } from "../../metrics/intervals.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { throwOfPreviousBuild } from "../../model/exit.ts";
 import type { HistoryHeader } from "../../model/history.ts";
 import {
   ABOUT_RUN,
@@ -83,6 +84,8 @@ export interface BenchOptions {
 export interface BenchBuild {
   readonly runtime: Runtime;
   readonly target: LaunchedTarget;
+  /** Whether it is the baseline, whose errors are then marked as the previous build's. Default: false. */
+  readonly isPrevious?: boolean;
 }
 
 interface EndedLoad {
@@ -103,13 +106,18 @@ export class Bench implements ClusterTarget {
   readonly plan: Plan;
   readonly journal: Journal = new Journal(SILENT);
   readonly #options: BenchOptions;
+  readonly #isPrevious: boolean;
   readonly #profilerNotes: string[] = [];
   /** Null until the load has ended, and if a crash kept it from running. */
   #ended: EndedLoad | null = null;
 
-  constructor(folder: string, { runtime, target }: BenchBuild, plan: Plan, options: BenchOptions) {
+  constructor(folder: string, { runtime, target, isPrevious = false }: BenchBuild, plan: Plan, options: BenchOptions) {
     this.folder = folder;
-    this.via = runtime;
+    this.#isPrevious = isPrevious;
+    this.via = {
+      ...runtime,
+      launch: (...args) => runtime.launch(...args).catch((error: unknown) => this.#rethrow(error)),
+    };
     this.plan = withTarget(plan, target, options.registry);
     this.#options = options;
   }
@@ -147,7 +155,7 @@ export class Bench implements ClusterTarget {
       const load = await runProfiledLoad(context, profiler);
       this.#ended = { subject, load, header: headerOf(plan.name, load.driver) };
     } catch (error) {
-      if (!journal.events.some(({ kind }) => kind === "member-exited")) throw error;
+      if (!journal.events.some(({ kind }) => kind === "member-exited")) this.#rethrow(error);
     } finally {
       stopComparingIfInterrupted(this.#options);
     }
@@ -191,6 +199,11 @@ export class Bench implements ClusterTarget {
       observed: span && { span, events, buckets, server, topology: plan.topology, profiles },
       profilerNotes: this.#profilerNotes,
     };
+  }
+
+  #rethrow(error: unknown): never {
+    if (this.#isPrevious) throwOfPreviousBuild(error);
+    throw error;
   }
 
   /** Null if a member serves no profiles. The run's other measurements are still of use. */

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { Prng } from "../../../base/prng.ts";
 import { percentilesIn } from "../../metrics/thresholds.ts";
 import { preloadMs } from "../../model/data-set.ts";
+import { throwOfPreviousBuild } from "../../model/exit.ts";
 import type { Metric, MetricUnit } from "../../model/metric.ts";
-import { type Evidence, interruptEvidence, isFailure } from "../../model/outcome.ts";
+import { type Evidence, interruptEvidence, isFailure, ofPreviousBuild } from "../../model/outcome.ts";
 import { hasRaceDetector, type Plan } from "../../model/plan.ts";
 import { plannedPath } from "../../model/proxies.ts";
 import { pairFields } from "../../model/released.ts";
@@ -25,6 +26,7 @@ import { fixedRate, measuredMs, metricScopeOf, pairPlan } from "./load.ts";
 import { evaluatePairedThresholds, pairedMetrics } from "./metrics.ts";
 import type { CompareOptions } from "./options.ts";
 import {
+  findBothBuilds,
   findBuild,
   mayHaveHung,
   promiseEvidence,
@@ -81,7 +83,7 @@ class ComparisonRunner {
     this.#evidence.push(...promiseEvidence(this.#options, this.#names));
     try {
       const options = this.#options;
-      const [a, b] = [await findBuild(options.a, options), await findBuild(options.b, options)];
+      const { a, b } = await findBothBuilds(options, (named) => findBuild(named, options));
       this.#name = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
       const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await qualifyBuild(
@@ -89,10 +91,10 @@ class ComparisonRunner {
           this.#folder,
           options,
         );
-        this.#evidence.push(...evidence);
+        this.#evidence.push(...(found.isPrevious ? evidence.map(ofPreviousBuild) : evidence));
         return build;
       };
-      const baseline = await qualify(a, this.#names[0]);
+      const baseline = await qualify(a, this.#names[0]).catch(throwOfPreviousBuild);
       const isQualified = baseline.promises.verdict === "kept";
       const builds = {
         a: baseline,
@@ -178,10 +180,12 @@ class ComparisonRunner {
     const { a, b } = await runDuet(duet, this.#options);
     this.#waived.a.push(...a.waived);
     this.#waived.b.push(...b.waived);
-    const evidence = [a, b].flatMap((run, i) => reasonsIn(run, `${subject}, run of ${this.#names[i]}`));
+    const reasonsOfA = reasonsIn(a, `${subject}, run of ${this.#names[0]}`);
+    const reasonsOfB = reasonsIn(b, `${subject}, run of ${this.#names[1]}`);
+    const evidence = [...reasonsOfA, ...reasonsOfB];
     const hasFailed = evidence.some(({ kind }) => isFailure(kind)) || [a, b].some(mayHaveHung);
     if (hasFailed || a.samples === null || b.samples === null) {
-      this.#evidence.push(...evidence);
+      this.#evidence.push(...reasonsOfA.map(ofPreviousBuild), ...reasonsOfB);
       return "failed";
     }
     if (evidence.length > 0) {

@@ -1,5 +1,6 @@
 /** Qualifies one build for a comparison: its capacity, the sync probe and the safety run. */
 
+import { throwOfPreviousBuild } from "../../model/exit.ts";
 import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { mustKeepPromises, whyPromisesLess } from "../../plan/concessions.ts";
@@ -8,12 +9,12 @@ import { peakRate, scaled } from "../../plan/scale.ts";
 import { waive } from "../../policy/waivers.ts";
 import { exitCodeOfError } from "../../run/error.ts";
 import type { Progress } from "../../run/hooks.ts";
-import type { Runtime } from "../../run/launch/model.ts";
 import { refuseImpossible } from "../../run/launch/possible.ts";
 import { runtimeOfPlan } from "../../run/launch/prepare.ts";
 import { withCluster } from "../../run/launch/with-cluster.ts";
 import type { RunResult } from "../../run/options.ts";
 import { runPlan } from "../../run-plan.ts";
+import { areSameBuilds, sameBuildText } from "../../targets/same-build.ts";
 import { Bench, type BenchBuild, type BenchOptions, type BenchResult, stopComparingIfInterrupted } from "./bench.ts";
 import { comparedPlan } from "./compared-plan.ts";
 import type { Build } from "./comparison.ts";
@@ -22,9 +23,7 @@ import type { CompareOptions, NamedTarget } from "./options.ts";
 import { runSafety, safetyResultOf, safetySubject } from "./safety.ts";
 import { syncsOf, unsynced } from "./syncs.ts";
 
-export interface ResolvedBuild extends NamedTarget {
-  readonly runtime: Runtime;
-}
+export interface ResolvedBuild extends NamedTarget, BenchBuild {}
 
 /** A resolved build in its role as A or B. */
 interface ComparedBuild extends ResolvedBuild {
@@ -46,6 +45,18 @@ export async function findBuild(named: NamedTarget, options: FindOptions): Promi
   const log = (text: string): void => progress.log(text);
   const host = { environment, reportsDir, log, signal: interruption.signal };
   return { ...named, runtime: await runtimeOfPlan({ ...host, plan, registry, target, profile, keep: false }) };
+}
+
+/** Finds the baseline and then the build under test with `find`, and rejects as that does. */
+export async function findBothBuilds(
+  { a, b, progress }: Pick<CompareOptions, "a" | "b" | "progress">,
+  find: (named: NamedTarget) => Promise<ResolvedBuild>,
+): Promise<Readonly<Record<"a" | "b", ResolvedBuild>>> {
+  const baseline = { ...(await find(a).catch(throwOfPreviousBuild)), isPrevious: true };
+  const tested = await find(b);
+  if (areSameBuilds([a.target, b.target], [baseline.runtime.identity, tested.runtime.identity]))
+    progress.log(`warning: ${sameBuildText(a.text, b.text)}`);
+  return { a: baseline, b: tested };
 }
 
 /**

@@ -13,7 +13,7 @@ import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/
 import type { Build, Comparison, RegressionProfile } from "../compare/comparison.ts";
 import { diagnoseAfter } from "../compare/diagnose.ts";
 import type { CompareOptions } from "../compare/options.ts";
-import { promiseEvidence, type ResolvedBuild, untestedBuild } from "../compare/qualify.ts";
+import { findBothBuilds, promiseEvidence, type ResolvedBuild, untestedBuild } from "../compare/qualify.ts";
 import { namesOf } from "../compare/text.ts";
 import { findCostBuild } from "./builds.ts";
 import type { CostPairRequest } from "./clusters.ts";
@@ -40,7 +40,7 @@ export async function compareCosts(options: CostOptions): Promise<Comparison> {
   const execute = async (): Promise<Comparison> => {
     checkReportsDir(reportsDir);
     const targets = [a.target, b.target];
-    const builds = { a: await findCostBuild(a, targets, options), b: await findCostBuild(b, targets, options) };
+    const builds = await findBothBuilds(options, (named) => findCostBuild(named, targets, options));
     return await new CostRunner(options, builds).run();
   };
   return await unlessForced(execute(), interruption);

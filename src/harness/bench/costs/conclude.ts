@@ -4,7 +4,15 @@ import { groupBy } from "../../../base/group-by.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES, type CostCase } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
-import { decideOutcome, type Evidence, headlineOf, isFailure, statusOf, withPrefix } from "../../model/outcome.ts";
+import {
+  decideOutcome,
+  type Evidence,
+  headlineOf,
+  isFailure,
+  ofPreviousBuild,
+  statusOf,
+  withPrefix,
+} from "../../model/outcome.ts";
 import { evaluateSeries } from "../../policy/series.ts";
 import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import { LARGE } from "../compare/changes.ts";
@@ -133,7 +141,10 @@ function isExplainedByStalls({ figure, measure, factor }: CostResult, pairs: rea
 /** The cases that a disrupted pair did not reach run in the next one, so its doubt is waived. */
 function problemEvidence({ samples, names }: CostFindings): readonly Evidence[] {
   const runs = samples.map(({ problems }) => ({
-    evidence: problems.map(({ side, evidence: { source: _, ...evidence } }) => withPrefix(names[side], evidence)),
+    evidence: problems.map(({ side, evidence: { source: _, ...evidence } }) =>
+      // A doubt on A's side may stand for an error of both builds.
+      withPrefix(names[side], side === "a" && isFailure(evidence.kind) ? ofPreviousBuild(evidence) : evidence),
+    ),
   }));
   return evaluateSeries("replaced-runs", runs).runs.flatMap(({ evidence }) => evidence);
 }

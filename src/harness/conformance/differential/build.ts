@@ -8,6 +8,7 @@ import type { BenchTarget } from "../../bench/target.ts";
 import { LaunchError, type LaunchedCluster, type MemberExit } from "../../cluster/cluster.ts";
 import { exitText } from "../../cluster/ready.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
+import type { BuildIdentity } from "../../model/build.ts";
 import { isExternal, isFileTarget } from "../../model/plan.ts";
 import { type StoreTraits, traitsOf } from "../../model/store-traits.ts";
 import { unlessInterrupted } from "../../run/hooks.ts";
@@ -25,6 +26,7 @@ import { type Scenario, SPARE_URLS } from "./step.ts";
 export interface Build {
   /** The target as the user wrote it. */
   readonly name: string;
+  readonly identity: BuildIdentity;
   /** Builds of one store have the same value. */
   readonly store: string;
   /** Whether it takes etcd's flags, and serves etcd's HTTP endpoints. */
@@ -57,7 +59,7 @@ export async function buildOf(
   const { signal } = interruption;
   const common = { registry, reportsDir, keep: false, environment, sparesLinks: true };
   const finding = runtimeOfPlan({ ...common, plan, target, signal, log: (text) => progress.log(text) });
-  const { builds } = await unlessInterrupted(finding, interruption, "the cluster was up");
+  const { builds, identity } = await unlessInterrupted(finding, interruption, "the cluster was up");
   const { dataFormat, version, capabilities } = builds.initial;
   const play: Build["play"] = async (scenario, skips) => {
     const { members = plan.members, flags } = scenario;
@@ -82,6 +84,7 @@ export async function buildOf(
   const store = isFileTarget(target) ? `${dataFormat} named ${target.name}` : dataFormat;
   return {
     name,
+    identity,
     store,
     isEtcd: isEtcd({ plan, registry }),
     goEtcdVersion: isGo ? version : undefined,

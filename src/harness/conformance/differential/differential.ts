@@ -1,4 +1,5 @@
 /** The differential test: sends the same random requests to two builds, and reports what differs. */
+import type { BuildIdentity } from "../../model/build.ts";
 import { clip } from "../../model/format.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
@@ -33,6 +34,8 @@ export interface BuildDifference extends ChangedField {
 
 export interface DifferentialResult {
   readonly against: string;
+  /** The previous build, and the one under test. */
+  readonly builds: readonly [BuildIdentity, BuildIdentity];
   readonly seed: number;
   /** If false, differences only warn. */
   readonly isSameStore: boolean;
@@ -97,6 +100,7 @@ export async function testDifferential(
   const isUnexplained = (rule: string): boolean => !search.findings.has(rule) && !search.noise.has(rule);
   return {
     against: previous.name,
+    builds: [previous.identity, actual.identity],
     seed,
     isSameStore,
     scenarios,

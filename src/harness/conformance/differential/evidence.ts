@@ -44,26 +44,32 @@ export function evidenceOfDifferential(target: string, result: DifferentialResul
     return result.isSameStore ? evidence : waive("different-stores", evidence);
   });
   const warnings = warningsOf(result).map((summary): Evidence => ({ ...topic, kind: "warning", summary }));
-  const doubt = whyInconclusive(result);
+  const doubt = doubtOf(result);
   const own: Evidence =
     doubt === null
       ? { ...topic, kind: "pass", summary: differentialText(result), durationMs: result.durationMs }
-      : { ...topic, kind: "inconclusive", cause: "no-result", summary: `The differential test ${doubt}` };
+      : { ...topic, kind: "inconclusive", cause: "no-result", ...doubt };
   return [...differences, ...warnings, own];
 }
 
 /** An accepted difference may cut some scenarios short, but a pass needs most requests, and no open suspicion. */
-function whyInconclusive(result: DifferentialResult): string | null {
+function doubtOf(result: DifferentialResult): Pick<Evidence, "summary" | "details" | "isOfPreviousBuild"> | null {
   const { scenarios, isSameStore } = result;
   const compared = comparedRequests(result);
   const uncompared = scenarios.reduce((sum, scenario) => sum + scenario.uncompared, 0);
-  if (compared === 0 || (isSameStore && compared < uncompared))
-    return `compared only ${formatCount(compared)} of ${plural(compared + uncompared, "request")}`;
+  if (compared === 0 || (isSameStore && compared < uncompared)) {
+    const summary = `The differential test compared only ${formatCount(compared)} of ${plural(compared + uncompared, "request")}`;
+    const failed = scenarios.filter(({ hasPreviousFailed }) => hasPreviousFailed);
+    const lost = failed.reduce((sum, scenario) => sum + scenario.uncompared, 0);
+    if (2 * lost <= uncompared) return { summary };
+    return { summary, details: failed.slice(0, 1).flatMap(({ reason }) => reason ?? []), isOfPreviousBuild: true };
+  }
   const undecided = scenarios.find(({ isUndecided }) => isUndecided);
-  return undecided && isSameStore ? `did not finish the scenario ${undecided.name}: ${undecided.reason}` : null;
+  if (undecided === undefined || !isSameStore) return null;
+  return { summary: `The differential test did not finish the scenario ${undecided.name}: ${undecided.reason}` };
 }
 
-function warningsOf({ scenarios, unrepeated, lostMetrics }: DifferentialResult): readonly string[] {
+function warningsOf({ against, scenarios, unrepeated, lostMetrics }: DifferentialResult): readonly string[] {
   const lost = (change: "vanished" | "stopped", text: string): readonly string[] => {
     const names = lostMetrics.filter((metric) => metric.change === change).map(({ name }) => name);
     const listed = `${names.slice(0, NAMED_METRICS_MAX).join(", ")}${names.length > NAMED_METRICS_MAX ? ", …" : ""}`;
@@ -73,8 +79,11 @@ function warningsOf({ scenarios, unrepeated, lostMetrics }: DifferentialResult):
     ...lost("vanished", "vanished"),
     ...lost("stopped", "stopped counting"),
     ...unrepeated.map((change) => `A change did not repeat in every replay: ${changeText(change)}`),
-    ...scenarios.flatMap(({ name, uncompared, reason }) =>
-      uncompared === 0 ? [] : `The scenario ${name} ended ${plural(uncompared, "request")} early: ${reason}`,
-    ),
+    ...scenarios.flatMap(({ name, uncompared, reason, hasPreviousFailed }) => {
+      const where = hasPreviousFailed ? ` on ${against}` : "";
+      return uncompared === 0
+        ? []
+        : `The scenario ${name} ended ${plural(uncompared, "request")} early${where}: ${reason}`;
+    }),
   ];
 }

@@ -25,6 +25,8 @@ export interface ScenarioResult {
   readonly uncompared: number;
   /** Why not all were compared. */
   readonly reason?: string;
+  /** The previous build crashed, hung or did not start, which is the `reason`. */
+  readonly hasPreviousFailed?: true;
   /** It was stopped, or has a change that its replays neither confirmed nor refuted. */
   readonly isUndecided?: true;
 }
@@ -87,7 +89,13 @@ export class DifferenceSearch {
         ? `the previous build failed at ${call}: ${ending.reason}`
         : `the builds diverged at ${call}`;
       if (divergedAt >= result.compared)
-        result = { name, compared: divergedAt, uncompared: steps.length - divergedAt, reason };
+        result = {
+          name,
+          compared: divergedAt,
+          uncompared: steps.length - divergedAt,
+          reason,
+          ...(ending && { hasPreviousFailed: true }),
+        };
       const isConfirmed = changes.some((change) => change.at === divergedAt && this.findings.has(ruleOf(change)));
       // A step that a stalled host has disturbed gets a second chance.
       if (!isConfirmed && round === 0) continue;

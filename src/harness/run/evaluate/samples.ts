@@ -78,12 +78,13 @@ export function environmentOf(
   { subject, version, label, profile }: Pick<Recorded, "subject" | "version" | "label" | "profile">,
   saturated: LoadResult["saturated"] = [],
 ): Environment {
-  const { cluster, machine, build, buildName } = subject;
+  const { cluster, machine, build, otherBuilds = [], buildName } = subject;
   return {
     ...withEnvironmentQualifiers(machine, profile === true ? [...saturated, { kind: "profiled" }] : saturated),
     faultlineVersion: version,
     ...worded((wording) => ({ target: inWording(subject, wording).description })),
     build,
+    ...(otherBuilds.length > 0 && { otherBuilds }),
     ...(buildName === undefined ? {} : { buildName }),
     ...(label === undefined ? {} : { label }),
     proxy: cluster.proxyVersion,

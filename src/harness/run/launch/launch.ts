@@ -63,6 +63,8 @@ export interface SystemUnderTest {
   /** What people are shown instead, since JSON keeps the released "1 members". */
   readonly shown?: { readonly description?: string };
   readonly build: BuildIdentity;
+  /** The builds that faults switch members to. Absent for an external cluster. */
+  readonly otherBuilds?: readonly BuildIdentity[];
   /** The build's display name. Absent for an external cluster. */
   readonly buildName?: string;
   readonly machine: MachineEnvironment;
@@ -104,6 +106,7 @@ export async function launchMembers(
       description: [runtime.label, size[wording], runsAs, ...securityLabels(plan)].join(", "),
     })),
     build: runtime.identity,
+    otherBuilds: [...runtime.builds.others.values()].map(({ identity }) => identity),
     buildName: runtime.label,
     machine,
   };

@@ -9,7 +9,7 @@ import type { BuildIdentity } from "../../model/build.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import type { MachineEnvironment } from "../../model/samples.ts";
 import type { Registry } from "../../registry.ts";
-import type { MemberFlags } from "../../targets/target.ts";
+import type { MemberFlags, Program } from "../../targets/target.ts";
 
 export interface RuntimeOptions
   extends Pick<Plan, "runtime" | "proxy" | "members" | "resources" | "logLevel" | "env" | "peerTls"> {
@@ -47,12 +47,16 @@ export interface RuntimeOptions
   readonly signal: AbortSignal;
 }
 
+interface FoundBuilds extends ClusterBuilds {
+  readonly others: ReadonlyMap<string, Program>;
+}
+
 /** A cluster that is ready to launch: all its programs or images have been found, and nothing has been started. */
 export interface Runtime {
   /** The target's label, such as "etcd-ts". */
   readonly label: string;
   readonly identity: BuildIdentity;
-  readonly builds: ClusterBuilds;
+  readonly builds: FoundBuilds;
   /**
    * Launches the cluster in the run folder. If it rejects, with an `EnvironmentError` or the signal's reason, nothing
    * is left running.

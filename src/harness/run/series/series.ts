@@ -182,12 +182,13 @@ export function evidenceOfRun(
 /** Evidence that `subject` has no result: the first line of the error, with the other lines as details. */
 export function evidenceOfFailure(subject: string, { exitCode, text, cause: error }: RunFailure): Evidence {
   const [cause = "", ...details] = text.split("\n");
-  const { advice } = factsOfError(error);
+  const { advice, isOfPreviousBuild } = factsOfError(error);
   return {
     subject,
     ...classified(kindOfExitCode(exitCode), "no-result"),
     summary: `${subject}: ${cause.replace(/; the end of (.*):$/, "; see $1")}`,
     ...(advice && { advice }),
+    ...(isOfPreviousBuild && { isOfPreviousBuild }),
     details,
   };
 }

@@ -97,6 +97,7 @@ const evidence = z.object({
   replacedTargets: texts.optional(),
   example: text.optional(),
   missing: z.literal("restore-program").optional(),
+  isOfPreviousBuild: z.literal(true).optional(),
   stuck: text.optional(),
   window: z.object({ startNs: number, endNs: number }).optional(),
   coverage: coverage.optional(),

@@ -59,6 +59,18 @@ test("a field that leaves its zero value fails once, with only the requests and 
   assert.match(result.differences[0]?.steps.join("\n") ?? "", /^Election.Resign .*\nKV.Range \{\}$/);
 });
 
+test("a previous build that does not start is named, and nothing counts against the new one", async () => {
+  const play = async () => ({
+    entries: [],
+    metrics: new Map(),
+    ending: { field: "crash", reason: "n1 did not start" },
+  });
+  const { result } = await compared({ ...build(), name: "last", play }, build());
+  const [warning, doubt, ...others] = evidenceOfDifferential("b", result);
+  assert.match(warning.summary, / early on last: the previous build failed at .*: n1 did not start$/);
+  assert.deepEqual([doubt.kind, doubt.isOfPreviousBuild, others], ["inconclusive", true, []]);
+});
+
 test("what differs between runs of the previous build is noise, and hides no other field", async () => {
   const noisy = (more: Reply) => ranging((launch) => ({ count: launch, ...more }));
   const { result, verdict } = await compared(noisy({}), noisy({ count: -1, more: true }));

@@ -16,7 +16,7 @@ function setUp() {
   const target = (name: string, starting: () => Promise<unknown> = async () => undefined): ClusterTarget => {
     const record = (what: string) => () => void calls.push(`${what} ${name}`);
     const cluster = { members: [], stop: record("stop"), killAll: record("kill") };
-    const via = { launch: () => starting().then(() => ({ cluster })) };
+    const via = { builds: { others: new Map() }, launch: () => starting().then(() => ({ cluster })) };
     return { plan: { seed: 1, clients: {} }, via, folder: "", cleanUp: record("clean") } as unknown as ClusterTarget;
   };
   return { calls, interruption, force, target };
