@@ -29,6 +29,7 @@ import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, readInputFile } from "../harness/run/plan-file.ts";
 import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { loadPlanOrAdvise } from "../harness/run/target-remedy.ts";
+import { entryGroups, isBugPlan, limitsOf } from "../harness/suite/entry.ts";
 import { asksForPrevious, LISTS } from "../harness/suite/file/schema.ts";
 import { loadSuite } from "../harness/suite/load.ts";
 import { budgetWarnings, coverageWarnings, entryWarnings, missingTargets } from "../harness/suite/start/warnings.ts";
@@ -161,21 +162,22 @@ async function validateSuite(file: string, text: string, written: object, option
     refusesImpossible: true,
   };
   const suite = await loadSuite(file, overrides, text);
-  const { name, leftOut = [] } = suite;
-  const entries = suite.entries.filter(({ isBugPlan }) => !isBugPlan);
+  const { name, leftOut } = suite;
+  const entries = suite.entries.filter((entry) => !isBugPlan(entry));
   for (const { plan, registry } of entries) await refuseFlags(plan, registry);
-  const plans = [...entries, ...leftOut].flatMap((entry) => {
-    const { name, part, plan, registry, thresholds, limits } = entry;
-    if (entry.whyUnfit !== undefined)
-      return [{ name, checks: [], thresholds: [], metrics: [], warnings: entryWarnings(entry, suite) }];
-    if (plan.costs !== undefined) return [describedCosts(name, plan.costs, limits, entryWarnings(entry, suite))];
+  const plans = entryGroups([...entries, ...leftOut]).flatMap((group) => {
+    const [entry] = group;
+    const { name, part, plan, registry, thresholds } = entry;
+    const limits = limitsOf(entry);
+    const isListed = LISTS.some((one) => one === part);
+    const warnings = isListed ? [...new Set(group.flatMap((one) => entryWarnings(one, suite)))] : [];
+    if (entry.whyUnfit !== undefined) return [{ name, checks: [], thresholds: [], metrics: [], warnings }];
+    if (plan.costs !== undefined) return [describedCosts(name, plan.costs, limits, warnings)];
     const phase = part === "compare" ? comparedPhase(plan) : null;
-    if (phase === null)
-      return LISTS.some((one) => one === part) ? [described(name, plan, thresholds, entryWarnings(entry, suite))] : [];
+    if (phase === null) return isListed ? [described(name, plan, thresholds, warnings)] : [];
     const all = withDefaultLimits(plan, phase, readLimits(limits, plan, phase).limits).map(({ text }) => text);
     const { checks } = comparedPlan(plan, phase, registry).plan;
     const metrics = listed(comparedMetrics(plan, phase, planMetrics));
-    const warnings = entryWarnings(entry, suite);
     return [{ name, checks, thresholds: all, metrics, ...(warnings.length > 0 && { warnings }) }];
   });
   const missing = await missingTargets(suite, process.env);

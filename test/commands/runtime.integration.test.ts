@@ -8,7 +8,7 @@ import { validate } from "../../src/commands/validate.ts";
 import { prepareComparison } from "../../src/harness/bench/compare/prepare.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { loadSuite } from "../../src/harness/suite/load.ts";
-import { digestOf } from "../../src/harness/suite/run/open.ts";
+import { digestOf } from "../../src/harness/suite/run/digest.ts";
 import { argumentsOf } from "../../src/harness/suite/run/run-arguments.ts";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { faultline } from "../support/faultline.ts";
@@ -90,14 +90,16 @@ test("the shipped suites run in containers, with baselines of their own, and res
     const plain = await loadSuite(name, { ...overrides, registry: BUILT_IN });
     const suite = await loadSuite(name, { ...overrides, registry: BUILT_IN, runtime: "docker" });
     assert.notEqual(digestOf(suite), digestOf(plain));
-    for (const [i, entry] of suite.entries.entries())
-      for (const target of entry.targets) {
-        const job = { part: entry.part, entry, target };
-        assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker( |$)/);
-        assert.doesNotMatch(argumentsOf(job, plain, 1).join(" "), /--runtime/);
-        assert.notEqual(entry.fingerprints[target]?.id, plain.entries[i]?.fingerprints[target]?.id);
-        assert.equal(entry.fingerprints[target]?.isRevised, true);
-      }
+    for (const entry of suite.entries) {
+      const onHost = plain.entries.find(
+        ({ part, name, target }) => part === entry.part && name === entry.name && target === entry.target,
+      );
+      const job = { entry, target: entry.target };
+      assert.match(argumentsOf(job, suite, 1).join(" "), / --runtime docker( |$)/);
+      assert.doesNotMatch(argumentsOf(job, plain, 1).join(" "), /--runtime/);
+      assert.notEqual(entry.fingerprint.id, onHost.fingerprint.id);
+      assert.equal(entry.fingerprint.isRevised, true);
+    }
   }
 });
 

@@ -2,45 +2,37 @@
 import { sum } from "../../base/sum.ts";
 import { plural } from "../../harness/model/format.ts";
 import { redact } from "../../harness/secrets/known.ts";
+import { comparesPrevious, type EntryGroup, entryGroups, isBugPlan, isRequired } from "../../harness/suite/entry.ts";
+import { ENTRY_KINDS, kindOfRun } from "../../harness/suite/kinds/catalogue.ts";
 import { expectedMs, jobsOf } from "../../harness/suite/schedule.ts";
 import { entryRootNeed, privilegeText } from "../../harness/suite/start/privileges.ts";
-import { ALL_BUG_PLANS, isRequired, type Part, type Suite, type SuitePlan } from "../../harness/suite/suite.ts";
+import { ALL_BUG_PLANS, type Suite } from "../../harness/suite/suite.ts";
 import type { Printout } from "../shared/command.ts";
 import { formatTable } from "../shared/table.ts";
 
-const PART_LABELS: Readonly<Record<Part, string>> = {
-  before: "self-check",
-  mustFail: "self-check",
-  conformance: "conformance test",
-  upgrades: "upgrade",
-  plans: "plan",
-  compare: "comparison",
-  hunts: "hunt",
-  search: "search, repeated",
-  after: "self-check",
-};
 const TIME_COLUMN = 2;
 
 /** One row for each entry, with the time that the schedule reserves for one of its runs. */
 export function suiteListing(suite: Suite, warnings: readonly string[]): Printout {
   const { name, budgetMs, against, only } = suite;
-  const entries = suite.entries
-    .filter(({ isBugPlan }) => !isBugPlan)
-    .map((entry) => ({
+  const entries = entryGroups(suite.entries.filter((entry) => !isBugPlan(entry))).map((group) => {
+    const [entry] = group;
+    return {
       name: entry.name,
       part: entry.part,
-      targets: entry.targets,
+      targets: group.map(({ target }) => target),
       optional: !isRequired(entry),
-      ...(entry.comparesPrevious && { comparePrevious: true }),
+      ...(comparesPrevious(entry) && { comparePrevious: true }),
       expectedMs: entry.whyUnfit === undefined ? expectedMs(entry, []) : 0,
       ...(entry.changes && { changes: entry.changes }),
       ...(entry.whyUnfit !== undefined && { skipped: entry.whyUnfit }),
-      ...needsOf(entry, suite),
-    }));
+      ...needsOf(group, suite),
+    };
+  });
   const rows = entries.map((entry) => [
     entry.name,
     [
-      PART_LABELS[entry.part],
+      kindOfRun(entry).label,
       ...(entry.comparePrevious ? ["on both builds"] : []),
       ...(entry.optional ? ["optional"] : []),
       ...(entry.changes && entry.skipped === undefined ? ["fitted"] : []),
@@ -49,15 +41,15 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
     entry.skipped === undefined ? timeText(entry.expectedMs) : "skipped",
     entry.targets.join(", "),
   ]);
-  const bugJobs = jobsOf(suite, []).filter(({ entry }) => entry.isBugPlan);
+  const bugJobs = jobsOf(suite, []).filter(({ entry }) => isBugPlan(entry));
   const bugs = [...new Set(bugJobs.map(({ entry }) => entry.name))];
   const bugsNeedingRoot = bugs.filter((bug) =>
-    bugJobs.some(({ entry }) => entry.name === bug && entryRootNeed(entry, suite) !== null),
+    bugJobs.some(({ entry }) => entry.name === bug && entryRootNeed([entry], suite) !== null),
   );
   if (bugs.length > 0)
     rows.push([
       ALL_BUG_PLANS,
-      `search, ${plural(bugs.length, "plan")}${bugsNeedingRoot.length === 0 ? "" : `, needs root for ${bugsNeedingRoot.length}`}`,
+      `${ENTRY_KINDS.bugs.label}, ${plural(bugs.length, "plan")}${bugsNeedingRoot.length === 0 ? "" : `, needs root for ${bugsNeedingRoot.length}`}`,
       timeText(sum(bugJobs.map(({ entry }) => expectedMs(entry, []))) / bugJobs.length),
       [...new Set(bugJobs.map(({ target }) => target))].join(", "),
     ]);
@@ -76,8 +68,8 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
   };
 }
 
-function needsOf(entry: SuitePlan, suite: Suite): { readonly needs?: string } {
-  const need = entryRootNeed(entry, suite);
+function needsOf(group: EntryGroup, suite: Suite): { readonly needs?: string } {
+  const need = entryRootNeed(group, suite);
   return need === null ? {} : { needs: privilegeText(need) };
 }
 

@@ -78,7 +78,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   if (options.list) return suiteListing(share, warnings);
   if (suite.runtime === "docker") await requireEngine();
   const reportsDir = suite.only === undefined ? options.out : requireConfined(options.out, PARTIAL_FOLDER);
-  const targets = suite.entries.flatMap((entry) => entry.targets).concat(suite.against ?? []);
+  const targets = suite.entries.map((entry) => entry.target).concat(suite.against ?? []);
   return await withSeriesContext("stopping the current run", async (plainContext) => {
     for (const warning of warnings) plainContext.progress.log(`warning: ${warning}`);
     if (suite.only !== undefined) plainContext.progress.log("this is a partial run, so it is INCONCLUSIVE at best");

@@ -9,13 +9,13 @@ import { type Evidence, sourceName } from "../model/outcome.ts";
 import type { EntryComparison, SuiteMetric } from "../model/suite-run.ts";
 import type { TrialProblem } from "../reproduce/trials/problems.ts";
 import type { BisectEnds } from "../targets/bisect-ends.ts";
+import type { Part } from "./entry.ts";
 import type { ServiceLevel } from "./previous/service-levels.ts";
-import type { Part } from "./suite.ts";
 
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
 export interface Attempt {
   readonly part: Part;
-  /** The plan's name in the suite (`SuitePlan.name`). */
+  /** The entry's name. */
   readonly plan: string;
   /** The target as written on the command line. */
   readonly target: string;

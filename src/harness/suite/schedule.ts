@@ -1,25 +1,26 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 
 import { assert } from "../../base/assert.ts";
-import { parseDurationMs } from "../../base/duration.ts";
 import { sum } from "../../base/sum.ts";
-import { preloadMs } from "../model/data-set.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
-import { loadDurationMs, ownListDeadlineMsOf } from "../model/plan.ts";
 import { WAIVER_LIMITS } from "../policy/waivers.ts";
 import { type Attempt, hasNoVerdict, lastingEvidence } from "./attempt.ts";
-import { bugPlanFor } from "./kinds/bug-plans.ts";
-import { conformanceMs } from "./kinds/conformance-time.ts";
+import {
+  comparesPrevious,
+  type Entry,
+  isBugPlan,
+  isRequired,
+  ownBudgetMs,
+  type Part,
+  type PortableEntry,
+} from "./entry.ts";
+import { entryKind } from "./kinds/catalogue.ts";
 import { type SettingLoss, settingLossOf } from "./previous/lost-settings.ts";
 import { compareWithPrevious } from "./previous/previous-build.ts";
 import { applyRetries, type JobRuns, pendingRetry } from "./run/retries.ts";
-import { isRequired, type Part, type PlanSettings, type Suite, type SuitePlan } from "./suite.ts";
+import type { Suite } from "./suite.ts";
 
-/** The estimated time for launching, healing, final reads, checks and the report, until a plan has run once. */
-const OVERHEAD_MS = 15_000;
-/** The usual time of a comparison of costs on two slow cores. Only an excess to confirm takes more of its budget. */
-const COSTS_MS = 4 * 60_000;
 /** After a missed threshold a plan runs this many times in total, and fails if two of the runs miss it. */
 export const MEASUREMENTS_MAX: number = WAIVER_LIMITS.measurements;
 /** The maximum number of runs in which the self-check's deliberate bug has to be detected. */
@@ -31,10 +32,11 @@ const BUG_PLANS_PER_TURN = 8;
 /** How much longer than estimated a plan may take on a slow runner, with a retry now and then. */
 const SLOW_RUNNER_FACTOR = 1.25;
 
-/** A plan on one target, with its runs so far. */
-export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
+/** An entry on one target, with its runs so far. */
+export interface Job<Item extends PortableEntry = Entry> extends JobRuns {
   readonly part: Part;
-  readonly entry: Entry;
+  readonly entry: Item;
+  /** The entry's target, unless `isPrevious` is set. */
   readonly target: string;
   /** The entry's runs on the previous build. */
   readonly previous: readonly Attempt[];
@@ -44,26 +46,22 @@ export interface Job<Entry extends PlanSettings = SuitePlan> extends JobRuns {
   readonly isPrevious?: true;
 }
 
-/**
- * All jobs in execution order. A plan runs on all of its targets in a row, so that they see similar host conditions.
- */
+/** All jobs in execution order. */
 export function jobsOf(suite: Suite, attempts: readonly Attempt[]): readonly Job[] {
   return listedJobs(suite, attempts).filter(({ entry }) => entry.whyUnfit === undefined);
 }
 
 /** Like `jobsOf`, including the jobs that never run because they do not fit their target. */
 export function listedJobs({ entries, against, fitsSettings }: Suite, attempts: readonly Attempt[]): readonly Job[] {
-  return entries.flatMap((listed) =>
-    listed.targets.map((target) => {
-      const entry = listed.isBugPlan ? bugPlanFor({ entry: listed, target, against, attempts }) : listed;
-      const { part, name } = entry;
-      const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
-      const own = ofEntry.filter((one) => one.target === target && !one.isPrevious);
-      const job = { part, entry, target, ...applyRetries(own), previous: ofEntry.filter((one) => one.isPrevious) };
-      const hasControl = fitsSettings === true && against !== null && part === "plans";
-      return hasControl ? { ...job, settingLoss: settingLossOf(job, attempts) } : job;
-    }),
-  );
+  return entries.map((loaded) => {
+    const entry = entryKind(loaded).forBuilds?.(loaded, { against, attempts }) ?? loaded;
+    const { part, name, target } = entry;
+    const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
+    const own = ofEntry.filter((one) => one.target === target && !one.isPrevious);
+    const job = { part, entry, target, ...applyRetries(own), previous: ofEntry.filter((one) => one.isPrevious) };
+    const hasControl = fitsSettings === true && against !== null && part === "plans";
+    return hasControl ? { ...job, settingLoss: settingLossOf(job, attempts) } : job;
+  });
 }
 
 /**
@@ -94,8 +92,8 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
 
 /** The bug plans take turns with the rest of the search. Without that, each of them runs only once. */
 function nextSearch(all: readonly Job[], possible: readonly Job[]): Job | undefined {
-  const bugPlans = all.filter(({ entry }) => entry.isBugPlan);
-  const searches = all.filter(({ part, entry }) => part === "search" && !entry.isBugPlan);
+  const bugPlans = all.filter(({ entry }) => isBugPlan(entry));
+  const searches = all.filter(({ entry }) => entry.kind === "search");
   const leastRun = (jobs: readonly Job[], withoutVerdictMax: number): Job | undefined =>
     jobs
       .filter((job) => possible.includes(job) && job.ended.filter(hasNoVerdict).length < withoutVerdictMax)
@@ -133,7 +131,7 @@ export function positionText(suite: Suite, job: Job, attempts: readonly Attempt[
 /** The estimated duration of the remaining runs, when `leftMs` of the budget is left. A search uses all of it. */
 export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftMs: number): number {
   const jobs = jobsOf(suite, attempts);
-  if (jobs.some(({ part, entry }) => part === "search" && !entry.isBugPlan)) return leftMs;
+  if (jobs.some(({ entry }) => entry.kind === "search")) return leftMs;
   const open = jobs.filter((job) => needsRun(job) || job.ended.length === 0);
   const needsMs = open.reduce(
     (total, { entry, ended }) => total + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
@@ -143,36 +141,23 @@ export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftM
 }
 
 /** The estimated duration of an entry on one target, including one run on the previous build. */
-export function plannedMs(entry: PlanSettings, attempts: readonly Attempt[]): number {
-  return expectedMs(entry, attempts) * (entry.comparesPrevious ? 2 : 1);
+export function plannedMs(entry: PortableEntry, attempts: readonly Attempt[]): number {
+  return expectedMs(entry, attempts) * (comparesPrevious(entry) ? 2 : 1);
 }
 
 /** Like `plannedMs`, on a slow runner. A comparison or a hunt keeps its own budget there too. */
-export function cautiousMs(entry: PlanSettings, attempts: readonly Attempt[]): number {
+export function cautiousMs(entry: PortableEntry, attempts: readonly Attempt[]): number {
   return plannedMs(entry, attempts) * (entry.scale.budget === undefined ? SLOW_RUNNER_FACTOR : 1);
 }
 
-/** The budget of a comparison or a hunt. Null for any other entry. */
-export function ownBudgetMs({ scale }: Pick<PlanSettings, "scale">): number | null {
-  return scale.budget === undefined ? null : parseDurationMs(scale.budget);
-}
-
-/** The estimated duration of a run: the longest of its earlier runs, or else derived from its phases. */
-export function expectedMs(
-  { part, name, plan, scale, conformance }: PlanSettings,
-  attempts: readonly Attempt[],
-): number {
-  const budgetMs = ownBudgetMs({ scale });
-  // A steady comparison or a hunt may use its whole budget.
-  if (budgetMs !== null) return plan.costs === undefined ? budgetMs : Math.min(budgetMs, COSTS_MS);
+/** The estimated duration of a run: the longest of its earlier runs, or else what its kind expects. */
+export function expectedMs(entry: PortableEntry, attempts: readonly Attempt[]): number {
   // Match the part too: a self-check may have the name of a longer plan of the suite.
-  const ofEntry = attempts.filter((one) => one.part === part && one.plan === name);
+  const ofEntry = attempts.filter((one) => one.part === entry.part && one.plan === entry.name);
   // The previous build's first run may include minutes of compiling it.
   const before = ofEntry.filter((one) => !hasNoVerdict(one) && !one.isPrevious);
-  if (before.length > 0) return Math.max(...before.map(({ tookMs }) => tookMs));
-  if (part === "conformance") return conformanceMs(conformance);
-  // A run waits for its first list before the measured phases, and for those in flight after them.
-  return OVERHEAD_MS + preloadMs(plan.keys) + loadDurationMs(plan) + (ownListDeadlineMsOf(plan) ?? 0);
+  if (before.length === 0 || ownBudgetMs(entry) !== null) return entryKind(entry).expectedMs(entry);
+  return Math.max(...before.map(({ tookMs }) => tookMs));
 }
 
 /** Whether the job needs another run before time is spent on new search seeds. */

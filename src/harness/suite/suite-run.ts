@@ -9,18 +9,17 @@ import type { HistoryGate, SuiteRun } from "../model/suite-run.ts";
 import { writeDashboard } from "../report/dashboard/write.ts";
 import { resultOf, Series } from "../run/series/series.ts";
 import { removeConfined, requireConfined } from "../stored/confined-path.ts";
-import { newestHuntPage } from "../stored/hunt-files.ts";
 import { RUN_FILES } from "../stored/run-files.ts";
 import { appendSuiteRun, readSuiteHistory } from "../stored/suite-history.ts";
 import { type Attempt, lastingEvidence } from "./attempt.ts";
-import { baselineThresholds } from "./file/thresholds.ts";
+import type { Entry, Part } from "./entry.ts";
 import { writeCarryOver } from "./folder/carry-over.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
 import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
-import { withBugPlansShuffled, withPreviousBugs } from "./kinds/bug-plans.ts";
+import { withBugPlansShuffled } from "./kinds/bug-plans.ts";
+import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
 import { historyEntries, OUT_OF_TIME } from "./result/history-entries.ts";
-import { withKnown } from "./result/known.ts";
 import {
   CONCESSION_SUBJECT,
   type DecidedSuiteRun,
@@ -29,14 +28,16 @@ import {
   storageEvidence,
   type UndecidedSuiteRun,
 } from "./result/outcome.ts";
+import { baselineThresholds } from "./result/tracked.ts";
+import { digestOf } from "./run/digest.ts";
 import { type ProbeTimes, probesOf } from "./run/host-probes.ts";
-import { digestOf, type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./run/open.ts";
+import { type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./run/open.ts";
 import { hasStalled, pendingRetry } from "./run/retries.ts";
 import { argumentsOf, seedOf } from "./run/run-arguments.ts";
 import { attemptText } from "./run/text.ts";
 import { expectedRestMs, type Job, nextRun, positionText } from "./schedule.ts";
 import { shareOf } from "./start/shard.ts";
-import { type Part, SELF_CHECKS, type Suite, type SuitePlan } from "./suite.ts";
+import type { Suite } from "./suite.ts";
 
 /**
  * Runs a suite until every plan has run or the budget is spent, and appends the result to the history. A suite run
@@ -95,11 +96,6 @@ function systemErrorEvidence(error: unknown): Evidence {
   return storageEvidence(error);
 }
 
-/** The folders of self-checks and of passed search runs are not worth keeping; their seeds are recorded. */
-export function keepsFolder({ part, exitCode }: Attempt): boolean {
-  return part === "search" ? exitCode !== EXIT.pass : !SELF_CHECKS.includes(part);
-}
-
 /**
  * Keeps only the proven failures of a run that was interrupted. Returns null if there are none: it is rerun on resume.
  */
@@ -113,6 +109,11 @@ function salvaged(attempt: Attempt): Attempt | null {
 /** A signal to the whole process group can also kill a tool that the run started, which then looks like an error. */
 function wasCutShort({ exitCode, evidence }: Attempt): boolean {
   return exitCode >= EXIT.usage || evidence.some(({ kind }) => kind in SIGNAL_EXITS);
+}
+
+function reportIn(reportsDir: string, folder: string): string | null {
+  const report = join(folder, RUN_FILES.report);
+  return existsSync(join(reportsDir, report)) ? report : null;
 }
 
 /** Executes one shard of an open suite run, and writes its runs to the journal. */
@@ -132,7 +133,7 @@ export class SuiteRunner {
     this.#options = options;
     this.#share = withBugPlansShuffled(shareOf(options.suite, options.shard), opened.header.seed, options.shard);
     const { failsOnRegression, accepted, entries } = options.suite;
-    // An entry that was fitted is listed once for each target, but its thresholds apply to all of them.
+    // An entry has a record for each target, but its thresholds apply to all of them.
     const thresholds = new Map(entries.flatMap(baselineThresholds).map((one) => [`${one.plan}\n${one.text}`, one]));
     this.#gate = { failsOnRegression, accepted, thresholds: [...thresholds.values()] };
     this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
@@ -183,9 +184,12 @@ export class SuiteRunner {
   #withSuiteRules(ended: Attempt): Attempt {
     // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
     const attempt = hasStalled(ended) ? { ...ended, figures: [] } : ended;
-    if (SELF_CHECKS.includes(attempt.part)) return attempt;
-    const entry = this.#share.entries.find(({ part, name }) => part === attempt.part && name === attempt.plan);
-    const { registry } = entry as SuitePlan;
+    if (isSelfCheck(attempt)) return attempt;
+    const entry = this.#share.entries.find(
+      ({ part, name, target }) =>
+        part === attempt.part && name === attempt.plan && (attempt.isPrevious || target === attempt.target),
+    ) as Entry;
+    const { registry } = entry;
     if (attempt.isPrevious) {
       // The previous build probably has the targets' known failures too, and must still set their limits.
       const known = this.#share.known.map((one) => ({ ...one, target: attempt.target }));
@@ -193,8 +197,8 @@ export class SuiteRunner {
     }
     const current = this.result();
     const missed = attempt.isNoisy === true ? [] : missedAgainstBaseline(attempt, current, this.#gate, this.#history);
-    const use = { target: attempt.target, against: this.#share.against, attempts: [...this.#attempts, attempt] };
-    const evidence = entry?.isBugPlan ? withPreviousBugs(attempt, { ...use, entry }) : attempt.evidence;
+    const builds = { against: this.#share.against, attempts: [...this.#attempts, attempt] };
+    const evidence = entryKind(entry).withCatalogued?.(attempt, entry, builds) ?? attempt.evidence;
     return {
       ...attempt,
       evidence: withKnown({ ...attempt, evidence }, this.#share.known, registry),
@@ -213,10 +217,9 @@ export class SuiteRunner {
     const machine = this.#machine;
     const { name, header } = this.#opened;
     const { startedAt, faultlineVersion, seed } = header;
-    const reportOf = ({ part, folder }: Attempt): string | null => {
-      if (part === "hunts" && folder !== null) return newestHuntPage(reportsDir, join(name, folder));
-      const report = folder === null ? null : join(name, folder, RUN_FILES.report);
-      return report !== null && existsSync(join(reportsDir, report)) ? report : null;
+    const reportOf = (attempt: Attempt): string | null => {
+      const { pageOf = reportIn } = kindOfRun(attempt);
+      return attempt.folder === null ? null : pageOf(reportsDir, join(name, attempt.folder));
     };
     const probes = probesOf(this.#timesOf(0, "before"), this.#timesOf(1, "after"), machine, this.#history);
     const attempts = this.#attempts;

@@ -8,7 +8,7 @@ import { type EvidenceKind, isFailure } from "../../../src/harness/model/outcome
 import type { SuiteEntry, SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import type { Interruption } from "../../../src/harness/run/hooks.ts";
 import { runChild } from "../../../src/harness/suite/run/child.ts";
-import { SELF_CHECKS, type Suite } from "../../../src/harness/suite/suite.ts";
+import type { Suite } from "../../../src/harness/suite/suite.ts";
 import type { WorkFolder } from "./work-folder.ts";
 
 export interface Entry {
@@ -29,7 +29,7 @@ export interface EntryResult {
   readonly tookMs: number;
 }
 
-const LEFT_OUT: readonly string[] = [...SELF_CHECKS, "compare", "search"];
+const LEFT_OUT: readonly string[] = ["before", "mustFail", "compare", "search", "after"];
 /** With one seed, a mutant gets the requests and faults whose reach was measured. */
 const SUITE_SEED = 1;
 /** A suite may run an entry three times to confirm a failure. */

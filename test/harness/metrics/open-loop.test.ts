@@ -73,9 +73,10 @@ test("a phase of that name overrides it, and so does a fault that never began", 
 
 test("such a phase keeps the thresholds of a suite and of a search for capacity", () => {
   const own = planOf(`${TEXT}\n  - { name: open-loop, open: { ratePerSecond: 9 }, duration: 1s, mix: { put: 1 } }`);
+  const entries = [PLAN, own].map((written) => ({ fits: [{ written }] }));
   assert.deepEqual(
-    recipientsAmong([{ plan: PLAN }, { plan: own }], ERRORS, () => true),
-    [{ plan: own }],
+    recipientsAmong(entries, ERRORS, () => true),
+    [entries[1]],
   );
   assert.equal(choosePhase(own, undefined, [ERRORS]).name, "open-loop");
 });

@@ -46,8 +46,9 @@ test("the schedules of many triggered faults are limited", () => {
 
 test("a suite's threshold or metric goes to a plan that may lack its interval only if no other plan has it", () => {
   const [fixed, triggered] = [PARTITION, KILL].map((fault) => ({
+    kind: "plans",
     part: "plans",
-    plan: planWith(fault),
+    fits: [{ written: planWith(fault), plan: planWith(fault) }],
     thresholds: [],
     metrics: [],
   }));

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { questionHash } from "../../../src/harness/reproduce/bisect/bisect.ts";
-import { digestOf } from "../../../src/harness/suite/run/open.ts";
+import { digestOf } from "../../../src/harness/suite/run/digest.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const WRITTEN = {
@@ -35,5 +35,5 @@ test("a bisection asks the question that its record holds", () => {
 test("a suite keeps its digest", (t) => {
   const target = join(temporaryDirectory(t), "target.yaml");
   writeFileSync(target, JSON.stringify(TARGET_FILE));
-  assert.equal(digestOf({ entries: [{ plan: planOf({ ...WRITTEN, target }) }] }), "ed3b3fe307ab2f83");
+  assert.equal(digestOf({ entries: [{ target: "own", plan: planOf({ ...WRITTEN, target }) }] }), "dfe29001ff36070d");
 });

@@ -25,7 +25,7 @@ import { requireSelectable, selectFailure } from "../../../src/harness/reproduce
 import { checkSettingsOf } from "../../../src/harness/run/evaluate/check-settings.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { addSecrets } from "../../../src/harness/secrets/known.ts";
-import { withKnown } from "../../../src/harness/suite/result/known.ts";
+import { withKnown } from "../../../src/harness/suite/kinds/catalogue.ts";
 import { parseTargetFile, rolesOf } from "../../../src/harness/targets/file/parse.ts";
 import { describeTarget } from "../../../src/harness/targets/resolve.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
@@ -47,7 +47,7 @@ function verdictWith(...events: readonly object[]) {
 function kindsIfKnown(crashes: readonly string[], ...events: readonly object[]): string {
   const run = { plan: "a", target: "ts" };
   const entries = crashes.map((text) => ({ ...run, check: null, crash: text, rules: [], issue: null }));
-  const attempt = { ...run, crashes: [], rules: {}, evidence: verdictWith(...events).outcome.reasons };
+  const attempt = { ...run, part: "plans", crashes: [], rules: {}, evidence: verdictWith(...events).outcome.reasons };
   return withKnown(attempt, entries, BUILT_IN)
     .map(({ kind }) => kind)
     .join();

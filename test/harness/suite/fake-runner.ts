@@ -1,4 +1,5 @@
 /** Runs suites with scripted results instead of real clusters. */
+
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,11 +10,12 @@ import type { Shard } from "../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import type { Attempt } from "../../../src/harness/suite/attempt.ts";
 import { parseSuite } from "../../../src/harness/suite/file/parse.ts";
+import { withFittedEntries } from "../../../src/harness/suite/fit/fitted-entries.ts";
 import type { DecidedSuiteRun } from "../../../src/harness/suite/result/outcome.ts";
 import type { ProbeTimes } from "../../../src/harness/suite/run/host-probes.ts";
 import type { RunRequest } from "../../../src/harness/suite/run/run-once.ts";
 import { UNSHARDED } from "../../../src/harness/suite/start/shard.ts";
-import type { Suite } from "../../../src/harness/suite/suite.ts";
+import type { Suite, SuiteOverrides } from "../../../src/harness/suite/suite.ts";
 import { runSuite } from "../../../src/harness/suite/suite-run.ts";
 import { findShipped } from "./find.ts";
 
@@ -169,6 +171,10 @@ export function fakeSuiteRunner(t: TestContext): FakeSuiteRunner {
   return made;
 }
 
-export function suiteOf(text: string): Promise<Suite> {
-  return parseSuite(text, "suite.yaml", findShipped, { targets: null, against: null }, BUILT_IN.targets);
+/** Parses a suite whose plans are shipped, and loads those without any overrides. */
+export async function suiteOf(
+  text: string,
+  overrides: SuiteOverrides = { targets: null, against: null },
+): Promise<Suite> {
+  return withFittedEntries(await parseSuite(text, "suite.yaml", findShipped, overrides, BUILT_IN.targets));
 }

@@ -7,10 +7,10 @@ import { fingerprintOf } from "../../../src/harness/suite/file/fingerprint.ts";
 import type { PlanFinder } from "../../../src/harness/suite/file/parse.ts";
 
 /** Loads shipped plans without any overrides. */
-export const findShipped: PlanFinder = async ({ argument, targets }) => {
+export const findShipped: PlanFinder = async (target, { argument, set }) => {
   const file = shippedFile(argument === "" ? "steady" : argument);
   if (file === null) return `there is no ${argument}`;
   const plan = parsePlan(readFileSync(file, "utf8"), argument, () => 1, BUILT_IN);
-  const fingerprints = Object.fromEntries(targets.map((target) => [target, fingerprintOf(plan, BUILT_IN)]));
-  return { argument, registry: BUILT_IN, plan, fingerprints };
+  const fit = { target, written: plan, plan, set, changes: [], fingerprint: fingerprintOf(plan, BUILT_IN) };
+  return { argument, registry: BUILT_IN, fit };
 };

@@ -5,7 +5,7 @@ import { type TestContext, test } from "node:test";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
-import { digestOf } from "../../../src/harness/suite/run/open.ts";
+import { digestOf } from "../../../src/harness/suite/run/digest.ts";
 import { expectedMs } from "../../../src/harness/suite/schedule.ts";
 import { withBudget } from "../../../src/harness/suite/start/budget.ts";
 import { budgetWarnings } from "../../../src/harness/suite/start/warnings.ts";
@@ -17,7 +17,7 @@ const MINUTE_MS = 60_000;
 const RELEASE = await loadSuite("release", { registry: BUILT_IN, against: "ts=last" });
 const namesOf = (entries) => entries.map(({ name }) => name);
 const CORE = namesOf(RELEASE.entries.filter(({ isCore }) => isCore));
-const BUG_PLANS = namesOf(RELEASE.entries.filter(({ isBugPlan }) => isBugPlan));
+const BUG_PLANS = namesOf(RELEASE.entries.filter(({ kind }) => kind === "bugs"));
 /** A run's time beside its load, less the 15 s that the schedule estimates for that. */
 const [USUAL_RUNNER_MS, SLOW_RUNNER_MS] = [-9000, 10_000];
 /** The faults of these entries outlast their phases, which the estimates do not know. */

@@ -73,9 +73,7 @@ const DRAWN_PLANS_MAX = 1000;
 
 const { entries } = await loadSuite("release", { registry: BUILT_IN, against: "ts" });
 /** The plans that run as they are written. A comparison and a hunt derive their own, and a bug plan may not run. */
-const plans = entries
-  .filter(({ part, isBugPlan }) => ["upgrades", "plans", "search"].includes(part) && !isBugPlan)
-  .map(({ plan }) => plan);
+const plans = entries.filter(({ kind }) => ["upgrades", "plans", "search"].includes(kind)).map(({ plan }) => plan);
 
 /** A reason for something that an entry has, or that no longer exists, fails too. */
 function assertScope(all: readonly string[], isInEntry: (name: string) => boolean, reasons: Reasons): void {

@@ -216,7 +216,7 @@ test("no later run and no resumption erases a violation, a crash, a hang or a li
     { exitCode: 3, ...liveness("inconclusive") },
     { exitCode: 143, evidence: [{ ...ABOUT_RUN, kind: "environment", summary: "The run was stopped" }] },
   ];
-  const suites = await Promise.all([ONE_PLAN, ONE_SEARCH].map(suiteOf));
+  const suites = await Promise.all([ONE_PLAN, ONE_SEARCH].map((text) => suiteOf(text)));
   const scenarios = fc.record({
     suite: fc.constantFrom(...suites),
     before: fc.array(fc.constantFrom<ScriptedResult>({}, MISSED), { maxLength: 2 }),

@@ -360,7 +360,7 @@ describe("a suite", () => {
       const local = ran.map((_, runs) => {
         const ended = Array.from(
           { length: runs },
-          (_, seed) => ({ seed, missed: [], evidence: [] }) as unknown as Attempt,
+          (_, seed) => ({ part: "search", seed, missed: [], evidence: [] }) as unknown as Attempt,
         );
         return seedOf(7, { ...(search as NonNullable<typeof search>), ended }, shard);
       });

@@ -190,7 +190,7 @@ test("no field of a suite runs anything, or becomes an option or a target file o
   }))) {
     fields.add(field);
     const suite = await loadSuite("received.json", { registry: BUILT_IN });
-    const jobs = suite.entries.flatMap((entry) => entry.targets.map((target) => ({ part: entry.part, entry, target })));
+    const jobs = suite.entries.map((entry) => ({ entry, target: entry.target }));
     for (const word of jobs.flatMap((job) => argumentsOf(job, suite, 1)))
       assert.doesNotMatch(word, /^(--env-file|(\.\/)?store\.json)/, field);
   }

@@ -4,7 +4,8 @@ import { PlanError } from "../../plan/error.ts";
 import { type PlanText, readPlanText } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
 import { readInputFile } from "../../run/plan-file.ts";
-import { SELF_CHECKS, type Suite } from "../suite.ts";
+import { isSelfCheck } from "../kinds/catalogue.ts";
+import type { ListedSuite } from "../suite.ts";
 import { forEachTarget, knownTargetErrors } from "./parse.ts";
 import { readKnown } from "./schema.ts";
 import { knownErrors } from "./validate.ts";
@@ -14,11 +15,11 @@ import { knownErrors } from "./validate.ts";
  * with `PlanError`.
  */
 export async function withKnownFile(
-  suite: Suite,
+  suite: ListedSuite,
   file: string,
   kinds: Registry["targets"],
   otherTargets: boolean,
-): Promise<Suite> {
+): Promise<ListedSuite> {
   const text = await readInputFile(file);
   // A job keeps its option when the last entry has been removed.
   if (text.split("\n").every((line) => /^\s*(#|$)/.test(line))) return suite;
@@ -30,7 +31,7 @@ export async function withKnownFile(
   const written = Array.isArray(read.value) ? underKnown(read) : read;
   const known = readKnown(written).map(({ rule, ...rest }) => ({ ...rest, rules: rule }));
   const invalid = knownTargetErrors(known, kinds);
-  const tests = suite.entries.filter(({ part }) => !SELF_CHECKS.includes(part));
+  const tests = suite.entries.filter((entry) => !isSelfCheck(entry));
   const errors = invalid.length > 0 ? invalid : knownErrors(tests, { ...suite, known }, otherTargets);
   if (errors.length > 0) throw written.toError(errors);
   return { ...suite, known: [...suite.known, ...known.flatMap((one) => forEachTarget(one, suite.entries, kinds))] };

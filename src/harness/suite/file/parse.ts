@@ -10,35 +10,27 @@ import type { Registry } from "../../registry.ts";
 import { secretsIn } from "../../secrets/find.ts";
 import { addSecrets } from "../../secrets/known.ts";
 import { locatedTarget, refuseUntrusted } from "../../targets/file/consent.ts";
+import { type EntrySpec, type FitOnTarget, type ListedEntry, plansOf } from "../entry.ts";
+import type { PlanRequest } from "../fit/entry-plan.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
+import { ENTRY_KINDS } from "../kinds/catalogue.ts";
 import { ANY_GO_ETCD } from "../result/known.ts";
-import type { KnownFailure, Part, Suite, SuiteOverrides, SuitePlan } from "../suite.ts";
+import type { KnownFailure, ListedSuite, SuiteOverrides } from "../suite.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { ofPinnedStore } from "./pinned-store.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
 import { withThresholds } from "./thresholds.ts";
 import { validateSuite } from "./validate.ts";
 
-/** One plan of a suite, with the options that `faultline run` will get for it. */
-export type PlanRequest = Pick<
-  SuitePlan,
-  | "part"
-  | "argument"
-  | "scale"
-  | "set"
-  | "targets"
-  | "keepFaults"
-  | "comparesPrevious"
-  | "skipsIfUnsupported"
-  | "isBugPlan"
-> &
-  Pick<Suite, "against"> &
-  Partial<Pick<SuiteSettings, "fitSettings">>;
+/** An entry's plan on one target, with the argument that `faultline run` needs for it. */
+export interface FoundPlan {
+  readonly argument: string;
+  readonly registry: Registry;
+  readonly fit: FitOnTarget;
+}
 
-/** Loads a plan, and returns it with the argument that `faultline run` needs for it. Returns a string on error. */
-export type PlanFinder = (
-  request: PlanRequest,
-) => Promise<Pick<SuitePlan, "plan" | "fits" | "fingerprints" | "registry" | "argument"> | string>;
+/** Loads an entry's plan for one of its targets, or resolves with the reason why that refuses it. */
+export type PlanFinder = (target: string, request: PlanRequest) => Promise<FoundPlan | string>;
 
 /** The folder that a suite's paths are relative to, and whether the user allows its target files to run. */
 interface SuiteSource {
@@ -68,7 +60,7 @@ export async function parseSuite(
   overrides: SuiteOverrides,
   targetKinds: Registry["targets"],
   { folder, trust }: SuiteSource = { folder: ".", trust: false },
-): Promise<Suite> {
+): Promise<ListedSuite> {
   const written = readPlanText(text, file, "suite");
   addSecrets(secretsIn(written.value));
   refuseOtherKind(written.value, file, "suite");
@@ -77,29 +69,34 @@ export async function parseSuite(
   const invalid = targetErrors(data, targetKinds);
   if (invalid.length > 0) throw written.toError(invalid);
   const against = overrides.against ?? data.against ?? null;
-  const findFitted: PlanFinder = (request) => find({ ...request, fitSettings: data.fitSettings });
+  const { fitSettings } = data;
   const missing: ValidationError[] = [];
-  const listed: SuitePlan[] = [];
-  for (const { part, path, entry, targets } of entriesOf(data, overrides.targets)) {
+  const listed: ListedEntry[] = [];
+  for (const { kind, path, entry, targets } of entriesOf(data, overrides.targets)) {
+    const spec = specOf(kind, entry, against);
     const chosen = entry.skipWithoutAgainst ? ofPinnedStore(targets, against, targetKinds) : targets;
-    const found =
+    // An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported.
+    const request =
       chosen.length === 0
-        ? await leftOutPlan(part, entry, find)
-        : await planOf(part, entry, chosen, against, findFitted);
-    if (typeof found === "string") missing.push({ path, message: found });
-    else listed.push(found);
+        ? { ...spec, targets: ["ts"], against: null, fitSettings: false }
+        : { ...spec, targets: chosen, against, fitSettings };
+    const found = await Promise.all(request.targets.map((target) => find(target, request)));
+    const refusal = found.find((one) => typeof one === "string");
+    if (refusal !== undefined) missing.push({ path, message: refusal });
+    else listed.push(...listedEntry(spec, found).map((one) => ({ ...one, targets: chosen })));
   }
   listed.push(...(await bugPlansOf(data.bugs, overrides.targets ?? data.targets, find)));
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
   const entries = withSuiteMetrics(listed, listedMetrics(data).names);
-  const suite: Suite = {
+  const suite: ListedSuite = {
     name: data.name,
     description: data.description,
     budgetMs: data.budget,
     against,
     ...(data.fitSettings && { fitsSettings: true }),
     entries,
+    leftOut: [],
     known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
     failsOnRegression: data.regressions === "fail",
     accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
@@ -122,10 +119,10 @@ export async function parseSuite(
   };
 }
 
-function withCoreFirst(entries: readonly SuitePlan[], core: readonly string[]): readonly SuitePlan[] {
+function withCoreFirst(entries: readonly ListedEntry[], core: readonly string[]): readonly ListedEntry[] {
   const first = entries.filter(({ part }) => part === "before" || part === "mustFail");
   const rest = entries.filter((entry) => !first.includes(entry));
-  const isCore = ({ part, name }: SuitePlan): boolean => part !== "after" && core.includes(name);
+  const isCore = ({ part, name }: ListedEntry): boolean => part !== "after" && core.includes(name);
   return [
     ...first,
     ...rest.filter(isCore).map((entry) => ({ ...entry, isCore: true as const })),
@@ -138,34 +135,28 @@ async function bugPlansOf(
   plans: readonly string[],
   targets: readonly string[],
   find: PlanFinder,
-): Promise<readonly SuitePlan[]> {
-  const entries: SuitePlan[] = [];
-  for (const name of plans.map(bugPlanName)) {
-    const request = { part: "search", argument: name, scale: {}, set: [], isBugPlan: true } as const;
-    const found = await Promise.all(targets.map((target) => find({ ...request, targets: [target], against: null })));
-    const possible = found.filter((one) => typeof one !== "string");
-    const [loaded] = possible;
-    if (loaded === undefined) continue;
-    entries.push({
-      ...request,
-      name,
-      plan: loaded.plan,
-      registry: loaded.registry,
-      targets: targets.filter((_, i) => typeof found[i] !== "string"),
-      isOptional: true,
-      fingerprints: Object.assign({}, ...possible.map(({ fingerprints }) => fingerprints)),
-      thresholds: [],
-      limits: [],
-      metrics: [],
-    });
+): Promise<readonly ListedEntry[]> {
+  const entries: ListedEntry[] = [];
+  for (const plan of plans.map(bugPlanName)) {
+    const spec = specOf("bugs", { plan }, null);
+    const request = { ...spec, targets, against: null, fitSettings: false };
+    entries.push(...listedEntry(spec, await Promise.all(targets.map((target) => find(target, request)))));
   }
   return entries;
+}
+
+/** The entry with the targets for which its plan was found. Empty if there are none. */
+function listedEntry(spec: EntrySpec, results: readonly (FoundPlan | string)[]): readonly ListedEntry[] {
+  const found = results.filter((one) => typeof one !== "string");
+  const fits = found.map(({ fit }) => fit);
+  const targets = fits.map(({ target }) => target);
+  return found.slice(0, 1).map(({ argument, registry }) => ({ ...spec, argument, registry, targets, fits }));
 }
 
 /** Replaces an entry for any Go etcd with one for each that the suite runs. */
 export function forEachTarget(
   known: KnownFailure,
-  entries: readonly SuitePlan[],
+  entries: readonly ListedEntry[],
   kinds: Registry["targets"],
 ): readonly KnownFailure[] {
   if (known.target !== ANY_GO_ETCD) return [known];
@@ -228,13 +219,13 @@ export function knownTargetErrors(
   );
 }
 
-function hashPlugins(entries: readonly SuitePlan[]): Suite["pluginHashes"] {
-  const files = new Set(entries.flatMap(({ plan }) => plan.plugins ?? []));
+function hashPlugins(entries: readonly ListedEntry[]): ListedSuite["pluginHashes"] {
+  const files = new Set(entries.flatMap(plansOf).flatMap(({ plugins = [] }) => plugins));
   return new Map([...files].map((file) => [file, createHash("sha256").update(readFileSync(file)).digest("hex")]));
 }
 
 interface LocatedEntry {
-  readonly part: Part;
+  readonly kind: EntrySpec["kind"];
   readonly path: ValidationError["path"];
   readonly entry: EntrySettings;
   readonly targets: readonly string[];
@@ -243,27 +234,27 @@ interface LocatedEntry {
 function conformanceEntries({ conformance }: SuiteSettings, targets: readonly string[]): readonly LocatedEntry[] {
   if (conformance === false) return [];
   const entry = { plan: "", name: "conformance", ...(conformance !== true && { conformance }) };
-  return [{ part: "conformance", path: ["conformance"], entry, targets }];
+  return [{ kind: "conformance", path: ["conformance"], entry, targets }];
 }
 
 /** All entries, including the self-checks, in the order of `PARTS`. */
 function entriesOf(data: SuiteSettings, targets: readonly string[] | null): readonly LocatedEntry[] {
   const { reference, mustFail } = data;
-  const selfCheck = (part: Part, path: string, entry: EntrySettings, target: string): LocatedEntry => ({
-    part,
+  const selfCheck = (kind: LocatedEntry["kind"], path: string, entry: EntrySettings, target: string): LocatedEntry => ({
+    kind,
     path: [path],
     entry,
     targets: [target],
   });
-  const check = (part: Part): readonly LocatedEntry[] =>
-    reference === undefined ? [] : [selfCheck(part, "reference", REFERENCE, reference)];
+  const check = (kind: "before" | "after"): readonly LocatedEntry[] =>
+    reference === undefined ? [] : [selfCheck(kind, "reference", REFERENCE, reference)];
   return [
     ...check("before"),
     ...(mustFail === null ? [] : [selfCheck("mustFail", "mustFail", { plan: mustFail.plan }, mustFail.target)]),
     ...conformanceEntries(data, targets ?? data.targets),
     ...LISTS.flatMap((part) =>
       data[part].map((entry, i) => ({
-        part,
+        kind: part,
         path: [part, i],
         entry,
         targets: targets ?? entry.targets ?? data.targets,
@@ -273,41 +264,23 @@ function entriesOf(data: SuiteSettings, targets: readonly string[] | null): read
   ];
 }
 
-/** An entry without targets is loaded for etcd-ts, which runs any plan, so that a typo in it is still reported. */
-async function leftOutPlan(part: Part, entry: EntrySettings, find: PlanFinder): Promise<SuitePlan | string> {
-  const found = await planOf(part, entry, ["ts"], null, find);
-  return typeof found === "string" ? found : { ...found, targets: [] };
-}
-
-async function planOf(
-  part: Part,
-  entry: EntrySettings,
-  targets: readonly string[],
-  against: string | null,
-  find: PlanFinder,
-): Promise<SuitePlan | string> {
-  const { plan: argument, rate, duration, members, budget, thresholds = [], limits = [] } = entry;
-  const metrics = listedMetrics(entry).names;
-  const name =
-    entry.name ?? { compare: `compare ${argument}`, hunts: `hunt ${argument}`.trim() }[part as string] ?? argument;
-  const scale = {
-    ...(rate === undefined ? {} : { rate }),
-    ...(duration === undefined ? {} : { duration }),
-    ...(members === undefined ? {} : { members }),
-    ...(budget === undefined ? {} : { budget }),
+function specOf(name: EntrySpec["kind"], entry: EntrySettings, against: string | null): EntrySpec {
+  const { plan: argument, rate, duration, members, budget, thresholds = [] } = entry;
+  const kind = ENTRY_KINDS[name];
+  const common = {
+    part: kind.part,
+    name: entry.name ?? argument,
+    argument,
+    scale: {
+      ...(rate === undefined ? {} : { rate }),
+      ...(duration === undefined ? {} : { duration }),
+      ...(members === undefined ? {} : { members }),
+      ...(budget === undefined ? {} : { budget }),
+    },
+    set: settingTexts(entry.set),
+    thresholds,
+    metrics: listedMetrics(entry).names,
+    ...(entry.optional === true && { isOptional: true as const }),
   };
-  const set = settingTexts(entry.set);
-  const bugs = entry.includeKnownBugs === true ? { includeKnownBugs: true as const } : {};
-  const faults = entry.keepFaults === true ? { keepFaults: true as const } : {};
-  const optional = entry.optional === true ? { isOptional: true as const } : {};
-  const previous = entry.comparePrevious === true ? { comparesPrevious: true as const } : {};
-  const unsupported = entry.skipIfUnsupported === true ? { skipsIfUnsupported: true as const } : {};
-  const conformance = entry.conformance && {
-    conformance: { ...entry.conformance, differential: entry.conformance.differential && against !== null },
-  };
-  const switches = { ...conformance, ...bugs, ...faults, ...optional, ...previous, ...unsupported };
-  const found = await find({ part, argument, scale, set, targets, against, ...switches });
-  return typeof found === "string"
-    ? found
-    : { part, name, scale, set, targets, thresholds, limits, metrics, ...switches, ...found };
+  return kind.specOf(common, entry, against);
 }

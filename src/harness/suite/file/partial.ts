@@ -1,7 +1,9 @@
 /** Reduces a suite to the entries that the user has chosen. */
 import { suggestion } from "../../plan/advice.ts";
 import { PlanError } from "../../plan/error.ts";
-import { ALL_BUG_PLANS, SELF_CHECKS, type Suite, type SuitePlan } from "../suite.ts";
+import { type Entry, isBugPlan } from "../entry.ts";
+import { isSelfCheck } from "../kinds/catalogue.ts";
+import { ALL_BUG_PLANS, type Suite } from "../suite.ts";
 
 /**
  * The reports directory of partial runs, inside that of the whole ones. There they enter no baseline of the suite, do
@@ -11,12 +13,12 @@ export const PARTIAL_FOLDER = "partial";
 
 /** The named entries without the self-checks. None is optional any more. Throws `PlanError` for an unknown name. */
 export function withOnly(suite: Suite, names: readonly string[]): Suite {
-  const listed = suite.entries.filter(({ part }) => !SELF_CHECKS.includes(part));
-  const groupOf = ({ name, isBugPlan }: SuitePlan): string => (isBugPlan ? ALL_BUG_PLANS : name);
+  const listed = suite.entries.filter((entry) => !isSelfCheck(entry));
+  const groupOf = (entry: Entry): string => (isBugPlan(entry) ? ALL_BUG_PLANS : entry.name);
   const groups = [...new Set(listed.map(groupOf))];
   const all = [...new Set([...groups, ...listed.map(({ name }) => name)])];
   const unknown = names.find((name) => !all.includes(name));
-  if (suite.leftOut?.some(({ name }) => name === unknown))
+  if (suite.leftOut.some(({ name }) => name === unknown))
     throw new PlanError(`--only: the entry "${unknown}" needs --against, with a build of a target's store`);
   if (unknown !== undefined)
     throw new PlanError(

@@ -10,7 +10,8 @@ import { validationErrorsOf } from "../../plan/issues.ts";
 import { jsonSchemaOf } from "../../plan/json-schema.ts";
 import { withoutExtensions } from "../../plan/plan.ts";
 import type { PlanText } from "../../plan/text.ts";
-import type { ConformanceSettings, KnownFailure, Part, Retention } from "../suite.ts";
+import type { ConformanceSettings, Part } from "../entry.ts";
+import type { KnownFailure, Retention } from "../suite.ts";
 
 /** The parts that a suite file writes as lists of plans. */
 type ListPart = Extract<Part, "upgrades" | "plans" | "compare" | "hunts" | "search">;

@@ -1,12 +1,15 @@
 /**
  * Distributes a suite's thresholds to its plans. Baseline thresholds are evaluated by the suite, which has the history.
  */
+
 import { nearest } from "../../../base/nearest.ts";
 import { knownMetrics, scheduledMetrics } from "../../metrics/known.ts";
 import { namesOwnOpenLoop } from "../../metrics/open-loop.ts";
 import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
-import type { BaselineThreshold } from "../../model/suite-run.ts";
-import { type Part, type PlanSettings, plansOf, type Suite, type SuitePlan } from "../suite.ts";
+import { type ListedEntry, plansOf } from "../entry.ts";
+import { entryKind } from "../kinds/catalogue.ts";
+import { parseOnBaseline } from "../result/tracked.ts";
+import type { ListedSuite } from "../suite.ts";
 
 /** A threshold that does not parse, or whose metric no plan has, with its index in the list. */
 interface ThresholdError {
@@ -14,18 +17,12 @@ interface ThresholdError {
   readonly message: string;
 }
 
-/** The parts that thresholds apply to. A comparison has its own limits, and the self-checks are not benchmarks. */
-const PARTS_WITH_THRESHOLDS: readonly Part[] = ["upgrades", "plans", "search"];
-
-const ON_BASELINE = /^\s*([^\s<>]+)\s*(<=|>=|<|>)\s*baseline\s*(?:([+-])\s*(\d+(?:\.\d+)?)\s*%\s*)?$/i;
-
 /** Adds thresholds to a suite. Each one applies to every plan that has its metric. */
 export function withThresholds(
-  suite: Suite,
+  suite: ListedSuite,
   texts: readonly string[],
-): { readonly suite: Suite; readonly errors: readonly ThresholdError[] } {
-  // Bug plans have extreme settings, such as an election timeout of 100 ms.
-  const eligible = suite.entries.filter(({ part, isBugPlan }) => PARTS_WITH_THRESHOLDS.includes(part) && !isBugPlan);
+): { readonly suite: ListedSuite; readonly errors: readonly ThresholdError[] } {
+  const eligible = suite.entries.filter((entry) => entryKind(entry).takesThresholds);
   const errors = texts.flatMap((text, index) => {
     const message = thresholdError(text, eligible);
     return message === null ? [] : [{ index, message }];
@@ -46,24 +43,24 @@ export function withThresholds(
  * that has it only with some timings of its triggers gets it only if no plan has it on schedule.
  */
 export function recipientsAmong(
-  entries: readonly SuitePlan[],
+  entries: readonly ListedEntry[],
   text: string,
-  hasMetric: (entry: SuitePlan, listMetrics: typeof knownMetrics) => boolean,
-): readonly SuitePlan[] {
+  hasMetric: (entry: ListedEntry, listMetrics: typeof knownMetrics) => boolean,
+): readonly ListedEntry[] {
   const onSchedule = entries.filter((entry) => hasMetric(entry, scheduledMetrics));
   const all = onSchedule.length > 0 ? onSchedule : entries.filter((entry) => hasMetric(entry, knownMetrics));
   // A phase or a fault named `open-loop` overrides that interval in the whole suite.
-  const overriding = all.filter(({ plan }) => namesOwnOpenLoop(text, plan));
+  const overriding = all.filter(({ fits }) => fits.some(({ written }) => namesOwnOpenLoop(text, written)));
   return overriding.length > 0 ? overriding : all;
 }
 
 /** Why this threshold applies to none of `entries`. Returns null if it applies to at least one. */
 export function thresholdError(
   text: string,
-  entries: readonly SuitePlan[],
+  entries: readonly ListedEntry[],
   listMetrics: typeof knownMetrics = knownMetrics,
 ): string | null {
-  const metricsOf = (some: readonly SuitePlan[]) =>
+  const metricsOf = (some: readonly ListedEntry[]) =>
     new Map(some.flatMap(plansOf).flatMap((plan) => [...listMetrics(plan)]));
   const read = parseThreshold(text, metricsOf(entries));
   if (typeof read !== "string") return null;
@@ -76,24 +73,4 @@ export function thresholdError(
     return `${metric}: a search has no baseline, because each of its runs has a different seed`;
   const close = nearest(metric, [...metricsOf(entries).keys()]);
   return `unknown metric "${metric}", or one that the history cannot track${close === null ? "" : `; did you mean ${close}?`}`;
-}
-
-/** The thresholds of one plan that refer to the baseline. */
-export function baselineThresholds({ name, thresholds }: PlanSettings): readonly BaselineThreshold[] {
-  return [...new Set(thresholds)].flatMap((text) => {
-    const read = parseOnBaseline(text);
-    return read === null ? [] : [{ plan: name, ...read }];
-  });
-}
-
-/** The metrics of one plan that the history tracks: those that the suite lists, and those of baseline thresholds. */
-export function trackedMetrics(entry: PlanSettings): readonly string[] {
-  return [...new Set([...entry.metrics, ...baselineThresholds(entry).map(({ metric }) => metric)])];
-}
-
-function parseOnBaseline(text: string): Omit<BaselineThreshold, "plan"> | null {
-  const [, metric, comparison, sign, percent = "0"] = ON_BASELINE.exec(text) ?? [];
-  const factor = 1 + (sign === "-" ? -Number(percent) : Number(percent)) / 100;
-  if (metric === undefined || factor <= 0) return null;
-  return { text: text.trim(), metric, comparison: comparison as BaselineThreshold["comparison"], factor };
 }

@@ -1,41 +1,38 @@
 /** Validates a suite against its loaded plans: names, metrics, thresholds, known failures and accepted regressions. */
 
-import { nearest as nearestWord } from "../../../base/nearest.ts";
-import { NO_COMPARED_PHASE } from "../../bench/compare/load.ts";
-import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE, COST_BUDGET_MIN_MS } from "../../bench/compare/schedule.ts";
 import { withDefaultCostLimits } from "../../bench/costs/limits.ts";
 import { STORE_CHECKS } from "../../checks/catalogue.ts";
-import { ROWS_WITH_GATEWAY } from "../../conformance/catalogue.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { canReplace } from "../../metrics/trends/successions.ts";
-import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../../model/failure.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { ANOMALY_CLASSES } from "../../policy/anomaly-classes.ts";
 import { BUGS } from "../../policy/known-issues.ts";
+import { comparesPrevious, isBugPlan, type ListedEntry, plansOf } from "../entry.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
-import { ANY_GO_ETCD, LIVENESS, rulesOfCheck } from "../result/known.ts";
-import { ownBudgetMs } from "../schedule.ts";
-import { type KnownFailure, plansOf, type Suite, type SuiteOverrides, type SuitePlan, usesPrevious } from "../suite.ts";
-import { limitErrors } from "./limits.ts";
+import { entryKind, needsPrevious, usesPrevious } from "../kinds/catalogue.ts";
+import { ANY_GO_ETCD, LIVENESS } from "../result/known.ts";
+import { trackedMetrics } from "../result/tracked.ts";
+import type { ListedSuite, SuiteOverrides } from "../suite.ts";
+import { notOneOf } from "./known-errors.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
-import { thresholdError, trackedMetrics } from "./thresholds.ts";
+import { thresholdError } from "./thresholds.ts";
 
 /** The errors that the schema cannot find, because they depend on the plans. */
 export function validateSuite(
   data: SuiteSettings,
-  suite: Suite,
+  suite: ListedSuite,
   overrides: SuiteOverrides,
 ): readonly ValidationError[] {
   const listed = LISTS.map((part) => ({
     part,
-    entries: suite.entries.filter((entry) => entry.part === part && !entry.isBugPlan),
+    entries: suite.entries.filter((entry) => entry.kind === part),
   }));
   const all = listed.flatMap(({ entries }) => entries);
   const conformance = suite.entries.filter(({ part }) => part === "conformance");
   const tests = [...conformance, ...all];
   if (tests.length === 0) return [{ path: [], message: "nothing to run: list plans under `plans` or `search`" }];
-  const bugPlans = suite.entries.filter(({ isBugPlan }) => isBugPlan);
+  const bugPlans = suite.entries.filter(isBugPlan);
   const names = new Set(conformance.map(({ name }) => name));
   return [
     ...optionalErrors([...tests, ...bugPlans]),
@@ -53,10 +50,10 @@ export function validateSuite(
             const message = thresholdError(text, [entry]);
             return message === null ? [] : [{ path: [part, i, "thresholds", index], message }];
           }),
+          ...(entryKind(entry).errors?.(entry, [part, i]) ?? []),
         ];
       }),
     ),
-    ...all.filter(({ part }) => part === "compare").flatMap(comparisonErrors),
     ...againstErrors(tests, suite.against, overrides.against !== null),
     ...metricErrors(
       data,
@@ -68,7 +65,7 @@ export function validateSuite(
 }
 
 /** Gives comparisons the targets that `skipWithoutAgainst` took, so that a file is valid whatever `--against` is. */
-function asListed(entries: readonly SuitePlan[], data: SuiteSettings): readonly SuitePlan[] {
+function asListed(entries: readonly ListedEntry[], data: SuiteSettings): readonly ListedEntry[] {
   const comparisons = entries.filter(({ part }) => part === "compare");
   return entries.map((entry) => {
     const written = data.compare[comparisons.indexOf(entry)];
@@ -77,7 +74,7 @@ function asListed(entries: readonly SuitePlan[], data: SuiteSettings): readonly 
 }
 
 /** A suite must not pass without having tested one of its targets. */
-function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
+function optionalErrors(all: readonly ListedEntry[]): readonly ValidationError[] {
   const tested = all.flatMap(({ isOptional, targets }) => (isOptional ? [] : targets));
   const untested = new Set(all.flatMap(({ targets }) => targets).filter((target) => !tested.includes(target)));
   return [...untested].map((target) => ({
@@ -89,7 +86,7 @@ function optionalErrors(all: readonly SuitePlan[]): readonly ValidationError[] {
 /** Nor may `skipWithoutAgainst` leave a target without any entry. */
 function untestedErrors(
   data: SuiteSettings,
-  all: readonly SuitePlan[],
+  all: readonly ListedEntry[],
   overrides: SuiteOverrides,
 ): readonly ValidationError[] {
   const tested = all.flatMap(({ targets }) => targets);
@@ -104,7 +101,7 @@ function untestedErrors(
 }
 
 /** Under a small budget only the core is required, so it must test every target. */
-function coreErrors(core: readonly string[], all: readonly SuitePlan[]): readonly ValidationError[] {
+function coreErrors(core: readonly string[], all: readonly ListedEntry[]): readonly ValidationError[] {
   const names = all.filter(({ isOptional, part }) => !isOptional && part !== "search").map(({ name }) => name);
   const unknown = core.flatMap((name, i) => notOneOf(["core", i], "required entry outside the search", name, names));
   if (core.length === 0 || unknown.length > 0) return unknown;
@@ -113,7 +110,7 @@ function coreErrors(core: readonly string[], all: readonly SuitePlan[]): readonl
   return [...untested].map((target) => ({ path: ["core"], message: `has no entry for ${target}` }));
 }
 
-function bugPlanErrors(plans: readonly string[], others: readonly SuitePlan[]): readonly ValidationError[] {
+function bugPlanErrors(plans: readonly string[], others: readonly ListedEntry[]): readonly ValidationError[] {
   const catalogued = BUGS.flatMap((bug) => bug.plans);
   return plans.flatMap((plan, i) =>
     plans.indexOf(plan) < i || others.some(({ name }) => name === bugPlanName(plan))
@@ -122,45 +119,18 @@ function bugPlanErrors(plans: readonly string[], others: readonly SuitePlan[]): 
   );
 }
 
-function comparisonErrors(entry: SuitePlan, i: number): readonly ValidationError[] {
-  const { plan, limits } = entry;
-  const errors = limitErrors(limits, plan);
-  if (errors === null) return [{ path: ["compare", i], message: NO_COMPARED_PHASE }];
-  const isInvalidOn = (one: Plan, index: number): boolean =>
-    (limitErrors(limits, one) ?? errors).some((error) => error.index === index);
-  const ofLimits = errors
-    .filter(({ index }) => plansOf(entry).every((one) => isInvalidOn(one, index)))
-    .map(({ index, message }) => ({ path: ["compare", i, "limits", index], message }));
-  const range = budgetError(entry);
-  return [
-    ...(range === null ? [] : [{ path: ["compare", i, "budget"], message: range }]),
-    ...(entry.keepFaults && plan.costs !== undefined
-      ? [{ path: ["compare", i, "keepFaults"], message: "does not apply to a plan with `costs`" }]
-      : []),
-    ...ofLimits,
-  ];
-}
-
-/** Why `faultline compare` would reject the entry's budget, or null if it is valid. */
-function budgetError(entry: SuitePlan): string | null {
-  const budgetMs = ownBudgetMs(entry) ?? 0;
-  const isFrom = (minMs: number): boolean => budgetMs >= minMs && budgetMs <= BUDGET_MAX_MS;
-  if (entry.plan.costs === undefined) return isFrom(BUDGET_MIN_MS) ? null : BUDGET_RANGE;
-  return isFrom(COST_BUDGET_MIN_MS) ? null : "must be between 1m and 24h";
-}
-
 function againstErrors(
-  all: readonly SuitePlan[],
+  all: readonly ListedEntry[],
   against: string | null,
   isFromFlag: boolean,
 ): readonly ValidationError[] {
-  const first = all.find((entry) => usesPrevious(entry) && entry.targets.length > 0);
+  const first = all.find((entry) => needsPrevious(entry) && entry.targets.length > 0);
   if (first !== undefined && against === null) {
     const index = all.filter(({ part }) => part === first.part).indexOf(first);
-    const path = first.comparesPrevious ? [first.part, index, "comparePrevious"] : [first.part];
+    const path = comparesPrevious(first) ? [first.part, index, "comparePrevious"] : [first.part];
     return [{ path, message: "requires the previous build: pass --against, or set `against`" }];
   }
-  if (first !== undefined || !isFromFlag || all.some(({ part }) => part === "conformance")) return [];
+  if (!isFromFlag || all.some((entry) => usesPrevious(entry) && entry.targets.length > 0)) return [];
   if (all.some(usesPrevious))
     return [
       {
@@ -171,7 +141,7 @@ function againstErrors(
   return [{ path: [], message: "has no entry that uses the previous build, so --against would have no effect" }];
 }
 
-function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonly ValidationError[] {
+function metricErrors(data: SuiteSettings, plans: readonly ListedEntry[]): readonly ValidationError[] {
   const known = plans.map((entry) => plansOf(entry).flatMap((plan) => [...knownMetrics(plan).keys()]));
   const count = plans.reduce((sum, { metrics }) => sum + metrics.length, 0);
   const isIdleGate =
@@ -201,17 +171,17 @@ function metricErrors(data: SuiteSettings, plans: readonly SuitePlan[]): readonl
  * it is meant to.
  */
 export function knownErrors(
-  all: readonly SuitePlan[],
-  { known }: Suite,
+  all: readonly ListedEntry[],
+  { known }: ListedSuite,
   otherTargets: boolean,
 ): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
-  return known.flatMap(({ target, plan, check, rules, crash, class: classes, stuck }, i) => {
+  return known.flatMap((failure, i) => {
+    const { target, plan, check, crash, class: classes, stuck } = failure;
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     if ((check === null) === (crash === null))
       return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
-    const isHunt = entry.part === "hunts";
     if (classes !== undefined && check === null)
       return [{ path: ["known", i, "class"], message: "applies only to the violations of a `check`" }];
     if (stuck !== undefined && check !== LIVENESS)
@@ -220,45 +190,12 @@ export function knownErrors(
       otherTargets || target === ANY_GO_ETCD
         ? []
         : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets);
-    if (entry.part === "conformance") return [...ofTarget, ...conformanceErrors({ check, rules, class: classes }, i)];
-    const checks = isHunt ? [...entry.registry.checks.map(({ name }) => name), LIVENESS] : entry.plan.checks;
-    // A plan whose store may serve nothing at all would test nothing.
-    if (check === LIVENESS && !checks.includes(check) && stuck === undefined)
-      return [{ path: ["known", i, "check"], message: "for a plan, `liveness` needs `stuck`, such as `stuck: put`" }];
-    const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
-    return [
-      ...ofTarget,
-      ...(check === null || check === LIVENESS
-        ? []
-        : notOneOf(["known", i, "check"], "check of that plan", check, checks)),
-      ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], what, rule, rulesOfCheck(check ?? "", entry.registry))),
-    ];
+    return [...ofTarget, ...entryKind(entry).knownErrors(entry, failure, ["known", i])];
   });
 }
 
-function conformanceErrors(
-  { check, rules, class: classes = [] }: Pick<KnownFailure, "check" | "rules" | "class">,
-  i: number,
-): readonly ValidationError[] {
-  if (check === null) return rules.flatMap((rule) => notOneOf(["known", i, "rule"], "rule of a crash", rule, []));
-  if (!CONFORMANCE_CHECKS.includes(check))
-    return [{ path: ["known", i, "check"], message: `for conformance, expected ${CONFORMANCE_CHECKS.join(" or ")}` }];
-  if (rules.length === 0)
-    return [{ path: ["known", i], message: `\`check: ${check}\` needs \`rule\`, or it would accept every failure` }];
-  if (check !== ROW_CHECK) return [];
-  const ids = ROWS_WITH_GATEWAY.map(({ id }) => id);
-  return [
-    ...rules.flatMap((rule) => notOneOf(["known", i, "rule"], "row", rule, ids)),
-    ...classes
-      .filter((name) => shapeInRowClass(name) === undefined)
-      .flatMap((name) =>
-        notOneOf(["known", i, "class"], `class of a row (${ROW_CLASSES.join(", ")})`, name, ROW_CLASSES),
-      ),
-  ];
-}
-
 /** The classes in a plan's known failures that no check reports. They are no errors, since releases accepted them. */
-export function unknownClassWarnings(known: Suite["known"], planName: string): readonly string[] {
+export function unknownClassWarnings(known: ListedSuite["known"], planName: string): readonly string[] {
   return known
     .filter(({ plan, check }) => plan === planName && STORE_CHECKS.some(({ name }) => name === check))
     .flatMap((entry) => entry.class ?? [])
@@ -269,8 +206,8 @@ export function unknownClassWarnings(known: Suite["known"], planName: string): r
 
 /** Finds entries of `accepted` that match no metric, and so would silently accept nothing. */
 function acceptedErrors(
-  all: readonly SuitePlan[],
-  { accepted }: Suite,
+  all: readonly ListedEntry[],
+  { accepted }: ListedSuite,
   otherTargets: boolean,
 ): readonly ValidationError[] {
   return accepted.flatMap(({ plan, target, metric }, i) => {
@@ -285,10 +222,7 @@ function acceptedErrors(
         all.map(({ name }) => name),
       );
     const of = plan === undefined ? "of these plans" : "of that plan";
-    const [targets, metrics] = [
-      entries.flatMap((one) => one.targets),
-      entries.flatMap((one) => metricNamesOf(one.plan)),
-    ];
+    const [targets, metrics] = [entries.flatMap((one) => one.targets), entries.flatMap(plansOf).flatMap(metricNamesOf)];
     const mayBeReplaced = target !== undefined && targets.some((one) => canReplace(one, target));
     return [
       ...(otherTargets || mayBeReplaced ? [] : oneOf("target", `target ${of}`, target, targets)),
@@ -300,16 +234,4 @@ function acceptedErrors(
 function metricNamesOf(plan: Plan): readonly string[] {
   if (plan.costs === undefined) return [...knownMetrics(plan).keys()];
   return withDefaultCostLimits(plan.costs, []).map(({ figure }) => figure);
-}
-
-function notOneOf(
-  path: ValidationError["path"],
-  what: string,
-  word: string,
-  words: readonly string[],
-): readonly ValidationError[] {
-  if (words.includes(word)) return [];
-  // A comparison's default name is too far from that of its plan to count as a typo.
-  const close = words.find((one) => one === `compare ${word}`) ?? nearestWord(word, words);
-  return [{ path, message: `"${word}" is not a ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
 }

@@ -26,16 +26,19 @@ import { BUILT_IN } from "../../registry.ts";
 import { redundantRoles } from "../../run/fit/fit.ts";
 import { findPlan } from "../../run/plan-file.ts";
 import type { Attempt } from "../attempt.ts";
-import type { FailoverDemand, SuitePlan, TargetFit } from "../suite.ts";
+import type { EntrySpec, FailoverDemand, PortableEntry } from "../entry.ts";
 
-type Entry = Pick<SuitePlan, "part" | "argument" | "scale" | "set">;
-export type Adjustment = Pick<TargetFit, "settings" | "changes">;
+export interface Adjustment {
+  /** Values of `--set`. */
+  readonly settings: readonly string[];
+  readonly changes: readonly PlanChange[];
+}
 
 /** A run with any other evidence has a better explanation of its own, such as a crash or a stall of the host. */
 const COMPLETE_RUN: readonly Evidence["kind"][] = ["violation", "threshold", "known", "warning", "pass"];
 
 /** Whether the entry runs the shipped plan. A user's plan of the same name does not count. */
-export function runsShippedFailover({ part, argument }: Entry): boolean {
+export function runsShippedFailover({ part, argument }: EntrySpec): boolean {
   const file = shippedFile(argument);
   return (part === "plans" || part === "search") && file === failoverFile() && file === findPlan(argument);
 }
@@ -51,7 +54,7 @@ export function failoverDemandOf(plan: Plan): FailoverDemand | undefined {
  * Lengthens each fault, the quiet end and the leases' TTL as far as `recoveryMs` exceeds the time that the plan was
  * written for. `plan` has the entry's settings and is fitted. Null if it is long enough.
  */
-export function stretchTo(recoveryMs: number, plan: Plan, entry: Entry): Adjustment | null {
+export function stretchTo(recoveryMs: number, plan: Plan, entry: EntrySpec): Adjustment | null {
   // A TTL has whole seconds.
   const extraMs = Math.ceil((recoveryMs - recoveryMsOf(shippedPlan())) / 1000) * 1000;
   if (extraMs <= 0) return null;
@@ -104,13 +107,13 @@ export function promisedKill(plan: Plan): Adjustment | null {
 }
 
 /** Foresees from the entry's plan that its run on a target will check no failover. */
-export function failoverWarnings({ failoverDemands = {}, plan }: SuitePlan): readonly string[] {
-  return Object.entries(failoverDemands)
-    .filter(([, { recoveryMs }]) => plan.faults.every(({ durationMs }) => durationMs <= recoveryMs))
-    .map(
-      ([target, { recoveryMs }]) =>
-        `it cannot pass on ${target}, because no fault outlasts the recovery time of ${seconds(recoveryMs)}: lengthen the entry's own timing, or remove it`,
-    );
+export function failoverWarnings({ failoverDemand, plan, target }: PortableEntry): readonly string[] {
+  if (failoverDemand === undefined) return [];
+  const { recoveryMs } = failoverDemand;
+  if (plan.faults.some(({ durationMs }) => durationMs > recoveryMs)) return [];
+  return [
+    `it cannot pass on ${target}, because no fault outlasts the recovery time of ${seconds(recoveryMs)}: lengthen the entry's own timing, or remove it`,
+  ];
 }
 
 /** Makes a run INCONCLUSIVE if it has checked no failover. */
@@ -129,7 +132,7 @@ export function withFailoverRequired(attempt: Attempt, { recoveryMs, acceptsFloo
 }
 
 /** Whether the entry leaves the timing to the suite. A fault may have been left out, or moved to another member. */
-export function hasShippedTiming(plan: Plan, entry: Entry): boolean {
+export function hasShippedTiming(plan: Plan, entry: EntrySpec): boolean {
   if (entry.scale.duration !== undefined) return false;
   const shipped = shippedPlan();
   const scheduleOf = ({ atMs, durationMs, everyMs, after, until }: PlannedFault): string =>

@@ -1,76 +1,61 @@
-/** Gives each target of an entry the plan that was fitted to it, with the thresholds and metrics that remain. */
+/** Turns a validated suite's entries into one record for each entry and target. */
 
+import { isDeepStrictEqual } from "node:util";
 import { knownMetrics } from "../../metrics/known.ts";
-import type { PlanChange } from "../../model/fit.ts";
-import { isDecidable, isMeasurable } from "../../run/fit/fit.ts";
+import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
+import { type Entry, type FitOnTarget, isBugPlan, type ListedEntry, limitsOf } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
-import { baselineThresholds } from "../file/thresholds.ts";
-import { isChanged, SELF_CHECKS, type Suite, type SuitePlan, type TargetFit } from "../suite.ts";
+import { isSelfCheck } from "../kinds/catalogue.ts";
+import type { ListedSuite, Suite } from "../suite.ts";
+import { withoutUnmeasurable } from "./losses.ts";
 
-/**
- * Splits an entry that differs between its targets into one for each. The suite must have been validated with the plans
- * as they were written, so that only what a target lacks is left out here, and never a typo.
- */
-export function withFittedEntries(suite: Suite): Suite {
-  const fits = suite.entries.flatMap((entry) => Object.entries(entry.fits ?? {}));
-  const fittedTargets = new Set(fits.filter(([, fit]) => isChanged(fit)).map(([target]) => target));
-  const entries = suite.entries.flatMap(({ fits: own, ...entry }) => {
-    if (own === undefined || SELF_CHECKS.includes(entry.part)) return [entry];
-    if (!entry.targets.some((target) => fittedTargets.has(target))) return [withFailoverDemands(entry, own)];
-    return entry.targets.map((target) =>
-      fittedEntry(withFailoverDemands({ ...entry, targets: [target] }, own), own[target] as TargetFit),
-    );
+/** The suite must have been validated, so that only what a target lacks is left out here, and never a typo. */
+export function withFittedEntries(suite: ListedSuite): Suite {
+  const changed = suite.entries.flatMap((entry) => entry.fits.filter((fit) => isChanged(fit, entry)));
+  const fittedTargets = new Set(changed.map(({ target }) => target));
+  const entries = suite.entries.flatMap((entry) => {
+    const mayDiffer = !isSelfCheck(entry) && !isBugPlan(entry);
+    const isFitted = mayDiffer && entry.fits.some((fit) => fittedTargets.has(fit.target) || refusesGate(fit, entry));
+    return recordsOf(entry).map((record) => (isFitted ? withoutUnmeasurable({ ...record, isFitted }) : record));
   });
-  return { ...suite, entries: entries.map((entry) => withOwnChanges(entry, entries)) };
-}
-
-function withFailoverDemands(entry: SuitePlan, fits: Readonly<Record<string, TargetFit>>): SuitePlan {
-  const demands = entry.targets.flatMap((target) => {
-    const demand = fits[target]?.failoverDemand;
-    return demand === undefined ? [] : [[target, demand] as const];
-  });
-  return demands.length === 0 ? entry : { ...entry, failoverDemands: Object.fromEntries(demands) };
-}
-
-/** A skipped entry need not report a threshold or a metric that it shares with one that runs on the same target. */
-function withOwnChanges(entry: SuitePlan, all: readonly SuitePlan[]): SuitePlan {
-  const { changes = [], ...rest } = entry;
-  if (entry.whyUnfit === undefined) return entry;
-  const shared = all
-    .filter((other) => other.whyUnfit === undefined && other.targets[0] === entry.targets[0])
-    .flatMap((other) => [...other.thresholds, ...other.metrics, ...(other.changes ?? []).map(({ name }) => name)]);
-  const own = changes.filter(({ name }) => !shared.includes(name));
-  return own.length === 0 ? rest : { ...rest, changes: own };
-}
-
-function fittedEntry(entry: SuitePlan, { plan, dropped = [], settings, changes, whyUnfit }: TargetFit): SuitePlan {
-  const isRun = whyUnfit === null;
-  const hasMetric = (name: string): boolean => isRun && knownMetrics(plan).has(name) && isMeasurable(name, plan);
-  const onBaseline = new Map(baselineThresholds(entry).map(({ text, metric }) => [text, metric]));
-  const thresholds = entry.thresholds.filter((text) => {
-    const metric = onBaseline.get(text.trim());
-    return metric === undefined ? isRun && isDecidable(text, plan) : hasMetric(metric);
-  });
-  const limits = entry.limits.filter((text) => isRun && limitErrors([text], plan)?.length === 0);
-  const metrics = entry.metrics.filter(hasMetric);
-  const all = [
-    ...(isRun ? changes : []),
-    ...leftOut("threshold", entry.thresholds, thresholds),
-    ...leftOut("limit", entry.limits, limits),
-    ...leftOut("metric", entry.metrics, metrics),
-  ];
   return {
-    ...entry,
-    plan,
-    set: isRun ? [...entry.set.filter((text) => !dropped.includes(text)), ...settings] : entry.set,
-    thresholds,
-    limits,
-    metrics,
-    ...(all.length === 0 ? {} : { changes: all }),
-    ...(isRun ? {} : { whyUnfit }),
+    ...suite,
+    entries: entries.map((entry) => withOwnChanges(entry, entries)),
+    leftOut: suite.leftOut.flatMap(recordsOf),
   };
 }
 
-function leftOut(kind: PlanChange["kind"], before: readonly string[], kept: readonly string[]): readonly PlanChange[] {
-  return before.filter((name) => !kept.includes(name)).map((name) => ({ kind, name }));
+function isChanged({ set, whyUnfit }: FitOnTarget, entry: ListedEntry): boolean {
+  return whyUnfit !== undefined || !isDeepStrictEqual(set, entry.set);
+}
+
+/** Whether a threshold or a limit names what only the entry's other targets have, such as a third member. */
+function refusesGate({ plan }: FitOnTarget, entry: ListedEntry): boolean {
+  if (entry.fits.length === 1) return false;
+  const own = entry.thresholds.filter((text) => !refersToBaseline(text));
+  const limits = limitsOf(entry);
+  return (
+    own.some((text) => typeof parseThreshold(text, knownMetrics(plan)) === "string") ||
+    (limits.length > 0 && limitErrors(limits, plan)?.length !== 0)
+  );
+}
+
+function recordsOf({ targets: _targets, fits, ...spec }: ListedEntry): readonly Entry[] {
+  return fits.map(({ written: _written, set, changes, ...fit }) => ({
+    ...spec,
+    ...fit,
+    // The command of a skipped entry has all of its settings, and so shows the target's refusal.
+    ...(fit.whyUnfit === undefined && { set, ...(changes.length > 0 && { changes }) }),
+  }));
+}
+
+/** A skipped entry need not report a threshold or a metric that it shares with one that runs on the same target. */
+function withOwnChanges(entry: Entry, all: readonly Entry[]): Entry {
+  const { changes = [], ...rest } = entry;
+  if (entry.whyUnfit === undefined) return entry;
+  const shared = all
+    .filter((other) => other.whyUnfit === undefined && other.target === entry.target)
+    .flatMap((other) => [...other.thresholds, ...other.metrics, ...(other.changes ?? []).map(({ name }) => name)]);
+  const own = changes.filter(({ name }) => !shared.includes(name));
+  return own.length === 0 ? rest : { ...rest, changes: own };
 }

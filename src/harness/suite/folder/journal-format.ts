@@ -7,8 +7,8 @@ import { type Format, fileName, format, number, text, texts, timestamp } from ".
 import { BUILD, EVIDENCE, FAILURE, SHOWN_HEADLINE } from "../../stored/formats/shared.ts";
 import { ENTRY_COMPARISON, HOST, SUITE_METRIC } from "../../stored/formats/suite-run.ts";
 import type { Attempt } from "../attempt.ts";
+import { PARTS } from "../entry.ts";
 import type { ProbeTimes } from "../run/host-probes.ts";
-import { PARTS } from "../suite.ts";
 
 /** The facts that are fixed when a suite run starts. */
 export interface JournalHeader {

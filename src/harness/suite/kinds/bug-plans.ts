@@ -2,6 +2,7 @@
  * The plans of Go etcd's bugs, with which a suite's search looks for old bugs that have come back. Versions are taken
  * from the finished runs, so that no program is run to find them, and a resumed suite run or a pod decides alike.
  */
+import { groupBy } from "../../../base/group-by.ts";
 import { namedPrng } from "../../../base/named-prng.ts";
 import { failureKey } from "../../model/failure.ts";
 import { NEWEST_ETCD } from "../../model/newest-etcd.ts";
@@ -16,8 +17,31 @@ import { waive } from "../../policy/waivers.ts";
 import { GO_ETCD } from "../../targets/go-etcd.ts";
 import { argumentsInRelease } from "../../targets/go-etcd-flags.ts";
 import type { Attempt } from "../attempt.ts";
+import { type Entry, isBugPlan, type PlainSpec } from "../entry.ts";
 import { afterKnownCrashes } from "../result/known.ts";
-import type { Suite, SuitePlan } from "../suite.ts";
+import type { Suite } from "../suite.ts";
+import type { BuildFacts, EntryKind } from "./kind.ts";
+import { PLAN_RUN, SEARCH } from "./plans.ts";
+import { readRun } from "./run-report.ts";
+
+type BugPlan = Entry<PlainSpec<"bugs">>;
+
+export const BUG_PLANS: EntryKind<PlainSpec<"bugs">> = {
+  ...PLAN_RUN,
+  part: "search",
+  label: "search",
+  // They have extreme settings, such as an election timeout of 100 ms.
+  takesThresholds: false,
+  specOf: (common) => ({ ...common, kind: "bugs", isOptional: true }),
+  forBuilds,
+  read(report, attempt, run) {
+    if (!("samples" in report)) return attempt;
+    const knownBugs = (report.verdict.knownBugs ?? []).map(({ bug, symptoms }) => ({ bug, symptoms }));
+    return { ...readRun(report, attempt, run), knownBugs };
+  },
+  withCatalogued: withPreviousBugs,
+  keepsFolder: SEARCH.keepsFolder,
+};
 
 /** The name of a plan of the catalogue, as `faultline run` takes it. */
 export function bugPlanName(plan: string): string {
@@ -26,25 +50,20 @@ export function bugPlanName(plan: string): string {
 
 /** The suite with its bug plans in the order of the seed. Each shard starts at another point of that order. */
 export function withBugPlansShuffled(suite: Suite, seed: number, { index, of }: Shard): Suite {
-  const rankOf = ({ name }: SuitePlan): number => namedPrng(seed, `order of ${name}`).float();
-  const shuffled = suite.entries.filter(({ isBugPlan }) => isBugPlan).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const rankOf = (name: string): number => namedPrng(seed, `order of ${name}`).float();
+  const shuffled = [...groupBy(suite.entries.filter(isBugPlan), ({ name }) => name)]
+    .sort(([a], [b]) => rankOf(a) - rankOf(b))
+    .map(([, onTargets]) => onTargets);
   const start = Math.floor((shuffled.length * (index - 1)) / of);
-  const others = suite.entries.filter(({ isBugPlan }) => !isBugPlan);
-  return { ...suite, entries: [...others, ...shuffled.slice(start), ...shuffled.slice(0, start)] };
-}
-
-/** A bug plan on one target, in a suite run. */
-interface BugPlanUse {
-  readonly entry: SuitePlan;
-  readonly target: string;
-  readonly against: string | null;
-  readonly attempts: readonly Attempt[];
+  const others = suite.entries.filter((entry) => !isBugPlan(entry));
+  return { ...suite, entries: [others, ...shuffled.slice(start), ...shuffled.slice(0, start)].flat() };
 }
 
 /** The entry with the target's spelling of its flags, or left out if the previous build has its bug. */
-export function bugPlanFor(use: BugPlanUse): SuitePlan {
-  const { entry, target, attempts } = use;
-  const previous = previousVersion(use);
+function forBuilds(entry: BugPlan, builds: BuildFacts): BugPlan {
+  const { target } = entry;
+  const { attempts } = builds;
+  const previous = previousVersion(entry, builds);
   const own = BUGS.filter(({ plans }) => plans.map(bugPlanName).includes(entry.name));
   const bug = own.find((one) => previous !== null && affects(one, previous));
   // A version that is learnt later must not drop a result.
@@ -55,8 +74,8 @@ export function bugPlanFor(use: BugPlanUse): SuitePlan {
 }
 
 /** The run's evidence, with each failure waived that its diagnosis traced in full to bugs that both builds have. */
-export function withPreviousBugs(attempt: Attempt, use: BugPlanUse): readonly Evidence[] {
-  const versions = [previousVersion(use), etcdVersion(use.target, [attempt])];
+function withPreviousBugs(attempt: Attempt, entry: BugPlan, builds: BuildFacts): readonly Evidence[] {
+  const versions = [previousVersion(entry, builds), etcdVersion(entry.target, [attempt])];
   const bugOfFailure = new Map<string, string>();
   for (const { bug: id, symptoms } of attempt.knownBugs ?? []) {
     const bug = findBug(id);
@@ -82,9 +101,9 @@ export function withPreviousBugs(attempt: Attempt, use: BugPlanUse): readonly Ev
  * The version of Go etcd whose bugs the previous build has; null if it is known to be another store. A target file may
  * wrap Go etcd. The target stands in if the suite has no previous build, or this shard does not run it.
  */
-function previousVersion({ entry, target, against, attempts }: BugPlanUse): string | null {
+function previousVersion({ target, registry }: BugPlan, { against, attempts }: BuildFacts): string | null {
   const previous = against ?? target;
-  const otherStores = entry.registry.targets.filter(({ implementation }) => implementation === "other");
+  const otherStores = registry.targets.filter(({ implementation }) => implementation === "other");
   if (otherStores.some((kind) => kind.name === previous.split(/[=@:+]/, 1)[0])) return null;
   return etcdVersion(previous, attempts) ?? etcdVersion(target, attempts) ?? NEWEST_ETCD;
 }

@@ -11,7 +11,7 @@ import type { PairedMetric } from "../../model/suite-run.ts";
 import { WAIVER_LIMITS } from "../../policy/waivers.ts";
 import { electionTimeoutMsOf } from "../../run/observe/recovery.ts";
 import { type Attempt, lastingEvidence } from "../attempt.ts";
-import type { SuitePlan } from "../suite.ts";
+import { comparesPrevious, type Entry } from "../entry.ts";
 import { isInflatedByStalls, mayBeWorse, notCleared, pairMetrics, type Timing, worseInAll } from "./grossly-worse.ts";
 
 /** A metric fails only if it is grossly worse in this many pairs of runs in a row. */
@@ -19,7 +19,7 @@ export const PAIRS: number = WAIVER_LIMITS.measurements;
 
 /** The runs of one entry, in order. All have the same seed. */
 export interface BothBuilds {
-  readonly entry: SuitePlan;
+  readonly entry: Entry;
   /** The runs on the target that count. */
   readonly ended: readonly Attempt[];
   /** The runs on the previous build, which all targets of the entry share. */
@@ -52,7 +52,7 @@ export interface PreviousComparison {
 export function compareWithPrevious({ entry, ended, previous }: BothBuilds): PreviousComparison {
   const pairs: (readonly PairedMetric[])[] = [];
   const result = (state: ComparisonState): PreviousComparison => ({ state, pairs });
-  if (entry.comparesPrevious !== true || ended.length === 0) return result("moot");
+  if (!comparesPrevious(entry) || ended.length === 0) return result("moot");
   const timing = timingOf(entry);
   const baselines = previous.filter(isBaseline);
   for (const run of ended.slice(0, PAIRS)) {
@@ -98,6 +98,6 @@ function hasRequests(metrics: readonly { readonly name: string }[]): boolean {
   return metrics.some(({ name }) => splitMetricName(name)?.measure === "errors");
 }
 
-function timingOf({ plan, registry }: SuitePlan): Timing {
+function timingOf({ plan, registry }: Entry): Timing {
   return { electionTimeoutNs: electionTimeoutMsOf(plan, registry) * 1e6, deadlineNs: plan.clients.deadlineMs * 1e6 };
 }

@@ -1,4 +1,5 @@
 /** Finds the narrowest `known` entries that would accept a suite's failures, and writes them for `--known FILE`. */
+
 import { Document } from "yaml";
 import { groupBy } from "../../../base/group-by.ts";
 import { CONFORMANCE_CHECKS, type Failure, narrowestClass } from "../../model/failure.ts";
@@ -9,8 +10,9 @@ import type { NextStep } from "../../report/document/result.ts";
 import { redact } from "../../secrets/known.ts";
 import type { Attempt } from "../attempt.ts";
 import { KNOWN_MAX } from "../file/schema.ts";
+import { withKnown } from "../kinds/catalogue.ts";
 import type { KnownFailure } from "../suite.ts";
-import { coversFailure, knownOf, LIVENESS, withKnown } from "./known.ts";
+import { coversFailure, knownOf, LIVENESS } from "./known.ts";
 
 /** The JSON has the rest. */
 const PRINTED_MAX = 50;

@@ -16,18 +16,19 @@ import { covers, waive } from "../../policy/waivers.ts";
 import { isSourceTarget } from "../../targets/source/spec.ts";
 import { commandAtCommit } from "../../targets/source/tested.ts";
 import { type Attempt, lastingEvidence } from "../attempt.ts";
-import { medianMetrics } from "../file/metrics.ts";
-import { trackedMetrics } from "../file/thresholds.ts";
+import { comparesPrevious, isBugPlan, isRequired, skipsIfUnsupported } from "../entry.ts";
+import { isTimed } from "../kinds/catalogue.ts";
+import { bisectArguments } from "../kinds/compare.ts";
 import { lostSettingEvidence } from "../previous/lost-settings.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "../previous/previous-evidence.ts";
 import { replacementOf } from "../run/replaced-builds.ts";
-import { argumentsOf, bisectArguments, seedOf } from "../run/run-arguments.ts";
+import { argumentsOf, seedOf } from "../run/run-arguments.ts";
 import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "../schedule.ts";
-import { isRequired, type Suite } from "../suite.ts";
+import type { Suite } from "../suite.ts";
 import { acceptedByField, acceptingEntries } from "./accepting.ts";
 import { knownOf, knownText } from "./known.ts";
-import { isTimed } from "./noise.ts";
 import { outcomeOfEntry } from "./outcome.ts";
+import { medianMetrics, trackedMetrics } from "./tracked.ts";
 
 interface SuiteRunFacts {
   readonly suite: Suite;
@@ -55,13 +56,13 @@ export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
     // The reference runs measure the host, not a target.
     if (job.part === "before" || job.part === "after") return [];
     // No suite run is expected to get through all bug plans, unless `--only` has chosen them.
-    if (job.entry.isBugPlan && job.entry.isOptional && job.ended.length === 0) return [];
+    if (isBugPlan(job.entry) && job.entry.isOptional && job.ended.length === 0) return [];
     const whyUnfit = job.entry.whyUnfit ?? whyUnsupported(job);
     if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
     if (job.ended.length === 0) return [skipped(job, facts)];
     if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
     if (job.settingLoss === "confirmed") return [measuredEntry(job, job.ended, facts, [lostSettingEvidence(job)])];
-    if (job.entry.comparesPrevious) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
+    if (comparesPrevious(job.entry)) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
     if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
     const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
     return mergeSimilarEntries(lines).toSorted(
@@ -205,7 +206,7 @@ function entryOf(
     plan,
     target,
     part,
-    ...(entry.isBugPlan && { isBugPlan: true }),
+    ...(isBugPlan(entry) && { isBugPlan: true }),
     ...fingerprintField(job),
     ...(job.entry.changes && { changes: job.entry.changes }),
     ...(isReplaceable(target) ? { isReplaceable: true } : {}),
@@ -237,7 +238,7 @@ function comparisonField(
   { suite, program }: SuiteRunFacts,
 ): Pick<SuiteEntry, "comparison"> {
   if (comparison === undefined) return {};
-  if (bisectEnds === undefined) return { comparison };
+  if (bisectEnds === undefined || entry.kind !== "compare") return { comparison };
   const bisect = shellLine(program, bisectArguments(entry, bisectEnds, suite));
   // The user's own binary may be compiled with other options than faultline's build of its commit.
   const canBePinned = isSourceTarget(target) || bisectEnds.bad === target;
@@ -248,10 +249,9 @@ function supersededRun({ seed, tookMs, headline, shown }: Attempt, report: strin
   return { seed, tookMs, headline, ...(shown && { shown }), report };
 }
 
-function fingerprintField({ part, entry, target }: Job): Pick<SuiteEntry, "fingerprint"> {
-  const fingerprint = entry.fingerprints[target];
+function fingerprintField({ part, entry }: Job): Pick<SuiteEntry, "fingerprint"> {
   const hasSeries = part === "compare" || (part !== "search" && trackedMetrics(entry).length > 0);
-  return fingerprint !== undefined && hasSeries ? { fingerprint } : {};
+  return hasSeries ? { fingerprint: entry.fingerprint } : {};
 }
 
 function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }: SuiteRunFacts): SuiteEntry {
@@ -263,7 +263,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     plan: job.entry.name,
     target: job.target,
     part: job.part,
-    ...(job.entry.isBugPlan && { isBugPlan: true }),
+    ...(isBugPlan(job.entry) && { isBugPlan: true }),
     ...fingerprintField(job),
     ...(job.entry.changes && { changes: job.entry.changes }),
     version: null,
@@ -285,9 +285,9 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
  */
 function whyUnsupported({ entry, ended }: Job): string | undefined {
   const [first] = ended;
-  if (entry.isBugPlan && first?.exitCode === EXIT.usage)
+  if (isBugPlan(entry) && first?.exitCode === EXIT.usage)
     return first.evidence.find(({ kind }) => kind === "usage")?.summary;
-  if (!entry.skipsIfUnsupported || first?.exitCode !== EXIT.environment) return undefined;
+  if (!skipsIfUnsupported(entry) || first?.exitCode !== EXIT.environment) return undefined;
   return first.evidence.find(({ missing }) => missing === "restore-program")?.summary;
 }
 

@@ -59,18 +59,33 @@ export function knownText({ check, crash, stuck, issue }: KnownFailure): string 
   return `${check ?? `crash "${crash}"`}${what}${issue === null ? "" : `, issue ${issue}`}`;
 }
 
-/** The run's evidence, with each failure that the entries cover in full turned into a known one. */
-export function withKnown(attempt: Attempt, known: readonly KnownFailure[], registry: Registry): readonly Evidence[] {
-  const entries = knownOf(known, attempt);
-  if (attempt.part === "hunts") {
-    const findings = attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
-    const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
-    return [...findings, ...classWarnings(entries, found, registry)];
-  }
-  if (attempt.part === "conformance") {
-    const rows = attempt.evidence.map((evidence) => matchConformance(evidence, entries, registry));
-    return [...rows, ...cutShortWarning(rows, "known-failure")];
-  }
+/** A hunt's evidence, with each finding that the entries cover in full turned into a known one. */
+export function withKnownFindings(
+  attempt: Attempt,
+  entries: readonly KnownFailure[],
+  registry: Registry,
+): readonly Evidence[] {
+  const findings = attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
+  const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
+  return [...findings, ...classWarnings(entries, found, registry)];
+}
+
+/** Like `withKnownFindings`, for the conformance test. */
+export function withKnownRows(
+  attempt: Attempt,
+  entries: readonly KnownFailure[],
+  registry: Registry,
+): readonly Evidence[] {
+  const rows = attempt.evidence.map((evidence) => matchConformance(evidence, entries, registry));
+  return [...rows, ...cutShortWarning(rows, "known-failure")];
+}
+
+/** Like `withKnownFindings`, for the run of a plan. */
+export function withKnownOfRun(
+  attempt: Attempt,
+  entries: readonly KnownFailure[],
+  registry: Registry,
+): readonly Evidence[] {
   const ofCrashes = knownCrashes(attempt, entries);
   return attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);

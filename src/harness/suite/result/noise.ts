@@ -1,34 +1,12 @@
 /** Timed runs on a node that other work shares: their measurements are shown, but decide nothing. */
-import { MEASURES } from "../../metrics/measures.ts";
-import { parseThreshold } from "../../metrics/thresholds.ts";
-import { joinMetricName, type MetricUnit, WHOLE_RUN } from "../../model/metric.ts";
+
 import { type Evidence, sourceName } from "../../model/outcome.ts";
 import { PHRASES } from "../../model/released.ts";
 import { amended } from "../../model/wording.ts";
 import { covers, waive } from "../../policy/waivers.ts";
 import type { Attempt } from "../attempt.ts";
-import { type PlanSettings, SELF_CHECKS } from "../suite.ts";
 import { outcomeOfEntry } from "./outcome.ts";
-
-/** The metrics whose thresholds hold on any node, although they are timed. */
-const STABILITY_METRICS: ReadonlyMap<string, MetricUnit> = new Map(
-  Object.entries(MEASURES)
-    .filter(([, row]) => row.isWeighedAgainstStalls)
-    .flatMap(([measure, { subjects, unit }]) =>
-      subjects.map((what) => [joinMetricName({ what, where: WHOLE_RUN, measure }), unit] as const),
-    ),
-);
-
-function isOnStability(threshold: string): boolean {
-  return typeof parseThreshold(threshold, STABILITY_METRICS) !== "string";
-}
-
-/** Whether measurements that need a quiet node can fail the suite or enter its baselines. */
-export function isTimed({ part, plan, thresholds, metrics, comparesPrevious }: PlanSettings): boolean {
-  if (SELF_CHECKS.includes(part) || part === "hunts" || part === "conformance") return false;
-  if (part === "compare" || comparesPrevious) return true;
-  return metrics.length > 0 || ![...thresholds, ...(plan.thresholds ?? [])].every(isOnStability);
-}
+import { isOnStability } from "./stability.ts";
 
 /**
  * Marks a run as noisy. Regressions, and the missed thresholds that a slow host can explain, become warnings; all other

@@ -44,6 +44,8 @@ interface ErrorReport {
   readonly outcome: Outcome;
 }
 
+export type ChildReport = RunReport | Comparison | HuntReport | ConformanceReport | ErrorReport;
+
 interface ChildOptions {
   /** Node, its flags, and faultline's main file. */
   readonly program: readonly [string, ...string[]];
@@ -59,7 +61,7 @@ interface ChildOptions {
 export interface ChildEnd {
   readonly exitCode: number;
   /** The JSON that the child printed, or null if it printed none. */
-  readonly report: RunReport | Comparison | HuntReport | ConformanceReport | ErrorReport | null;
+  readonly report: ChildReport | null;
   /** The child's first error line, or the reason why it died. Explains a missing `report`. */
   readonly error: string;
 }

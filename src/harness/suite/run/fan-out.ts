@@ -17,12 +17,13 @@ import { subShard } from "../../worker/split.ts";
 import type { Attempt } from "../attempt.ts";
 import { addHost, releaseOwnership } from "../folder/journal.ts";
 import { compressData } from "../folder/retention.ts";
+import { isTimed, keepsFolder, usesPrevious } from "../kinds/catalogue.ts";
 import { mergedEntries } from "../result/merge.ts";
-import { asNoisy, isTimed } from "../result/noise.ts";
+import { asNoisy } from "../result/noise.ts";
 import type { DecidedSuiteRun } from "../result/outcome.ts";
 import { shareOf } from "../start/shard.ts";
-import { type Suite, usesPrevious } from "../suite.ts";
-import { concludeSuiteRun, keepsFolder, SuiteRunner } from "../suite-run.ts";
+import type { Suite } from "../suite.ts";
+import { concludeSuiteRun, SuiteRunner } from "../suite-run.ts";
 import { type ProbeTimes, probeHost } from "./host-probes.ts";
 import { type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./open.ts";
 import { argumentsOf } from "./run-arguments.ts";
@@ -113,10 +114,10 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
 function inputsOf({ entries, against }: Suite): PodInputs {
   const collector = new InputCollector();
   for (const entry of entries) {
-    const { argument, plan, targets, registry } = entry;
+    const { argument, plan, target, registry } = entry;
     if (argument !== "") collector.addPlan(argument, plan);
-    const previous = against !== null && (usesPrevious(entry) || entry.part === "conformance") ? [against] : [];
-    for (const text of [...targets, ...previous]) collector.addTarget(text, registry);
+    const previous = against !== null && usesPrevious(entry) ? [against] : [];
+    for (const text of [target, ...previous]) collector.addTarget(text, registry);
   }
   return collector.inputs;
 }
@@ -200,7 +201,7 @@ class SuiteShard {
   #inputOf({ job, seed, command, folder }: RunRequest): RunInput {
     const { suite, program } = this.#options;
     const { registry, ...entry } = suite.entries.find(
-      ({ part, name, targets }) => part === job.part && name === job.entry.name && targets[0] === job.entry.targets[0],
+      ({ part, name, target }) => part === job.part && name === job.entry.name && target === job.entry.target,
     ) as Suite["entries"][number];
     const pluginArguments = [
       ...portablePlugins(registry).flatMap((file) => ["--plugin", file]),

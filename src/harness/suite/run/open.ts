@@ -1,13 +1,10 @@
 /** Starts a new suite run, or resumes an interrupted one. */
 
-import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { join } from "node:path";
 import { filesystemOf, inspectMachine } from "../../host/environment.ts";
 import { plural } from "../../model/format.ts";
-import { isFileTarget } from "../../model/plan.ts";
 import type { Shard } from "../../model/suite-run.ts";
-import { withoutDerivedFields } from "../../plan/record.ts";
 import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
@@ -17,6 +14,7 @@ import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
 import type { JournalHeader } from "../folder/journal-format.ts";
 import type { Suite } from "../suite.ts";
+import { digestOf } from "./digest.ts";
 import type { ProbeTimes } from "./host-probes.ts";
 import { findRebuiltTarget } from "./replaced-builds.ts";
 import type { RunRequest } from "./run-once.ts";
@@ -98,7 +96,7 @@ export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promi
 /** The journal may redact a secret in a name, but a run counts only under the names that the suite uses. */
 function withOriginalNames(attempt: Attempt, { entries, against }: Suite): Attempt {
   const own = entries.filter(({ part, name }) => part === attempt.part && redact({ plan: name }).plan === attempt.plan);
-  const targets = attempt.isPrevious && against !== null ? [against] : own.flatMap((entry) => entry.targets);
+  const targets = attempt.isPrevious && against !== null ? [against] : own.map((entry) => entry.target);
   const target = targets.find((name) => redact({ target: name }).target === attempt.target);
   return { ...attempt, plan: own[0]?.name ?? attempt.plan, target: target ?? attempt.target };
 }
@@ -115,37 +113,4 @@ async function isAbandoned(journal: SuiteJournal, { progress, interruption }: Se
   if (journal.owner === "gone") return true;
   progress.log(`checking whether ${journal.name} is still running elsewhere, which takes up to a minute`);
   return !(await hasHeartbeat(journal, interruption.signal));
-}
-
-/**
- * A hash of everything that decides what runs and what passes. It leaves out the budget and the paths of plans and
- * plugins, which may differ between machines; a plugin counts by its content.
- */
-export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
-  const plans = entries.map((entry) => {
-    const { part, name, scale, targets, thresholds, limits, metrics, includeKnownBugs, isOptional, plan } = entry;
-    const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
-    const plugins = plan.plugins?.map((file) => pluginHashes.get(file));
-    const hashed = { ...withoutDerivedFields({ ...plan, target }), plugins };
-    return {
-      part,
-      name,
-      scale,
-      targets,
-      thresholds,
-      limits,
-      figures: metrics,
-      includeKnownBugs,
-      keepFaults: entry.keepFaults,
-      isOptional,
-      conformance: entry.conformance,
-      isCore: entry.isCore,
-      isBugPlan: entry.isBugPlan,
-      comparesPrevious: entry.comparesPrevious,
-      skipsIfUnsupported: entry.skipsIfUnsupported,
-      plan: hashed,
-    };
-  });
-  const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
-  return createHash("sha256").update(text).digest("hex").slice(0, 16);
 }

@@ -1,4 +1,5 @@
 /** Notices that a target was rebuilt during a suite run, whose earlier runs then say nothing about the new build. */
+
 import { type BuildIdentity, hashedBuildText, hashScopeOf, isSameBuild } from "../../model/build.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { isFileTarget } from "../../model/plan.ts";
@@ -8,6 +9,7 @@ import { findRoles } from "../../targets/file/programs.ts";
 import { findProgram } from "../../targets/resolve.ts";
 import type { ResolveContext } from "../../targets/target.ts";
 import type { Attempt } from "../attempt.ts";
+import { comparesPrevious } from "../entry.ts";
 import type { Suite } from "../suite.ts";
 
 /** The build that the suite run's latest runs tested in place of this run's. Null if they tested the same. */
@@ -32,7 +34,7 @@ export async function findRebuiltTarget(
   for (const { target, build, pod } of attempts) {
     if (build === null || hashScopeOf(build) !== "files" || pod !== undefined || compared.has(target)) continue;
     compared.add(target);
-    const entry = entries.find((one) => one.targets.includes(target) || (one.comparesPrevious && target === against));
+    const entry = entries.find((one) => one.target === target || (comparesPrevious(one) && target === against));
     const current = entry === undefined ? null : await currentBuild(target, entry.registry, context);
     if (current !== null && !isSameBuild(build, current))
       return `${target} was ${hashedBuildText(build)}, and is now ${hashedBuildText(current)}`;

@@ -5,10 +5,7 @@
 import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
 import { covers, WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import { type Attempt, lastingEvidence } from "../attempt.ts";
-import type { Part } from "../suite.ts";
-
-/** A hunt has its own rule for undecided runs, and the reference runs exist to measure the host. */
-const NEVER_RETRIED: readonly Part[] = ["hunts", "before", "after"];
+import { kindOfRun } from "../kinds/catalogue.ts";
 
 /** The runs of one plan on one target, in order. */
 export interface JobRuns {
@@ -52,7 +49,7 @@ export function applyRetries(attempts: readonly Attempt[]): JobRuns {
  * hide a bug that does not occur every time.
  */
 function isOnlyStalled(attempt: Attempt): boolean {
-  if (NEVER_RETRIED.includes(attempt.part) || !hasStalled(attempt)) return false;
+  if (!kindOfRun(attempt).isRetried || !hasStalled(attempt)) return false;
   return lastingEvidence(attempt).every(
     (evidence) => statusOf(evidence.kind) === "PASS" || covers("retried-run", evidence),
   );

@@ -1,10 +1,5 @@
 /** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
 
-import { existsSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
-import type { Comparison } from "../../bench/compare/comparison.ts";
-import { differentialText } from "../../conformance/differential/evidence.ts";
-import { countsText } from "../../conformance/matrix.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import { formatDuration } from "../../model/format.ts";
 import {
@@ -12,33 +7,22 @@ import {
   classified,
   type Evidence,
   evidenceOf,
-  headlineOf,
   isNotable,
   kindOfExitCode,
   type Outcome,
   statusOf,
 } from "../../model/outcome.ts";
-import { amended, worded } from "../../model/wording.ts";
+import { amended } from "../../model/wording.ts";
 import { detailedOutcome } from "../../report/ci/run-result.ts";
-import { failuresOf } from "../../reproduce/trials/problems.ts";
 import type { Interruption } from "../../run/hooks.ts";
-import { requireConfined } from "../../stored/confined-path.ts";
-import { readEvents } from "../../stored/run-files.ts";
-import { bisectEndsOf } from "../../targets/bisect-ends.ts";
-import type { ResolveContext } from "../../targets/target.ts";
 import type { Attempt } from "../attempt.ts";
-import { trackedValues } from "../file/metrics.ts";
-import { withFailoverRequired } from "../fit/failover.ts";
-import { comparisonRecord } from "../kinds/comparison-record.ts";
-import { briefCostAttempt } from "../kinds/cost-attempt.ts";
-import { doubtsBesideCrashes } from "../kinds/crash-doubts.ts";
-import { serviceLevelsOf } from "../previous/service-levels.ts";
-import { expectedMs, type Job, ownBudgetMs } from "../schedule.ts";
-import type { PlanSettings } from "../suite.ts";
-import { type ChildEnd, type ConformanceReport, type HuntReport, type RunReport, runChild } from "./child.ts";
+import { ownBudgetMs, type PortableEntry } from "../entry.ts";
+import { entryKind } from "../kinds/catalogue.ts";
+import { expectedMs, type Job } from "../schedule.ts";
+import { type ChildEnd, runChild } from "./child.ts";
 
 export interface RunRequest {
-  readonly job: Job<PlanSettings>;
+  readonly job: Job<PortableEntry>;
   readonly seed: number;
   /** faultline's arguments, without `--out`. */
   readonly args: readonly string[];
@@ -61,25 +45,19 @@ interface Launcher {
 const TIMEOUT_MARGIN_MS = 15 * 60_000;
 /** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
-/** Keeps a file name valid if the target is a long path. */
-const HUNT_NAME_MAX = 200;
 
 /** Runs the plan in a child process. Resolves even if the run crashes, hangs or prints no result. */
 export async function runOnce(request: RunRequest, { program, environment }: Launcher): Promise<Attempt> {
   const { job, seed, args, command, folder, status, interruption } = request;
   const startedMs = performance.now();
-  // A hunt's runs share one folder, and its findings outlive the suite run, so that the next one continues from them.
-  const hunt = `${job.entry.name} on ${job.target}`.replace(/[^\w.@+]+/g, "-").slice(-HUNT_NAME_MAX);
-  const places =
-    job.part === "hunts"
-      ? [requireConfined(folder, hunt), "--findings", requireConfined(dirname(folder), `${hunt}.json`)]
-      : [folder];
+  const { entry } = job;
+  const kind = entryKind(entry);
   const end = await runChild({
     program,
-    args: [...args, "--out", ...places],
+    args: [...args, ...(kind.outArguments?.(entry, folder) ?? ["--out", folder])],
     environment,
     interruption,
-    timeoutMs: (ownBudgetMs(job.entry) ?? expectedMs(job.entry, job.ended)) + TIMEOUT_MARGIN_MS,
+    timeoutMs: (ownBudgetMs(entry) ?? expectedMs(entry, job.ended)) + TIMEOUT_MARGIN_MS,
     onLine: status,
   });
   const tookMs = Math.round(performance.now() - startedMs);
@@ -87,7 +65,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   const stopped = `The run was stopped after ${formatDuration(tookMs * 1e6)}: it hung, or another process sent it a signal`;
   const base: Attempt = {
     part: job.part,
-    plan: job.entry.name,
+    plan: entry.name,
     target: job.target,
     seed,
     command,
@@ -109,36 +87,8 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
     ...(job.isPrevious && { isPrevious: true }),
   };
   if (report === null) return base;
-  if ("samples" in report) {
-    const attempt = { ...base, ...factsOf(report, request) };
-    const demand = job.isPrevious ? undefined : job.entry.failoverDemands?.[job.target];
-    return demand === undefined ? attempt : withFailoverRequired(attempt, demand);
-  }
-  if ("kinds" in report)
-    return { ...base, ...findingsOf(report), folder: existsSync(join(folder, hunt)) ? hunt : null };
-  if (job.part === "conformance" && "targets" in report) return { ...base, ...rowsOf(report) };
-  if (!("pairs" in report)) return base;
   const context = { environment, log: status, signal: interruption.signal };
-  const compared = { ...base, ...(await changesOf(report, job.entry, context)) };
-  return job.entry.plan.costs === undefined ? compared : briefCostAttempt(compared, report);
-}
-
-async function changesOf(
-  report: Comparison,
-  { plan }: PlanSettings,
-  context: ResolveContext,
-): Promise<Partial<Attempt>> {
-  const hasRegressed = report.judged.some(({ decision }) => decision === "fail");
-  const bisectEnds = hasRegressed ? await bisectEndsOf(report.a, report.b, context) : null;
-  return {
-    comparison: comparisonRecord(report, plan.costs),
-    ...(bisectEnds !== null && { bisectEnds }),
-    headline: report.headline,
-    ...(report.shown && { shown: report.shown }),
-    version: report.b.label,
-    build: report.b.build,
-    folder: report.run,
-  };
+  return await kind.read(report, base, { entry, folder, context });
 }
 
 /** The child's notable evidence. Its exit code counts even where its JSON is missing or says less. */
@@ -160,61 +110,4 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
 function outcomeIn(report: ChildEnd["report"]): Outcome | undefined {
   if (report === null) return undefined;
   return "samples" in report ? detailedOutcome(report.verdict, report.samples) : report.outcome;
-}
-
-function factsOf({ samples, verdict, figures }: RunReport, { job, folder }: RunRequest): Partial<Attempt> {
-  const { target, build = null, buildName = target } = samples.environment;
-  const violated = verdict.checks.filter((one) => one.verdict === "invalid");
-  const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
-  // An upgrade runs two builds.
-  const isOneBuild = job.part !== "upgrades";
-  return {
-    headline: verdict.headline,
-    ...(verdict.shown && { shown: verdict.shown }),
-    version: isOneBuild ? buildName : null,
-    build: isOneBuild ? build : null,
-    folder: verdict.run,
-    broken: violated.map(({ check }) => check),
-    rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
-    failures: failuresOf(verdict),
-    ...(job.entry.isBugPlan && {
-      knownBugs: (verdict.knownBugs ?? []).map(({ bug, symptoms }) => ({ bug, symptoms })),
-    }),
-    ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
-    missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
-    ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
-    figures: trackedValues(job.entry, { figures, samples }),
-    ...(job.entry.comparesPrevious && {
-      serviceLevels: serviceLevelsOf(samples, job.entry.plan),
-    }),
-  };
-}
-
-function findingsOf({ outcome, kinds, groups }: HuntReport): Partial<Attempt> {
-  const causes = groups.map(({ cause, symptoms }) => [
-    cause,
-    symptoms.flatMap(({ failure, isWaived }) => (isWaived ? [] : failure)),
-  ]);
-  return {
-    ...worded((wording) => ({ headline: headlineOf(outcome, "Nothing found", wording) })),
-    broken: [...new Set(kinds.flatMap(({ cause }) => (cause.kind === "violation" ? [cause.check] : [])))],
-    causes: Object.fromEntries(causes),
-  };
-}
-
-function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
-  const compared = targets.flatMap(({ differential }) => (differential ? differentialText(differential) : []));
-  return {
-    headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`, "stored"),
-    folder: report === null ? null : basename(dirname(report)),
-  };
-}
-
-/** Reads the crashes from the events, because the verdict lists each signature once and omits crashes without one. */
-function crashesIn(runFolder: string): Pick<Attempt, "crashes" | "doubtsBesideCrashes"> {
-  const events = readEvents(runFolder);
-  const crashes = events.flatMap((event) =>
-    event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
-  );
-  return { crashes, doubtsBesideCrashes: doubtsBesideCrashes(events) };
 }

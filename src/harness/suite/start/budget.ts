@@ -1,7 +1,9 @@
 /** Decides what a suite with a `core` still requires when `--budget` gives it less time than its file does. */
 import { sum } from "../../../base/sum.ts";
+import { type Entry, type EntryGroup, entryGroups, isBugPlan } from "../entry.ts";
+import { isSelfCheck } from "../kinds/catalogue.ts";
 import { cautiousMs } from "../schedule.ts";
-import { SELF_CHECKS, type Suite, type SuitePlan } from "../suite.ts";
+import type { Suite } from "../suite.ts";
 
 /**
  * The suite under another budget. The entries that may not fit are chosen now, so that the start can name them, and all
@@ -10,16 +12,16 @@ import { SELF_CHECKS, type Suite, type SuitePlan } from "../suite.ts";
 export function withBudget(suite: Suite, budgetMs: number): Suite {
   const { entries } = suite;
   if (budgetMs >= suite.budgetMs || !entries.some(({ isCore }) => isCore)) return { ...suite, budgetMs };
-  const planned = entries.filter(({ whyUnfit, isBugPlan }) => whyUnfit === undefined && !isBugPlan);
-  const isKept = ({ part, isCore }: SuitePlan): boolean => isCore === true || SELF_CHECKS.includes(part);
-  const neededMs = (entry: SuitePlan): number => entry.targets.length * cautiousMs(entry, []);
+  const planned = entryGroups(entries.filter((entry) => entry.whyUnfit === undefined && !isBugPlan(entry)));
+  const isKept = ([entry]: EntryGroup): boolean => entry.isCore === true || isSelfCheck(entry);
+  const neededMs = (group: EntryGroup): number => sum(group.map((entry) => cautiousMs(entry, [])));
   let leftMs = budgetMs - sum(planned.filter(isKept).map(neededMs));
-  const beyond = new Set<SuitePlan>();
+  const beyond = new Set<Entry>();
   // A search comes first, because the later shards run nothing else.
-  const rankOf = ({ part }: SuitePlan): number => (part === "search" ? 0 : 1);
-  for (const entry of planned.filter((one) => !isKept(one)).toSorted((a, b) => rankOf(a) - rankOf(b))) {
-    if (entry.isOptional || neededMs(entry) > leftMs) beyond.add(entry);
-    else leftMs -= neededMs(entry);
+  const rankOf = ([{ part }]: EntryGroup): number => (part === "search" ? 0 : 1);
+  for (const group of planned.filter((one) => !isKept(one)).toSorted((a, b) => rankOf(a) - rankOf(b))) {
+    if (!group[0].isOptional && neededMs(group) <= leftMs) leftMs -= neededMs(group);
+    else for (const entry of group) beyond.add(entry);
   }
   return {
     ...suite,

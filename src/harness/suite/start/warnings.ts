@@ -1,30 +1,24 @@
 /** What is known to keep a suite from passing before its first run. */
 
 import { sum } from "../../../base/sum.ts";
-import { comparedPlan } from "../../bench/compare/compared-plan.ts";
-import { limitWarnings } from "../../bench/compare/limit-warnings.ts";
-import { readLimits, withDefaultLimits } from "../../bench/compare/limits.ts";
-import { comparedPhase } from "../../bench/compare/load.ts";
-import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { refersToBaseline } from "../../metrics/thresholds.ts";
 import { changesText, unfitText } from "../../model/fit.ts";
 import { plural } from "../../model/format.ts";
-import { loadDurationMs, type Plan } from "../../model/plan.ts";
+import type { Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { readTarget } from "../../plan/target.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
 import { planWarnings } from "../../run/plan-warnings.ts";
 import { baselineWarnings, trackedMetricWarnings } from "../../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../../targets/missing.ts";
-import { baselineThresholds, trackedMetrics } from "../file/thresholds.ts";
+import { comparesPrevious, type Entry, isBugPlan, isRequired, type Part } from "../entry.ts";
 import { unknownClassWarnings } from "../file/validate.ts";
 import { failoverWarnings } from "../fit/failover.ts";
+import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
 import { mostlySkipped } from "../result/outcome.ts";
+import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
 import { expectedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
-import { isRequired, type Part, SELF_CHECKS, type Suite, type SuitePlan, usesPrevious } from "../suite.ts";
-
-/** The parts that run their plans as written. A hunt and a comparison derive their own. */
-const AS_WRITTEN: readonly Part[] = ["upgrades", "plans", "search"];
+import type { Suite } from "../suite.ts";
 
 interface MissingTarget {
   /** Names the target, the reason and the remedy. */
@@ -37,8 +31,9 @@ interface MissingTarget {
 export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEnv): Promise<readonly MissingTarget[]> {
   const missing = new Map<string, MissingTarget>();
   for (const entry of suite.entries) {
-    const { part, targets, plan, registry } = entry;
-    for (const name of suite.against !== null && usesPrevious(entry) ? [...targets, suite.against] : targets) {
+    const { part, plan, registry } = entry;
+    const previous = suite.against !== null && needsPrevious(entry) ? [suite.against] : [];
+    for (const name of [entry.target, ...previous]) {
       if (missing.get(name)?.isRequired) continue;
       const target = readTarget(name, registry.targets, "suite");
       const reason = await whyTargetMissing({ ...plan, target }, registry.targets, environment);
@@ -53,28 +48,40 @@ export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEn
 /** The warnings of the whole suite, and those of each entry under its name. */
 export function suiteWarnings(suite: Suite): readonly string[] {
   const ofEntries = suite.entries
-    .filter(({ part }) => !SELF_CHECKS.includes(part))
+    .filter((entry) => !isSelfCheck(entry))
     .flatMap((entry) => entryWarnings(entry, suite).map((warning) => `${entry.name}: ${warning}`));
-  return [...budgetWarnings(suite), ...(suite.concessions ?? []), ...ofEntries, ...coverageWarnings(suite)];
+  return [...budgetWarnings(suite), ...(suite.concessions ?? []), ...new Set(ofEntries), ...coverageWarnings(suite)];
 }
 
 /** Warns of each target for which most entries are skipped. */
 export function coverageWarnings({ entries, only }: Suite): readonly string[] {
   const listed = entries
-    .filter(({ part, isBugPlan }) => !SELF_CHECKS.includes(part) && !isBugPlan && only === undefined)
-    .flatMap(({ name, targets, whyUnfit }) =>
-      targets.map((target) => ({ plan: name, target, ...(whyUnfit !== undefined && { isUnfit: true as const }) })),
-    );
+    .filter((entry) => !isSelfCheck(entry) && !isBugPlan(entry) && only === undefined)
+    .map(({ name, target, whyUnfit }) => ({
+      plan: name,
+      target,
+      ...(whyUnfit !== undefined && { isUnfit: true as const }),
+    }));
   return mostlySkipped(listed).map(({ text }) => `the suite cannot pass, because ${text}`);
 }
 
-/** The warnings of an entry's plan on any of its targets, with the thresholds that the suite adds. */
-export function entryWarnings(entry: SuitePlan, { known, against }: Suite): readonly string[] {
-  const { part, name, registry, changes, whyUnfit } = entry;
-  if (whyUnfit !== undefined) return [`skipped on ${entry.targets.join(", ")}: ${unfitText(whyUnfit, changes)}`];
-  if (entry.isBugPlan) return unknownClassWarnings(known, name);
-  const fitted = changes === undefined ? [] : [`fitted to ${entry.targets.join(", ")}: ${changesText(changes)}`];
-  const targets = entry.comparesPrevious && against !== null ? [...entry.targets, against] : entry.targets;
+/** The warnings of an entry on its target. */
+export function entryWarnings(entry: Entry, { known, against }: Suite): readonly string[] {
+  const { name, target, changes, whyUnfit } = entry;
+  if (whyUnfit !== undefined) return [`skipped on ${target}: ${unfitText(whyUnfit, changes)}`];
+  const kind = entryKind(entry);
+  return [
+    ...(changes === undefined ? [] : [`fitted to ${target}: ${changesText(changes)}`]),
+    ...(kind.takesThresholds ? gatedPlanWarnings(entry, against) : []),
+    ...failoverWarnings(entry),
+    ...(kind.warnings?.(entry) ?? []),
+    ...unknownClassWarnings(known, name),
+  ];
+}
+
+/** The warnings of the entry's plan on each build that runs it, with the thresholds that the suite adds. */
+function gatedPlanWarnings(entry: Entry, against: string | null): readonly string[] {
+  const { target, registry } = entry;
   const added = entry.thresholds.filter((text) => !refersToBaseline(text));
   const gated = { ...entry.plan, thresholds: [...(entry.plan.thresholds ?? []), ...added] };
   const warningsOf = (plan: Plan): readonly string[] => [
@@ -82,30 +89,14 @@ export function entryWarnings(entry: SuitePlan, { known, against }: Suite): read
     ...baselineWarnings(baselineThresholds(entry), plan),
     ...trackedMetricWarnings(trackedMetrics(entry), plan, registry),
   ];
-  const ofTargets = (AS_WRITTEN.includes(part) ? targets : []).flatMap((text) => {
-    // An upgrade starts on the previous build.
-    if (part === "upgrades") return warningsOf(gated);
+  if (entryKind(entry).startsOnPrevious) return [...new Set(warningsOf(gated))];
+  const builds = comparesPrevious(entry) && against !== null ? [target, against] : [target];
+  const all = builds.flatMap((text) => {
     const plan = withTarget(gated, readTarget(text, registry.targets, "suite"), registry);
     const refusal = whyImpossible({ plan, registry });
     return refusal === null ? warningsOf(plan) : [`it cannot run on ${text}: ${refusal}`];
   });
-  return [
-    ...fitted,
-    ...new Set(ofTargets),
-    ...failoverWarnings(entry),
-    ...comparisonWarnings(entry),
-    ...unknownClassWarnings(known, name),
-  ];
-}
-
-function comparisonWarnings(entry: SuitePlan): readonly string[] {
-  const chosen = entry.part === "compare" ? comparedPhase(entry.plan) : null;
-  if (chosen === null) return [];
-  const written = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
-  const explicit = readLimits(entry.limits, written.plan, written.phase).limits;
-  const { plan, phase } = withRaisedLoad(written, explicit);
-  const limits = withDefaultLimits(plan, phase, explicit);
-  return limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry, []) });
+  return [...new Set(all)];
 }
 
 /** Warns of the entries for which the budget has no time. */
@@ -128,12 +119,13 @@ function requiredRunWarnings(suite: Suite): readonly string[] {
   ];
 }
 
-function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry: SuitePlan) => number): readonly Job[] {
+function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry: Entry) => number): readonly Job[] {
   const skipped: Job[] = [];
   let leftMs = budgetMs;
   for (const job of jobs.filter(({ part }) => !isReference(part))) {
     // An entry's targets share its run on the previous build.
-    const runs = job.entry.comparesPrevious && job.target === job.entry.targets[0] ? 2 : 1;
+    const isFirst = jobs.find(({ part, entry }) => part === job.part && entry.name === job.entry.name) === job;
+    const runs = comparesPrevious(job.entry) && isFirst ? 2 : 1;
     // The host is timed before the first run, so even that never has the whole budget.
     if (expectedMs(job.entry, []) >= leftMs) skipped.push(job);
     else leftMs -= runs * tookMs(job.entry);
@@ -142,14 +134,12 @@ function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry:
 }
 
 /** The schedule's estimates are generous, so a run usually ends halfway between its load's end and them. */
-function usualMs(entry: SuitePlan): number {
+function usualMs(entry: Entry): number {
   return (shortestMs(entry) + expectedMs(entry, [])) / 2;
 }
 
-/** A comparison ends as soon as it is decided, and a hunt uses its whole budget. */
-function shortestMs(entry: SuitePlan): number {
-  if (entry.part === "compare") return 0;
-  return entry.part === "hunts" ? expectedMs(entry, []) : loadDurationMs(entry.plan);
+function shortestMs(entry: Entry): number {
+  return entryKind(entry).shortestMs(entry);
 }
 
 function isReference(part: Part): boolean {

@@ -5,28 +5,26 @@ import { test } from "node:test";
 import { parse } from "yaml";
 import { sum } from "../../../../src/base/sum.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { parseSuite } from "../../../../src/harness/suite/file/parse.ts";
 import { withOnly } from "../../../../src/harness/suite/file/partial.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { expectedMs } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { suiteOf } from "../fake-runner.ts";
-import { findShipped } from "../find.ts";
 
 const SHIPPED = parse(readFileSync("workloads/nightly.yaml", "utf8"));
 /** The shipped targets and comparison. Its other plans would take seconds to load. */
 const COMPARING = JSON.stringify({ ...SHIPPED, plans: ["steady"], search: [], known: [] });
 const nightly = (against: string | null = null, targets: string[] | null = null) =>
-  parseSuite(COMPARING, "nightly", findShipped, { targets, against }, BUILT_IN.targets);
+  suiteOf(COMPARING, { targets, against });
 const HEAD = "name: own\nbudget: 1h\nmustFail: null\n";
 
 test("the nightly suite compares the targets of the pinned build's store, and none without one", async () => {
   const compared = async (against?: string) =>
-    (await nightly(against)).entries.filter(({ part }) => part === "compare").map(({ targets }) => targets);
+    (await nightly(against)).entries.filter(({ part }) => part === "compare").map(({ target }) => target);
   assert.deepEqual(await compared(), []);
-  assert.deepEqual(await compared("ts=last"), [["ts"], ["ts"]]);
-  assert.deepEqual(await compared("mutant:slower"), [["ts"], ["ts"]]);
-  assert.deepEqual(await compared("etcd@3.7.0"), Array(2).fill(["etcd", "etcd@3.7.3"]));
+  assert.deepEqual(await compared("ts=last"), ["ts", "ts"]);
+  assert.deepEqual(await compared("mutant:slower"), ["ts", "ts"]);
+  assert.deepEqual(await compared("etcd@3.7.0"), ["etcd", "etcd@3.7.3", "etcd", "etcd@3.7.3"]);
   await assert.rejects(nightly("etcd", ["ts"]), /no target is a build of the same store as etcd/);
   await assert.rejects(async () => withOnly(await nightly(), ["compare paired"]), /needs --against/);
 });

@@ -2,17 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import type { Entry } from "../../../../src/harness/suite/entry.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
-import { digestOf } from "../../../../src/harness/suite/run/open.ts";
+import { digestOf } from "../../../../src/harness/suite/run/digest.ts";
 import { argumentsOf } from "../../../../src/harness/suite/run/run-arguments.ts";
-import type { SuitePlan } from "../../../../src/harness/suite/suite.ts";
 
 async function suiteWith(set: string) {
   const text = `{ name: s, budget: 5m, mustFail: null, plans: [{ plan: short, set: { ${set} } }] }`;
   const suite = await loadSuite("-", { registry: BUILT_IN }, text);
-  const entry = suite.entries[0] as SuitePlan;
+  const entry = suite.entries[0] as Entry;
   const words = argumentsOf({ part: "plans", entry, target: "ts" }, suite, 1);
-  return { words: words.join(" "), identity: [entry.fingerprints["ts"]?.id, digestOf(suite)] };
+  return { words: words.join(" "), identity: [entry.fingerprint.id, digestOf(suite)] };
 }
 
 test("an entry's settings are passed to its runs, and start a new series", async () => {
@@ -29,7 +29,7 @@ test("a hunt takes settings for its plan", async () => {
   const load = (hunt: string) =>
     loadSuite("-", { registry: BUILT_IN }, `{ name: s, budget: 1h, mustFail: null, hunts: [{ ${hunt} }] }`);
   const suite = await load("plan: short, set: { members: 5 }");
-  const words = argumentsOf({ part: "hunts", entry: suite.entries[0] as SuitePlan, target: "ts" }, suite, 1);
+  const words = argumentsOf({ part: "hunts", entry: suite.entries[0] as Entry, target: "ts" }, suite, 1);
   assert.equal(words.join(" "), "hunt --target ts --plan short --budget 15m --set members=5 --seed 1");
   await assert.rejects(load("set: { members: 5 }"), /hunts\.0\.set: requires `plan`$/);
 });

@@ -7,11 +7,11 @@ import { after, test } from "node:test";
 import { shippedFile } from "../../../../src/harness/plan/shipped.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { loadPlanFile } from "../../../../src/harness/run/plan-file.ts";
+import type { Entry } from "../../../../src/harness/suite/entry.ts";
 import { withFailoverRequired } from "../../../../src/harness/suite/fit/failover.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { expectedMs } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
-import type { SuitePlan } from "../../../../src/harness/suite/suite.ts";
 import { slowTest } from "../../../support/effort.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "faultline-failover-"));
@@ -34,11 +34,11 @@ function suiteOf(target: string, entry: object = {}, options: object = {}) {
   return loadSuite("-", { registry: BUILT_IN, target: [target], ...options }, text);
 }
 
-async function entryOf(...args: Parameters<typeof suiteOf>): Promise<SuitePlan> {
+async function entryOf(...args: Parameters<typeof suiteOf>): Promise<Entry> {
   return (await suiteOf(...args)).entries.find(({ part }) => part === "plans");
 }
 
-function timingOf({ plan }: Pick<SuitePlan, "plan">): string {
+function timingOf({ plan }: Pick<Entry, "plan">): string {
   const faults = plan.faults.map(({ atMs, durationMs }) => `${atMs / 1000}+${durationMs / 1000}`);
   return `${faults.join(" ")} of ${plan.phases[0].durationMs / 1000}, TTL ${plan.leases?.ttlSeconds}`;
 }
@@ -48,8 +48,8 @@ slowTest("the plan, its command, its estimate and its budget follow the recovery
   equal(timingOf(slow), STRETCHED);
   equal(timingOf(await loadPlanFile("failover", { registry: BUILT_IN, target: SLOW, set: slow.set })), STRETCHED);
   equal(expectedMs(slow, []) - expectedMs(quick, []), 100_000);
-  notEqual(slow.fingerprints[SLOW].id, quick.fingerprints[QUICK].id);
-  deepEqual([quick.set, quick.failoverDemands[QUICK].recoveryMs], [[], 10_000]);
+  notEqual(slow.fingerprint.id, quick.fingerprint.id);
+  deepEqual([quick.set, quick.failoverDemand.recoveryMs], [[], 10_000]);
   match(suiteWarnings(await suiteOf(SLOW, {}, { budget: 150_000 })).join(), /budget has no time for failover/);
   equal(timingOf(await entryOf(storeOf("raft", { electionTimeout: "3s" }))), STRETCHED);
   equal(timingOf(await entryOf(storeOf("slowest", { electionTimeout: "50s" }))), "6+1005 1019+1005 of 2541, TTL 1010");
@@ -60,7 +60,7 @@ slowTest("other stores and a user's own plan run as they are written", async () 
   copyFileSync(shippedFile("failover"), plan);
   const fragile = storeOf("fragile", { mayLose: { server: 0 }, recoveryTime: "30s" });
   for (const entry of [await entryOf("ts"), await entryOf(fragile), await entryOf(SLOW, { plan })])
-    deepEqual([timingOf(entry), entry.failoverDemands], [AS_SHIPPED, undefined]);
+    deepEqual([timingOf(entry), entry.failoverDemand], [AS_SHIPPED, undefined]);
 });
 
 slowTest("a kill is added if only the role behind the leader may lose a process", async () => {

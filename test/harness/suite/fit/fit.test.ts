@@ -109,3 +109,24 @@ test("an entry that asks for another size than the target file has is skipped", 
   const { entries } = await suiteOf("plans: [{ plan: objects, members: 5 }]");
   assert.equal(entries[0].whyUnfit, "it asks for 5 members, and the target file has 1");
 });
+
+test("each target has its own plan, so the order of the targets decides nothing", async () => {
+  const keys = `plans: [{ plan: objects, thresholds: [update@n3.run.p50 < 1s] }]`;
+  for (const target of [
+    ["ts", "kine"],
+    ["kine", "ts"],
+  ]) {
+    const suite = await suiteOf(keys, { target });
+    const [onTs, onKine] = ["ts", "kine"].map((name) => suite.entries.find((entry) => entry.target === name));
+    assert.deepEqual([onTs.plan.members, onTs.thresholds], [3, ["update@n3.run.p50 < 1s"]]);
+    assert.deepEqual([onKine.plan.members, onKine.thresholds], [1, []]);
+    assert.match(suiteWarnings(suite).join("\n"), /^objects: fitted to kine: left out the threshold update@n3/m);
+  }
+  await assert.rejects(suiteOf(keys), /update@n3/);
+});
+
+test("a known failure may name a check that only a later target has", async () => {
+  const keys = "plans: [objects], known: [{ target: ts, plan: objects, check: hashes }]";
+  assert.equal((await suiteOf(keys, { target: ["kine", "ts"] })).known.length, 1);
+  await assert.rejects(suiteOf(keys, { target: ["kine"] }), /"hashes" is not a check of that plan/);
+});

@@ -72,7 +72,10 @@ test("a plan gets the target's spelling of its flags, and none of the suite's th
 
 test("a plan that a target cannot run is left out, and a wrong name is rejected", async () => {
   const { entries } = await suiteWith([12292], { targets: ["etcd@3.7.5", "etcd@3.7.5+instrumented"] });
-  assert.deepEqual(entries[1].targets, ["etcd@3.7.5+instrumented"]);
+  assert.deepEqual(
+    entries.filter(({ kind }) => kind === "bugs").map(({ target }) => target),
+    ["etcd@3.7.5+instrumented"],
+  );
   await assert.rejects(suiteWith([18676]), /bugs\.0: "etcd-18676" is not a plan of a catalogued bug; did you mean/);
   await assert.rejects(suiteWith([18667], { plans: ["bugs/etcd-18667"] }), /etcd-18667 is listed twice/);
 });

@@ -7,9 +7,9 @@ import { runRows } from "../../../../src/harness/conformance/runner.ts";
 import { Scope } from "../../../../src/harness/conformance/scope.ts";
 import { evidenceOfRow, resultOf } from "../../../../src/harness/conformance/verdict.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
-import { conformanceMs } from "../../../../src/harness/suite/kinds/conformance-time.ts";
+import { withKnown } from "../../../../src/harness/suite/kinds/catalogue.ts";
+import { conformanceMs } from "../../../../src/harness/suite/kinds/conformance.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
-import { withKnown } from "../../../../src/harness/suite/result/known.ts";
 import { argumentsOf } from "../../../../src/harness/suite/run/run-arguments.ts";
 
 const SUITE = "{ name: s, budget: 5m, mustFail: null, conformance: true }";
@@ -18,7 +18,7 @@ test("conformance runs on a target of any profile, against the previous build if
   const commandWith = async (options: object) => {
     const suite = await loadSuite("-", { registry: BUILT_IN, label: "next", ...options }, SUITE);
     const [entry] = suite.entries;
-    return argumentsOf({ part: entry.part, entry, target: entry.targets[0] }, suite, 1).join(" ");
+    return argumentsOf({ part: entry.part, entry, target: entry.target }, suite, 1).join(" ");
   };
   assert.equal(await commandWith({ target: ["kine"] }), "conformance --target kine");
   assert.equal(

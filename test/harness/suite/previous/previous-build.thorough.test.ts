@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
-import { digestOf } from "../../../../src/harness/suite/run/open.ts";
+import { digestOf } from "../../../../src/harness/suite/run/digest.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "../fake-runner.ts";
 
 const HEAD = "name: gate\nbudget: 10m\nmustFail: null\nagainst: etcd\n";

@@ -10,9 +10,9 @@ import { runRows } from "../../../../src/harness/conformance/runner.ts";
 import { Scope } from "../../../../src/harness/conformance/scope.ts";
 import { resultOf } from "../../../../src/harness/conformance/verdict.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { withKnown } from "../../../../src/harness/suite/kinds/catalogue.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { acceptingEntries, deviationSteps } from "../../../../src/harness/suite/result/accepting.ts";
-import { withKnown } from "../../../../src/harness/suite/result/known.ts";
 import { KV } from "../../../../src/proto/gen/rpc.ts";
 
 const reworded = (t) => t.rejects(KV.Put, {}, new EtcdError("etcdserver: key not found"));

@@ -13,12 +13,13 @@ import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../../src/harness/report/ci/github.ts";
 import { isActionable } from "../../../../src/harness/report/text/warnings.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../../src/harness/stored/suite-history.ts";
-import { trackedValues } from "../../../../src/harness/suite/file/metrics.ts";
+import type { Entry } from "../../../../src/harness/suite/entry.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import type { DecidedSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
+import { trackedValues } from "../../../../src/harness/suite/result/tracked.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
-import type { Suite, SuitePlan } from "../../../../src/harness/suite/suite.ts";
+import type { Suite } from "../../../../src/harness/suite/suite.ts";
 import { type FakeSuiteRunner, fakeSuiteRunner, suiteOf } from "../fake-runner.ts";
 
 const HEAD = "name: own\nbudget: 10m\nmustFail: null\nplans: [steady]\n";
@@ -315,12 +316,12 @@ test("a baseline threshold is neither missed nor measured again because of an ed
 test("a history without fingerprints keeps its series, unless the upgrade revised the shipped plan", async (t) => {
   for (const isRevised of [false, true]) {
     const [fake, suite] = [fakeSuiteRunner(t), await suiteOf(FAILING)];
-    const withFingerprints = (fingerprints: SuitePlan["fingerprints"]): Suite => ({
+    const withFingerprint = (fingerprint: Entry["fingerprint"] | undefined): Suite => ({
       ...suite,
-      entries: suite.entries.map((entry) => ({ ...entry, fingerprints })),
+      entries: suite.entries.map((entry) => ({ ...entry, fingerprint })),
     });
-    await runEach(fake, withFingerprints({}), GOOD);
-    const upgraded = withFingerprints({ ts: { id: "a", keys: {}, ...(isRevised ? { isRevised } : {}) } });
+    await runEach(fake, withFingerprint(undefined), GOOD);
+    const upgraded = withFingerprint({ id: "a", keys: {}, ...(isRevised ? { isRevised } : {}) });
     const results = await runEach(fake, upgraded, [25, 25, 25]);
     assert.deepEqual(exitCodes(results), [0, 0, isRevised ? 0 : 1]);
     assert.equal(/changed with this version of faultline/.test(seriesNotes(results)[0] ?? ""), isRevised);
@@ -393,7 +394,7 @@ test("a corrected measure starts a new series, which is no regression and closes
 
 test("the throughput of a phase in slices keeps its series, because its values have not changed", async () => {
   const names = ["request.steady.throughput", "request.sliced.throughput", "request.steady.errors"];
-  const entry = (await suiteOf(HEAD)).entries.find(({ part }) => part === "plans") as SuitePlan;
+  const entry = (await suiteOf(HEAD)).entries.find(({ part }) => part === "plans") as Entry;
   const sliced = entry.plan.phases.find(({ slices }) => slices !== undefined);
   const samples = {
     environment: { proxy: "embedded toxiproxy 2" },

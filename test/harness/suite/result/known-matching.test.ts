@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ABOUT_RUN, about } from "../../../../src/harness/model/outcome.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { unknownClassWarnings } from "../../../../src/harness/suite/file/validate.ts";
-import { withKnown } from "../../../../src/harness/suite/result/known.ts";
+import { withKnown } from "../../../../src/harness/suite/kinds/catalogue.ts";
 import { attemptText } from "../../../../src/harness/suite/run/text.ts";
 import { CRASH, doubt, EXPIRY, OUTAGE, UNDECIDED, UNORDERED, verdictOf, WRONG_TTL } from "../../reproduce/failures.ts";
 
@@ -17,7 +17,7 @@ const ORDER_BUG = { check: "watch", rules: ["Ordered"] };
 
 function match(entries: readonly object[], attempt: object) {
   const known = entries.map((entry) => ({ ...RUN, check: null, crash: null, rules: [], issue: null, ...entry }));
-  return withKnown({ ...RUN, crashes: [], rules: {}, ...attempt }, known, BUILT_IN);
+  return withKnown({ ...RUN, part: "plans", crashes: [], rules: {}, ...attempt }, known, BUILT_IN);
 }
 
 function kindsOf(entries: readonly object[], attempt: object): string {

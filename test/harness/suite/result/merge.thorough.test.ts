@@ -126,7 +126,7 @@ test("shards never run the same search seed, and only the first runs the measure
     const ended: Attempt[] = [];
     while (ended.length < 20) {
       const seed = seedOf(7, { part: "search", entry, target: "ts", ended, superseded: [] }, { index, of: 3 });
-      ended.push({ seed, missed: [], evidence: [] } as Partial<Attempt> as Attempt);
+      ended.push({ part: "search", seed, missed: [], evidence: [] } as Partial<Attempt> as Attempt);
     }
     return ended.map(({ seed }) => seed);
   });

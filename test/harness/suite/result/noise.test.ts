@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { about } from "../../../../src/harness/model/outcome.ts";
-import { asNoisy, isTimed } from "../../../../src/harness/suite/result/noise.ts";
+import { isTimed } from "../../../../src/harness/suite/kinds/catalogue.ts";
+import { asNoisy } from "../../../../src/harness/suite/result/noise.ts";
 
 const STABILITY = ["request.run.degradation < 300ms", "cluster.run.elections-without-fault<4"];
 const LATENCY = "put.steady.p99 < 50ms";
 
 test("fixed thresholds on degradation and elections reserve no node", () => {
-  const entry = { part: "plans", plan: {}, metrics: [], thresholds: STABILITY };
+  const entry = { kind: "plans", plan: {}, metrics: [], thresholds: STABILITY };
   assert.equal(isTimed(entry), false);
   assert.equal(isTimed({ ...entry, plan: { thresholds: [LATENCY] } }), true);
   assert.equal(isTimed({ ...entry, thresholds: ["request.run.degradation < baseline + 10%"] }), true);

@@ -5,17 +5,14 @@ import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
 import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../../src/harness/model/suite-run.ts";
-import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
-import { parseSuite } from "../../../../src/harness/suite/file/parse.ts";
 import { comparisonRecord } from "../../../../src/harness/suite/kinds/comparison-record.ts";
 import { mergeShards } from "../../../../src/harness/suite/result/merge.ts";
 import { asNoisy } from "../../../../src/harness/suite/result/noise.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { CAPACITY, CPU, findingsOf, P99, PUT_P50, pairOf } from "../../bench/compare/simulated.ts";
-import { fakeSuiteRunner, type ScriptedResult } from "../fake-runner.ts";
-import { findShipped } from "../find.ts";
+import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
 interface Night {
   /** Of `metric`, to the pinned build's. */
@@ -60,7 +57,7 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
     const builds = { targets: [`ts@git:.#c${i + 1}`], against: `ts@git:.#${pin}` };
     const compare = [{ plan: "steady", limits, set: { members: 1 }, ...night.entry }];
     const text = JSON.stringify({ name: "own", budget: "20m", mustFail: null, regressions, compare });
-    const suite = await parseSuite(text, "suite.yaml", findShipped, builds, BUILT_IN.targets);
+    const suite = await suiteOf(text, builds);
     suiteRuns.push(await fake.run(suite, () => alter(resultOf(night, `c${i + 1}`)), { shard }));
   }
   const result = suiteRunResult(suiteRuns.at(-1), fake.reports);

@@ -99,7 +99,10 @@ test("a suite needs the same consent, because its runs get the target on their c
   writeFileSync(suite, "name: s\nbudget: 10m\ntargets: [./store.yaml]\nmustFail: null\nplans: [p.yaml]");
   await assert.rejects(loadSuite(suite, { registry: BUILT_IN }), /names the target file .*store.yaml, .* add --trust$/);
   for (const options of [{ trust: true }, { target: [file] }])
-    assert.deepEqual((await loadSuite(suite, { registry: BUILT_IN, ...options })).entries[0]?.targets, [file]);
+    assert.deepEqual(
+      (await loadSuite(suite, { registry: BUILT_IN, ...options })).entries.map(({ target }) => target),
+      [file],
+    );
 });
 
 test("a fault that a role cannot have is refused with the reason", async () => {

@@ -1,0 +1,35 @@
+/** Finds the names in an entry of `known` that can never match. They are probably typos. */
+import { nearest } from "../../../base/nearest.ts";
+import type { ValidationError } from "../../plan/text.ts";
+import type { Registry } from "../../registry.ts";
+import { LIVENESS, rulesOfCheck } from "../result/known.ts";
+import type { KnownFailure } from "../suite.ts";
+
+/** The errors in the check and the rules of `known`, which is at `path`, for runs that have these `checks`. */
+export function knownCheckErrors(
+  { check, rules, stuck }: KnownFailure,
+  checks: readonly string[],
+  registry: Registry,
+  path: ValidationError["path"],
+): readonly ValidationError[] {
+  // A plan whose store may serve nothing at all would test nothing.
+  if (check === LIVENESS && !checks.includes(check) && stuck === undefined)
+    return [{ path: [...path, "check"], message: "for a plan, `liveness` needs `stuck`, such as `stuck: put`" }];
+  const what = check === null ? "rule of a crash" : `rule of the check ${check}`;
+  return [
+    ...(check === null || check === LIVENESS ? [] : notOneOf([...path, "check"], "check of that plan", check, checks)),
+    ...rules.flatMap((rule) => notOneOf([...path, "rule"], what, rule, rulesOfCheck(check ?? "", registry))),
+  ];
+}
+
+export function notOneOf(
+  path: ValidationError["path"],
+  what: string,
+  word: string,
+  words: readonly string[],
+): readonly ValidationError[] {
+  if (words.includes(word)) return [];
+  // A comparison's default name is too far from that of its plan to count as a typo.
+  const close = words.find((one) => one === `compare ${word}`) ?? nearest(word, words);
+  return [{ path, message: `"${word}" is not a ${what}${close === null ? "" : `; did you mean ${close}?`}` }];
+}

@@ -1,0 +1,179 @@
+/**
+ * Decides what a target goes without of an entry. Each loss is a `PlanChange`, or the reason why the entry is skipped.
+ * In order, a target may lose:
+ *
+ * 1. the entry's own settings that a build rules out, if the suite has `fitSettings`;
+ * 2. the parts of the plan that a target file lacks, or the entry if it would then test nothing;
+ * 3. the entry, if it has `skipIfUnsupported` and the build cannot take one of its faults;
+ * 4. the thresholds, limits and metrics that the remaining plan cannot measure.
+ *
+ * A bug plan loses nothing, or is left out. Whatever else a target cannot do is an error.
+ */
+import { assert } from "../../../base/assert.ts";
+import { knownMetrics } from "../../metrics/known.ts";
+import type { PlanChange } from "../../model/fit.ts";
+import { isFileTarget } from "../../model/plan.ts";
+import { PlanError } from "../../plan/error.ts";
+import { readTarget } from "../../plan/target.ts";
+import { isDecidable, isMeasurable } from "../../run/fit/fit.ts";
+import { loadFitted, orRefusal, REFERENCE } from "../../run/fit/load.ts";
+import { accessOf } from "../../run/launch/access.ts";
+import { whyImpossible, whyOutsideProfile } from "../../run/launch/possible.ts";
+import type { LoadedPlan } from "../../run/plan-file.ts";
+import { type Entry, isBugPlan, limitsOf, skipsIfUnsupported, type TargetFit } from "../entry.ts";
+import { limitErrors } from "../file/limits.ts";
+import { entryKind, isSelfCheck } from "../kinds/catalogue.ts";
+import { baselineThresholds } from "../result/tracked.ts";
+import { type EntryOptions, loadEntryPlan, type PlanRequest, planOptions, sidesOf } from "./entry-plan.ts";
+import { acceptedSettings, canStartPlan, type Prospect, type Side, settingName } from "./fit-settings.ts";
+
+/** A fit, and the registry that its plans were parsed with. */
+type LoadedFit = TargetFit & Pick<LoadedPlan, "registry">;
+
+/** What `target` gets of the entry's plan. Rejects with a usage error if the target refuses it. */
+export async function fitToTarget(target: string, request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
+  if (isBugPlan(request)) return await wholePlan(target, request, options);
+  return await withoutRuledOutSettings(target, request, options);
+}
+
+/** A plan that was changed to fit would no longer provoke its bug, so the target must take all of it. */
+async function wholePlan(target: string, request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
+  const loaded = await loadEntryPlan(target, request, options, whyImpossible);
+  const { plan } = loaded;
+  accessOf(loaded, { runtime: options.runtime });
+  // Where the flags are known, the kind spells them for the build.
+  const hasKnownFlags = options.registry.targets.some((kind) => kind.name === plan.target.kind && kind.flagSupport);
+  if (!hasKnownFlags && !canStartPlan({ target: plan.target, acceptsFlag: null }, plan))
+    throw new PlanError(`${target} may lack the flags or users of ${request.argument}`);
+  return unchanged(loaded, request);
+}
+
+async function withoutRuledOutSettings(
+  target: string,
+  request: PlanRequest,
+  options: EntryOptions,
+): Promise<LoadedFit> {
+  const onReference = async (set: readonly string[]): Promise<LoadedPlan | null> => {
+    const anywhere = { ...options, runtime: undefined };
+    const alone = { ...request, set, against: REFERENCE };
+    const loaded = await orRefusal(loadEntryPlan(REFERENCE, alone, anywhere, whyImpossible));
+    return loaded instanceof Error ? null : loaded;
+  };
+  const mayLose = request.fitSettings && request.set.length > 0 && !isSelfCheck(request);
+  const written = mayLose ? await onReference(request.set) : null;
+  if (written === null) return await withoutLackingParts(target, request, options);
+  const against = options.isAgainstUnknown === true ? null : request.against;
+  const names = [...new Set(sidesOf(target, request, options))];
+  const set = await acceptedSettings({
+    set: request.set,
+    plan: written.plan,
+    sides: await Promise.all(names.map((name) => sideOf(name, request, options))),
+    previous: against === null ? null : await sideOf(against, request, options),
+    planWith: async (some) => (await onReference(some))?.plan ?? null,
+  });
+  const fit = await withoutLackingParts(target, { ...request, set }, options);
+  const lost = leftOut("setting", request.set, set).map((change) => ({ ...change, name: settingName(change.name) }));
+  return lost.length === 0 ? fit : { ...fit, written: written.plan, changes: [...lost, ...fit.changes] };
+}
+
+/** A build on its own: in an upgrade or a comparison, it is also the previous one. */
+async function sideOf(name: string, request: PlanRequest, options: EntryOptions): Promise<Side> {
+  const kinds = options.registry.targets;
+  const target = readTarget(name, kinds, "suite");
+  const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+  // Loading a suite runs no program that only its file names.
+  const mayRun = options.trust === true || [...(options.target ?? []), options.against].includes(name);
+  const acceptsFlag = await kinds.find((kind) => kind.name === target.kind)?.flagSupport?.(target, context, mayRun);
+  const prospectWith = async (set: readonly string[]): Promise<Prospect> => {
+    const alone = { ...request, set, targets: [name], against: name };
+    const fit = await orRefusal(withoutLackingParts(name, alone, { ...options, refusesImpossible: true }));
+    if (fit instanceof Error) return "refused";
+    return fit.whyUnfit === undefined ? "runs" : "skipped";
+  };
+  return { name, target, acceptsFlag: acceptsFlag ?? null, prospectWith };
+}
+
+async function withoutLackingParts(target: string, request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
+  const { argument } = request;
+  const kind = entryKind(request);
+  const sides = sidesOf(target, request, options);
+  const targets = sides.map((text) => readTarget(text, options.registry.targets, "suite"));
+  if (argument === "" || kind.isSelfCheck || !targets.some(isFileTarget))
+    return await unlessUnsupported(target, request, options, null);
+  const loadOnAll = async (set: readonly string[]): Promise<LoadedPlan> => {
+    // An upgrade is one run, which has both of its sides.
+    const others = kind.startsOnPrevious ? [] : sides.filter((side) => side !== target);
+    for (const side of others) await loadEntryPlan(side, { ...request, set }, options, whyImpossible);
+    return await loadEntryPlan(target, { ...request, set }, options, whyImpossible);
+  };
+  const wanted = { argument, options: planOptions(target, request, options), targets, purpose: kind.purpose(request) };
+  const fitted = await orRefusal(loadFitted(wanted, loadOnAll));
+  if (fitted instanceof Error) return await unlessUnsupported(target, request, options, fitted);
+  const { loaded, original, settings, changes, whyPointless } = fitted;
+  const written = original ?? loaded;
+  assert(written !== null, "a plan that does not run has an original");
+  if (whyPointless !== null) return { ...unchanged(written, request), whyUnfit: whyPointless };
+  accessOf(loaded, { runtime: options.runtime });
+  return { ...unchanged(written, request), plan: loaded.plan, set: [...request.set, ...settings], changes };
+}
+
+/** `refusal` is why the plan could not be fitted, which says more than a refusal of the plan as it is written. */
+async function unlessUnsupported(
+  target: string,
+  request: PlanRequest,
+  options: EntryOptions,
+  refusal: Error | null,
+): Promise<LoadedFit> {
+  const { runtime, refusesImpossible = false } = options;
+  const whyRefused = refusesImpossible || runtime !== undefined ? whyImpossible : whyOutsideProfile;
+  const maySkip = skipsIfUnsupported(request);
+  const whyInvalid = (loaded: LoadedPlan): string | null => whyRefused(maySkip ? withoutFaults(loaded) : loaded);
+  const loaded = await loadEntryPlan(target, request, options, whyInvalid).catch((error: Error) => {
+    throw refusal ?? error;
+  });
+  accessOf(loaded, { runtime });
+  // The baseline of a comparison needs an image too.
+  if (runtime !== undefined && request.kind === "compare" && request.against !== null)
+    accessOf(await loadEntryPlan(request.against, request, options, whyRefused), { runtime });
+  const whyUnfit = maySkip && whyImpossible(withoutFaults(loaded)) === null ? whyImpossible(loaded) : null;
+  return { ...unchanged(loaded, request), ...(whyUnfit !== null && { whyUnfit }) };
+}
+
+/** `skipIfUnsupported` covers only the faults of a plan. Nothing else in it may be impossible. */
+function withoutFaults(loaded: LoadedPlan): LoadedPlan {
+  return { ...loaded, plan: { ...loaded.plan, faults: [] } };
+}
+
+function unchanged({ plan, registry }: LoadedPlan, { set }: PlanRequest): LoadedFit {
+  return { written: plan, plan, registry, set, changes: [] };
+}
+
+/** The entry without the thresholds, limits and metrics that its plan cannot measure. A skipped one has none. */
+export function withoutUnmeasurable(entry: Entry): Entry {
+  const { plan, changes = [] } = entry;
+  const isRun = entry.whyUnfit === undefined;
+  const hasMetric = (name: string): boolean => isRun && knownMetrics(plan).has(name) && isMeasurable(name, plan);
+  const onBaseline = new Map(baselineThresholds(entry).map(({ text, metric }) => [text, metric]));
+  const thresholds = entry.thresholds.filter((text) => {
+    const metric = onBaseline.get(text.trim());
+    return metric === undefined ? isRun && isDecidable(text, plan) : hasMetric(metric);
+  });
+  const limits = limitsOf(entry).filter((text) => isRun && limitErrors([text], plan)?.length === 0);
+  const metrics = entry.metrics.filter(hasMetric);
+  const all = [
+    ...changes,
+    ...leftOut("threshold", entry.thresholds, thresholds),
+    ...leftOut("limit", limitsOf(entry), limits),
+    ...leftOut("metric", entry.metrics, metrics),
+  ];
+  return {
+    ...(entry.kind === "compare" ? { ...entry, limits } : entry),
+    thresholds,
+    metrics,
+    ...(all.length > 0 && { changes: all }),
+  };
+}
+
+function leftOut(kind: PlanChange["kind"], before: readonly string[], kept: readonly string[]): readonly PlanChange[] {
+  return before.filter((name) => !kept.includes(name)).map((name) => ({ kind, name }));
+}

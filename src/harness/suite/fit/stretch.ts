@@ -1,0 +1,57 @@
+/** Applies failover.ts to an entry. Its builds get the same plan, stretched for the slowest of them. */
+import { orRefusal } from "../../run/fit/load.ts";
+import { whyImpossible } from "../../run/launch/possible.ts";
+import type { LoadedPlan } from "../../run/plan-file.ts";
+import type { TargetFit } from "../entry.ts";
+import { type EntryOptions, loadEntryPlan, type PlanRequest, sidesOf } from "./entry-plan.ts";
+import {
+  type Adjustment,
+  failoverDemandOf,
+  hasShippedTiming,
+  promisedKill,
+  runsShippedFailover,
+  stretchTo,
+} from "./failover.ts";
+
+/** Fits the shipped `failover` to the target's promise. Any other plan stays as it is. */
+export async function withPromisedFailover(
+  fit: TargetFit,
+  target: string,
+  request: PlanRequest,
+  options: EntryOptions,
+): Promise<TargetFit> {
+  if (fit.whyUnfit !== undefined || !runsShippedFailover(request)) return fit;
+  const adjusted = hasShippedTiming(fit.plan, request) ? await stretched(fit, target, request, options) : fit;
+  return { ...adjusted, failoverDemand: failoverDemandOf(fit.plan) };
+}
+
+async function stretched(
+  fit: TargetFit,
+  target: string,
+  request: PlanRequest,
+  options: EntryOptions,
+): Promise<TargetFit> {
+  const sides = sidesOf(target, request, options);
+  const loadWith = (side: string, set: readonly string[]): Promise<LoadedPlan> =>
+    loadEntryPlan(side, { ...request, set }, options, () => null);
+  const onSides = async (set: readonly string[]): Promise<readonly LoadedPlan[]> => {
+    const all = await Promise.all(sides.map((side) => orRefusal(loadWith(side, set))));
+    return all.flatMap((loaded) => (loaded instanceof Error ? [] : [loaded]));
+  };
+  const adjust = async (before: TargetFit, by: Adjustment): Promise<TargetFit> => {
+    const set = [...before.set, ...by.settings];
+    const { plan } = await loadWith(target, set);
+    return { ...before, plan, set, changes: [...before.changes, ...by.changes] };
+  };
+
+  const recoveryTimes = (await onSides(fit.set)).map(({ plan }) => failoverDemandOf(plan)?.recoveryMs ?? 0);
+  const stretch = stretchTo(Math.max(0, ...recoveryTimes), fit.plan, request);
+  const longer = stretch === null ? fit : await adjust(fit, stretch);
+
+  // All builds must accept a new fault.
+  const [kill] = (await onSides(longer.set)).flatMap(({ plan }) => promisedKill(plan) ?? []);
+  if (kill === undefined) return longer;
+  const withKill = await onSides([...longer.set, ...kill.settings]);
+  const accepting = withKill.filter((loaded) => whyImpossible(loaded) === null);
+  return accepting.length === sides.length ? await adjust(longer, kill) : longer;
+}

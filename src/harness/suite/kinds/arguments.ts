@@ -1,0 +1,26 @@
+/** The arguments that the commands of several kinds of entry share. */
+import { refersToBaseline } from "../../metrics/thresholds.ts";
+import type { EntrySpec } from "../entry.ts";
+import type { PlannedRun, RunOptions } from "./kind.ts";
+
+/** What follows the command of an entry that has a plan. `own` are the options that only its kind has. */
+export function planArguments(spec: EntrySpec, run: PlannedRun, own: readonly string[] = []): readonly string[] {
+  return [
+    ...runtimeArguments(run),
+    ...Object.entries(spec.scale).flatMap(([name, value]) => [`--${name}`, String(value)]),
+    ...spec.set.flatMap((text) => ["--set", text]),
+    ...spec.thresholds.flatMap((text) => (run.isPrevious || refersToBaseline(text) ? [] : ["--threshold", text])),
+    ...own,
+    ...run.pluginArguments,
+    ...["--seed", String(run.seed)],
+  ];
+}
+
+export function runtimeArguments({ runtime }: Pick<RunOptions, "runtime">): readonly string[] {
+  return runtime === undefined ? [] : ["--runtime", runtime];
+}
+
+/** The label names the build under test, so a run of the previous build has none. */
+export function labelArguments({ label, isPrevious }: PlannedRun): readonly string[] {
+  return label === null || isPrevious ? [] : ["--label", label];
+}

@@ -1,0 +1,141 @@
+/** The entries that run `faultline compare`: the performance of each target beside that of the previous build. */
+import { comparedPlan } from "../../bench/compare/compared-plan.ts";
+import type { Comparison } from "../../bench/compare/comparison.ts";
+import { limitWarnings } from "../../bench/compare/limit-warnings.ts";
+import { readLimits, withDefaultLimits } from "../../bench/compare/limits.ts";
+import { comparedPhase, NO_COMPARED_PHASE } from "../../bench/compare/load.ts";
+import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
+import { BUDGET_MAX_MS, BUDGET_MIN_MS, BUDGET_RANGE, COST_BUDGET_MIN_MS } from "../../bench/compare/schedule.ts";
+import type { Plan } from "../../model/plan.ts";
+import { withProxies } from "../../model/proxies.ts";
+import type { ValidationError } from "../../plan/text.ts";
+import { kindOf } from "../../run/launch/extra-targets.ts";
+import { type BisectEnds, bisectEndsOf } from "../../targets/bisect-ends.ts";
+import type { Attempt } from "../attempt.ts";
+import {
+  type ComparisonSpec,
+  type Entry,
+  type ListedEntry,
+  ownBudgetMs,
+  type PortableEntry,
+  plansOf,
+} from "../entry.ts";
+import { limitErrors } from "../file/limits.ts";
+import { labelArguments, planArguments, runtimeArguments } from "./arguments.ts";
+import { comparisonRecord } from "./comparison-record.ts";
+import { briefCostAttempt } from "./cost-attempt.ts";
+import type { EndedRun, EntryKind, Path, RunOptions } from "./kind.ts";
+import { PLAN_RUN } from "./plans.ts";
+
+/** The usual time of a comparison of costs on two slow cores. Only an excess to confirm takes more of its budget. */
+const COSTS_MS = 4 * 60_000;
+
+export const COMPARISONS: EntryKind<ComparisonSpec> = {
+  part: "compare",
+  label: "comparison",
+  isSelfCheck: false,
+  takesThresholds: false,
+  isRetried: true,
+  specOf: (common, { name, plan, limits = [], keepFaults }) => ({
+    ...common,
+    kind: "compare",
+    name: name ?? `compare ${plan}`,
+    limits,
+    ...(keepFaults === true && { keepFaults }),
+  }),
+  previousUse: () => "always",
+  purpose: ({ keepFaults }) => (keepFaults ? "delayed-comparison" : "comparison"),
+  injectedFaults: ({ keepFaults }, { plan, registry }) =>
+    keepFaults ? plan.faults.filter(({ fault }) => kindOf(fault.kind, registry)?.onlyDelays === true) : [],
+  // Its safety run has a fault of its own, which needs proxies.
+  launchedPlan: ({ plan }) => withProxies({ ...plan, faults: [] }),
+  errors: settingErrors,
+  knownErrors: PLAN_RUN.knownErrors,
+  warnings,
+  expectedMs,
+  // It ends as soon as it is decided.
+  shortestMs: () => 0,
+  isTimed: () => true,
+  arguments: (spec, run) => [
+    ...["compare", run.against ?? "", run.target, "--plan", spec.argument],
+    ...planArguments(spec, run, [
+      ...(spec.keepFaults ? ["--keep-faults"] : []),
+      ...spec.limits.flatMap((text) => ["--limit", text]),
+      ...labelArguments(run),
+    ]),
+  ],
+  read: (report, attempt, run) => ("pairs" in report ? readComparison(report, attempt, run) : attempt),
+  withKnown: PLAN_RUN.withKnown,
+  keepsFolder: () => true,
+};
+
+/** The arguments that bisect a comparison's builds under the same load, except for `--limit`. */
+export function bisectArguments(spec: ComparisonSpec, { good, bad }: BisectEnds, suite: RunOptions): readonly string[] {
+  return [
+    ...["bisect", spec.argument, "--good", good, "--bad", bad],
+    ...runtimeArguments(suite),
+    ...spec.set.flatMap((text) => ["--set", text]),
+    ...(spec.keepFaults ? ["--keep-faults"] : []),
+    ...suite.pluginArguments,
+  ];
+}
+
+/** A steady comparison may use its whole budget. */
+function expectedMs(entry: PortableEntry<ComparisonSpec>): number {
+  const budgetMs = ownBudgetMs(entry) ?? 0;
+  return entry.plan.costs === undefined ? budgetMs : Math.min(budgetMs, COSTS_MS);
+}
+
+async function readComparison(report: Comparison, base: Attempt, run: EndedRun<ComparisonSpec>): Promise<Attempt> {
+  const { costs } = run.entry.plan;
+  const hasRegressed = report.judged.some(({ decision }) => decision === "fail");
+  const bisectEnds = hasRegressed ? await bisectEndsOf(report.a, report.b, run.context) : null;
+  const attempt: Attempt = {
+    ...base,
+    comparison: comparisonRecord(report, costs),
+    ...(bisectEnds !== null && { bisectEnds }),
+    headline: report.headline,
+    ...(report.shown && { shown: report.shown }),
+    version: report.b.label,
+    build: report.b.build,
+    folder: report.run,
+  };
+  return costs === undefined ? attempt : briefCostAttempt(attempt, report);
+}
+
+function settingErrors(entry: ListedEntry<ComparisonSpec>, path: Path): readonly ValidationError[] {
+  const plans = plansOf(entry);
+  const plan = plans[0] as Plan;
+  const errors = limitErrors(entry.limits, plan);
+  if (errors === null) return [{ path, message: NO_COMPARED_PHASE }];
+  const isInvalidOn = (one: Plan, index: number): boolean =>
+    (limitErrors(entry.limits, one) ?? errors).some((error) => error.index === index);
+  const ofLimits = errors
+    .filter(({ index }) => plans.every((one) => isInvalidOn(one, index)))
+    .map(({ index, message }) => ({ path: [...path, "limits", index], message }));
+  const range = budgetError(ownBudgetMs(entry) ?? 0, plan);
+  return [
+    ...(range === null ? [] : [{ path: [...path, "budget"], message: range }]),
+    ...(entry.keepFaults && plan.costs !== undefined
+      ? [{ path: [...path, "keepFaults"], message: "does not apply to a plan with `costs`" }]
+      : []),
+    ...ofLimits,
+  ];
+}
+
+/** Why `faultline compare` would reject the budget, or null if it is valid. */
+function budgetError(budgetMs: number, { costs }: Plan): string | null {
+  const isFrom = (minMs: number): boolean => budgetMs >= minMs && budgetMs <= BUDGET_MAX_MS;
+  if (costs === undefined) return isFrom(BUDGET_MIN_MS) ? null : BUDGET_RANGE;
+  return isFrom(COST_BUDGET_MIN_MS) ? null : "must be between 1m and 24h";
+}
+
+function warnings(entry: Entry<ComparisonSpec>): readonly string[] {
+  const chosen = comparedPhase(entry.plan);
+  if (chosen === null) return [];
+  const written = comparedPlan(entry.plan, chosen, entry.registry, entry.keepFaults);
+  const explicit = readLimits(entry.limits, written.plan, written.phase).limits;
+  const { plan, phase } = withRaisedLoad(written, explicit);
+  const limits = withDefaultLimits(plan, phase, explicit);
+  return limitWarnings({ plan, phase, limits, budgetMs: expectedMs(entry) });
+}

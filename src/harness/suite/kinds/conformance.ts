@@ -1,0 +1,98 @@
+/** The entry that runs `faultline conformance`, against the previous build if there is one. */
+import { basename, dirname } from "node:path";
+import { ROWS_WITH_GATEWAY } from "../../conformance/catalogue.ts";
+import { differentialText } from "../../conformance/differential/evidence.ts";
+import { countsText } from "../../conformance/matrix.ts";
+import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../../model/failure.ts";
+import { headlineOf } from "../../model/outcome.ts";
+import { loadDurationMs } from "../../model/plan.ts";
+import type { ValidationError } from "../../plan/text.ts";
+import type { Attempt } from "../attempt.ts";
+import type { ConformanceSettings, ConformanceSpec } from "../entry.ts";
+import { notOneOf } from "../file/known-errors.ts";
+import { withKnownRows } from "../result/known.ts";
+import type { ConformanceReport } from "../run/child.ts";
+import type { KnownFailure } from "../suite.ts";
+import { runtimeArguments } from "./arguments.ts";
+import type { EntryKind, Path } from "./kind.ts";
+
+/** Launches, the quick rows, and waiting for leases and elections. */
+const FIXED_MS = 40_000;
+const ROWS_UNDER_LOAD = 11;
+const DEFAULT_LOAD_MS = 3000;
+/** The gateway's rows overlap the others, but compete with them for the cores. */
+const GATEWAY_MS = 10_000;
+/** If the builds do not differ. */
+const DIFFERENTIAL_MS = 65_000;
+/** Other requests would show an accepted change in further calls and fields, and fail the gate at random. */
+const DIFFERENTIAL_SEED = 1;
+
+export const CONFORMANCE: EntryKind<ConformanceSpec> = {
+  part: "conformance",
+  label: "conformance test",
+  isSelfCheck: false,
+  takesThresholds: false,
+  isRetried: true,
+  emptyPlanName: "conformance",
+  specOf: (common, { conformance }, against) => ({
+    ...common,
+    kind: "conformance",
+    ...(conformance && { conformance: { ...conformance, differential: conformance.differential && against !== null } }),
+  }),
+  previousUse: () => "if-given",
+  purpose: () => "run",
+  // It sends its own requests, also those outside the target's profile.
+  injectedFaults: () => null,
+  // It cuts no link, and a suite does not give it --power-loss.
+  launchedPlan: () => null,
+  knownErrors: (_, known, path) => knownRowErrors(known, path),
+  expectedMs: ({ conformance }) => conformanceMs(conformance),
+  shortestMs: ({ plan }) => loadDurationMs(plan),
+  isTimed: () => false,
+  arguments: ({ conformance }, run) => [
+    ...["conformance", "--target", run.target],
+    ...(run.against === null ? [] : ["--against", run.against]),
+    ...(conformance?.gateway ? ["--gateway"] : []),
+    ...(conformance?.duration === undefined ? [] : ["--duration", `${conformance.duration / 1000}s`]),
+    ...(conformance?.differential ? ["--differential", "--seed", String(DIFFERENTIAL_SEED)] : []),
+    ...runtimeArguments(run),
+    // It reads no plan, so there is nothing to trust.
+    ...run.pluginArguments.filter((word) => word !== "--trust"),
+  ],
+  read: (report, attempt) => ("targets" in report ? { ...attempt, ...rowsOf(report) } : attempt),
+  withKnown: withKnownRows,
+  keepsFolder: () => true,
+};
+
+/** Estimates how long the test takes on two cores, if no row hangs. */
+export function conformanceMs({
+  gateway,
+  differential,
+  duration = DEFAULT_LOAD_MS,
+}: Partial<ConformanceSettings> = {}): number {
+  return FIXED_MS + ROWS_UNDER_LOAD * duration + (gateway ? GATEWAY_MS : 0) + (differential ? DIFFERENTIAL_MS : 0);
+}
+
+function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
+  const compared = targets.flatMap(({ differential }) => (differential ? differentialText(differential) : []));
+  return {
+    headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`, "stored"),
+    folder: report === null ? null : basename(dirname(report)),
+  };
+}
+
+function knownRowErrors({ check, rules, class: classes = [] }: KnownFailure, path: Path): readonly ValidationError[] {
+  if (check === null) return rules.flatMap((rule) => notOneOf([...path, "rule"], "rule of a crash", rule, []));
+  if (!CONFORMANCE_CHECKS.includes(check))
+    return [{ path: [...path, "check"], message: `for conformance, expected ${CONFORMANCE_CHECKS.join(" or ")}` }];
+  if (rules.length === 0)
+    return [{ path, message: `\`check: ${check}\` needs \`rule\`, or it would accept every failure` }];
+  if (check !== ROW_CHECK) return [];
+  const ids = ROWS_WITH_GATEWAY.map(({ id }) => id);
+  return [
+    ...rules.flatMap((rule) => notOneOf([...path, "rule"], "row", rule, ids)),
+    ...classes
+      .filter((name) => shapeInRowClass(name) === undefined)
+      .flatMap((name) => notOneOf([...path, "class"], `class of a row (${ROW_CLASSES.join(", ")})`, name, ROW_CLASSES)),
+  ];
+}

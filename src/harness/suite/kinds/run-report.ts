@@ -1,0 +1,49 @@
+/** Reads what `faultline run --json` prints into an `Attempt`. */
+import { join } from "node:path";
+import { failuresOf } from "../../reproduce/trials/problems.ts";
+import { readEvents } from "../../stored/run-files.ts";
+import type { Attempt } from "../attempt.ts";
+import { comparesPrevious } from "../entry.ts";
+import { withFailoverRequired } from "../fit/failover.ts";
+import { serviceLevelsOf } from "../previous/service-levels.ts";
+import { trackedValues } from "../result/tracked.ts";
+import type { ChildReport, RunReport } from "../run/child.ts";
+import { doubtsBesideCrashes } from "./crash-doubts.ts";
+import type { EndedRun } from "./kind.ts";
+
+export function readRun(report: ChildReport, base: Attempt, run: EndedRun): Attempt {
+  if (!("samples" in report)) return base;
+  const attempt = { ...base, ...factsOf(report, run) };
+  const demand = base.isPrevious ? undefined : run.entry.failoverDemand;
+  return demand === undefined ? attempt : withFailoverRequired(attempt, demand);
+}
+
+function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: EndedRun): Partial<Attempt> {
+  const { target, build = null, buildName = target } = samples.environment;
+  const violated = verdict.checks.filter((one) => one.verdict === "invalid");
+  const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
+  return {
+    headline: verdict.headline,
+    ...(verdict.shown && { shown: verdict.shown }),
+    version: buildName,
+    build,
+    folder: verdict.run,
+    broken: violated.map(({ check }) => check),
+    rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
+    failures: failuresOf(verdict),
+    ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
+    missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
+    ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
+    figures: trackedValues(entry, { figures, samples }),
+    ...(comparesPrevious(entry) && { serviceLevels: serviceLevelsOf(samples, entry.plan) }),
+  };
+}
+
+/** Reads the crashes from the events, because the verdict lists each signature once and omits crashes without one. */
+function crashesIn(runFolder: string): Pick<Attempt, "crashes" | "doubtsBesideCrashes"> {
+  const events = readEvents(runFolder);
+  const crashes = events.flatMap((event) =>
+    event.kind === "member-exited" && event.crashed ? [event.reason ?? null] : [],
+  );
+  return { crashes, doubtsBesideCrashes: doubtsBesideCrashes(events) };
+}

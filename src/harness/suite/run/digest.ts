@@ -1,0 +1,42 @@
+/** Identifies a suite, so that a suite run is resumed, and shards are merged, only if it is unchanged. */
+import { createHash } from "node:crypto";
+import { isFileTarget } from "../../model/plan.ts";
+import { withoutDerivedFields } from "../../plan/record.ts";
+import { comparesPrevious, type EntryGroup, entryGroups, isBugPlan, limitsOf, skipsIfUnsupported } from "../entry.ts";
+import type { Suite } from "../suite.ts";
+
+/**
+ * A hash of everything that decides what runs and what passes. It leaves out the budget and the paths of plans and
+ * plugins, which may differ between machines; a plugin counts by its content.
+ */
+export function digestOf({ entries, against, known, failsOnRegression, accepted, pluginHashes }: Suite): string {
+  const plans = entryGroups(entries).map((group) => hashedFields(group, pluginHashes));
+  const text = JSON.stringify([plans, against, known, failsOnRegression, accepted]);
+  return createHash("sha256").update(text).digest("hex").slice(0, 16);
+}
+
+/** The names and the order of these fields must stay, or the suite runs of earlier releases would not resume. */
+function hashedFields(group: EntryGroup, pluginHashes: Suite["pluginHashes"]): object {
+  const [entry] = group;
+  const { part, name, scale, thresholds, metrics, isOptional, isCore, plan } = entry;
+  const target = isFileTarget(plan.target) ? { ...plan.target, source: "" } : plan.target;
+  const plugins = plan.plugins?.map((file) => pluginHashes.get(file));
+  return {
+    part,
+    name,
+    scale,
+    targets: group.map((one) => one.target),
+    thresholds,
+    limits: limitsOf(entry),
+    figures: metrics,
+    ...(entry.kind === "hunts" && { includeKnownBugs: entry.includeKnownBugs }),
+    ...(entry.kind === "compare" && { keepFaults: entry.keepFaults }),
+    isOptional,
+    ...(entry.kind === "conformance" && { conformance: entry.conformance }),
+    isCore,
+    ...(isBugPlan(entry) && { isBugPlan: true }),
+    ...(comparesPrevious(entry) && { comparesPrevious: true }),
+    ...(skipsIfUnsupported(entry) && { skipsIfUnsupported: true }),
+    plan: { ...withoutDerivedFields({ ...plan, target }), plugins },
+  };
+}
