@@ -20,6 +20,10 @@ test("an image needs the runtime docker", async () => {
   const { code, stderr } = await place.run("--target", IMAGE).ended;
   assert.equal(code, 64, stderr);
   assert.match(stderr, /etcd@image:example\/etcd:v1 is an image, which needs --runtime docker\n/);
+  const suite = written("suite.yaml", { name: "own", budget: "20m", compare: ["small.yaml"] });
+  const refused = await faultline("suite", suite, "--against", IMAGE, "--out", place.reports);
+  assert.equal(refused.code, 64, refused.stderr);
+  assert.match(refused.stderr, /^faultline: etcd@image:\S+: an image runs only in containers: add --runtime docker\n$/);
 });
 
 test("an image that only a file names does not reach the engine without --trust", async (t) => {

@@ -1,5 +1,6 @@
 /** What `faultline suite` says before its first run, and when it does not start at all. */
 import { EXIT } from "../../harness/model/exit.ts";
+import { whyTargetUnavailable } from "../../harness/run/launch/given-image.ts";
 import { rootWarnings } from "../../harness/suite/start/privileges.ts";
 import { missingTargets, suiteWarnings } from "../../harness/suite/start/warnings.ts";
 import type { Suite } from "../../harness/suite/suite.ts";
@@ -21,7 +22,7 @@ export function isInteractiveTerminal(): boolean {
 /** The suite's warnings, missing targets first. Rejects with `CommandError` for those if it `isInteractive`. */
 export async function warningsAtStart(suite: Suite, surroundings: Surroundings): Promise<readonly string[]> {
   const { environment, isInPods, isInteractive } = surroundings;
-  const missing = isInPods ? [] : await missingTargets(suite, environment);
+  const missing = isInPods ? [] : await missingTargets(suite, environment, whyTargetUnavailable);
   const lines = missing.map(({ text }) => text);
   if (missing.some(({ isRequired }) => isRequired)) {
     lines.push("the suite cannot pass with a missing target: install it, or choose others with --target");

@@ -27,6 +27,7 @@ export type DoubtCause =
   | "lower-bound"
   | "too-few-runs"
   | "not-comparable"
+  | "previous-failed"
   | "bug-undetected"
   | "no-result"
   | "partial-suite"
@@ -160,6 +161,11 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",
     advice:
       "If a suite had no baseline yet, keep its reports folder and run it again. If its previous build cannot run a plan, remove `comparePrevious` from that entry. Otherwise, repeat the runs under the same conditions.",
+  },
+  "previous-failed": {
+    meaning:
+      "The previous build failed on its own, so a suite could neither compare its target with it nor upgrade from it.",
+    advice: "Pass another build to `--against`, or give the entry a plan that the previous build passes.",
   },
   "bug-undetected": {
     meaning: "A build that is known to be broken did not show the expected failure, so a pass would prove nothing.",

@@ -73,6 +73,7 @@ export type WaiverName =
   | "optional-entry"
   | "bug-plan"
   | "unfit-entry"
+  | "previous-build"
   | "noisy-node";
 
 /** The kind of a piece of evidence. A doubt must have a cause, and keeps it when it is waived. */

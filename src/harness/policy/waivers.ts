@@ -380,8 +380,18 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["no-result"],
     becomes: "warning",
     needs:
-      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it has `skipIfUnsupported`, and the build cannot take one of its faults. Or it is one of the suite's `bugs`, and its run was refused.",
+      "Fitted to a target file, an entry of a suite has lost all its faults, or the workload that it tests. Or it has `skipIfUnsupported`, and the build cannot take one of its faults. Or it would upgrade a target file in containers, in a suite with `fitSettings`. Or it is one of the suite's `bugs`, and its run was refused.",
     limit: "The entry is skipped, and never counts as passed. At most half of a target's entries may be skipped.",
+  },
+  "previous-build": {
+    shown: "a failure of the previous build",
+    scope: "series",
+    covers: ["violation", "crash", "liveness", "threshold"],
+    becomes: "previous-failed",
+    needs:
+      "In a suite's comparison or upgrade, a cluster failed that had only ever run the build that `--against` names.",
+    limit:
+      "The entry cannot pass, and closes no open limit. A failure of the target's own cluster still counts, and so does every failure of a run whose upgrade has begun.",
   },
 
   "exempt-row": {

@@ -30,6 +30,8 @@ export interface Attempt {
   /** The version that the target reports. Null if the run did not test exactly one build. */
   readonly version: string | null;
   readonly build: BuildIdentity | null;
+  /** The previous build and the target's, if this one run has both. */
+  readonly bothBuilds?: readonly [BuildIdentity, BuildIdentity];
   /** The run's folder inside the suite run's folder. Null if it left none, or if it was not kept. */
   readonly folder: string | null;
   /** The run's evidence other than passes. */

@@ -11,6 +11,7 @@ import { readTarget } from "../plan/target.ts";
 import { isFile } from "../plugins/files.ts";
 import { orRefusal } from "../run/fit/load.ts";
 import { findPlan, readInputFile, readThresholdFile } from "../run/plan-file.ts";
+import { IMAGE_NEEDS_DOCKER, isImageTarget } from "../targets/go-etcd-image.ts";
 import { fingerprintOf, isRevisedSinceRelease } from "./file/fingerprint.ts";
 import { withKnownFile } from "./file/known-file.ts";
 import { type FoundPlan, type PlanFinder, parseSuite } from "./file/parse.ts";
@@ -64,7 +65,17 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
   };
   for (const known of options.known ?? []) suite = await withKnownFile(suite, known, kinds, target !== null);
   const fitted = thresholds === undefined ? withFittedEntries(suite) : await withThresholdFile(suite, thresholds);
+  refuseImagesOutsideDocker(fitted);
   return withBudget(fitted, budget ?? fitted.budgetMs);
+}
+
+/** Throws `PlanError`, because every run on such a target would be refused. */
+function refuseImagesOutsideDocker({ entries, against }: Suite): void {
+  for (const entry of entries.filter(({ plan }) => plan.runtime !== "docker")) {
+    const builds = against !== null && usesPrevious(entry) ? [entry.target, against] : [entry.target];
+    const image = builds.find(isImageTarget);
+    if (image !== undefined) throw new PlanError(`faultline: ${image}: ${IMAGE_NEEDS_DOCKER}`);
+  }
 }
 
 /** The user has named the file together with the targets, so a threshold that fitting leaves to none is an error. */

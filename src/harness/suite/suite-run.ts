@@ -18,6 +18,7 @@ import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
 import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
 import { withBugPlansShuffled } from "./kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
+import { withPreviousFailures } from "./previous/previous-failures.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
 import { historyEntries, OUT_OF_TIME } from "./result/history-entries.ts";
 import {
@@ -183,13 +184,14 @@ export class SuiteRunner {
   /** Applies what the child process does not know: the suite's known failures and baseline thresholds. */
   #withSuiteRules(ended: Attempt): Attempt {
     // A stalled run measured the host, so it is neither compared with a baseline nor part of one.
-    const attempt = hasStalled(ended) ? { ...ended, figures: [] } : ended;
-    if (isSelfCheck(attempt)) return attempt;
+    const measured = hasStalled(ended) ? { ...ended, figures: [] } : ended;
+    if (isSelfCheck(ended)) return measured;
     const entry = this.#share.entries.find(
       ({ part, name, target }) =>
-        part === attempt.part && name === attempt.plan && (attempt.isPrevious || target === attempt.target),
+        part === ended.part && name === ended.plan && (ended.isPrevious || target === ended.target),
     ) as Entry;
     const { registry } = entry;
+    const attempt = withPreviousFailures(measured, entry, this.#share.against);
     if (attempt.isPrevious) {
       // The previous build probably has the targets' known failures too, and must still set their limits.
       const known = this.#share.known.map((one) => ({ ...one, target: attempt.target }));

@@ -84,6 +84,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "optional-entry": { from: ["no-result"], to: "warning" },
   "bug-plan": { from: REPLACEABLE, to: "warning" },
   "unfit-entry": { from: ["no-result"], to: "warning" },
+  "previous-build": { from: ["violation", "crash", "liveness", "threshold"], to: "previous-failed" },
   "rate-probe": { from: UNTUNED, to: "warning" },
   "unrelated-result": { from: [...UNRELATED, "crash"], to: "warning" },
   "discarded-run": { from: ["no-result"], to: "warning" },

@@ -38,6 +38,8 @@ import { networkNeedOf, whyNotInPrivateNetwork } from "./private-network.ts";
 import { loadParts } from "./requirements.ts";
 import { whyEndpointsInsecure, whyNotSecured } from "./security.ts";
 
+export const FILES_UPGRADE_AS_PROCESSES = "target files are upgraded only with --runtime process";
+
 /** A plan, and how it is to be used. */
 interface PlanUse extends LoadedPlan {
   /**
@@ -133,7 +135,7 @@ function whyNoUpgradeTo(other: LaunchedTarget, use: PlanUse): string | null {
     plan.runtime === "process"
       ? (whyRolesDiffer(plan.target, other) ??
         (use.withoutLoad ? null : whyOutsideProfile({ ...use, plan: { ...plan, target: other, checks: [] } })))
-      : "target files are upgraded only with --runtime process";
+      : FILES_UPGRADE_AS_PROCESSES;
   return reason === null ? null : `upgrade to ${other.source}: ${reason}`;
 }
 

@@ -3,7 +3,8 @@
  * In order, a target may lose:
  *
  * 1. the entry's own settings that a build rules out, if the suite has `fitSettings`;
- * 2. the parts of the plan that a target file lacks, or the entry if it would then test nothing;
+ * 2. the parts of the plan that a target file lacks, or the entry if it would then test nothing, and with `fitSettings`
+ *    the upgrade of a target file in containers;
  * 3. the entry, if it has `skipIfUnsupported` and the build cannot take one of its faults;
  * 4. the thresholds, limits and metrics that the remaining plan cannot measure.
  *
@@ -18,7 +19,8 @@ import { readTarget } from "../../plan/target.ts";
 import { isDecidable, isMeasurable } from "../../run/fit/fit.ts";
 import { loadFitted, orRefusal, REFERENCE } from "../../run/fit/load.ts";
 import { accessOf } from "../../run/launch/access.ts";
-import { whyImpossible, whyOutsideProfile } from "../../run/launch/possible.ts";
+import { engineImages } from "../../run/launch/given-image.ts";
+import { FILES_UPGRADE_AS_PROCESSES, whyImpossible, whyOutsideProfile } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { type Entry, isBugPlan, limitsOf, skipsIfUnsupported, type TargetFit } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
@@ -80,7 +82,8 @@ async function withoutRuledOutSettings(
 async function sideOf(name: string, request: PlanRequest, options: EntryOptions): Promise<Side> {
   const kinds = options.registry.targets;
   const target = readTarget(name, kinds, "suite");
-  const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+  const readImage = engineImages(process.env);
+  const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal, readImage };
   // Loading a suite runs no program that only its file names.
   const mayRun = options.trust === true || [...(options.target ?? []), options.against].includes(name);
   const acceptsFlag = await kinds.find((kind) => kind.name === target.kind)?.flagSupport?.(target, context, mayRun);
@@ -100,6 +103,8 @@ async function withoutLackingParts(target: string, request: PlanRequest, options
   const targets = sides.map((text) => readTarget(text, options.registry.targets, "suite"));
   if (argument === "" || kind.isSelfCheck || !targets.some(isFileTarget))
     return await unlessUnsupported(target, request, options, null);
+  if (kind.startsOnPrevious && request.fitSettings && options.runtime === "docker")
+    return await withoutUpgrade(request, options);
   const loadOnAll = async (set: readonly string[]): Promise<LoadedPlan> => {
     // An upgrade is one run, which has both of its sides.
     const others = kind.startsOnPrevious ? [] : sides.filter((side) => side !== target);
@@ -115,6 +120,12 @@ async function withoutLackingParts(target: string, request: PlanRequest, options
   if (whyPointless !== null) return { ...unchanged(written, request), whyUnfit: whyPointless };
   accessOf(loaded, { runtime: options.runtime });
   return { ...unchanged(written, request), plan: loaded.plan, set: [...request.set, ...settings], changes };
+}
+
+/** The plan is loaded for the reference store, so that a typo in it is still reported. */
+async function withoutUpgrade(request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
+  const written = await loadEntryPlan(REFERENCE, { ...request, against: REFERENCE }, options, () => null);
+  return { ...unchanged(written, request), whyUnfit: FILES_UPGRADE_AS_PROCESSES };
 }
 
 /** `refusal` is why the plan could not be fitted, which says more than a refusal of the plan as it is written. */

@@ -63,6 +63,7 @@ const attempt = z.object({
   command: text,
   version: text.nullable(),
   build: BUILD.nullish(),
+  bothBuilds: z.tuple([BUILD, BUILD]).optional(),
   folder: fileName.nullable(),
   evidence: z.array(EVIDENCE).optional(),
   broken: texts,

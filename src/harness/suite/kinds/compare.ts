@@ -98,6 +98,7 @@ async function readComparison(report: Comparison, base: Attempt, run: EndedRun<C
     ...(report.shown && { shown: report.shown }),
     version: report.b.label,
     build: report.b.build,
+    bothBuilds: [report.a.build, report.b.build],
     folder: report.run,
   };
   return costs === undefined ? attempt : briefCostAttempt(attempt, report);

@@ -75,7 +75,9 @@ export function conformanceMs({
 
 function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
   const compared = targets.flatMap(({ differential }) => (differential ? differentialText(differential) : []));
+  const bothBuilds = targets[0]?.differential?.builds;
   return {
+    ...(bothBuilds && { bothBuilds }),
     headline: headlineOf(outcome, `Rows: ${[...targets.map(countsText), ...compared].join("; ")}`, "stored"),
     folder: report === null ? null : basename(dirname(report)),
   };

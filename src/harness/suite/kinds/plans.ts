@@ -8,7 +8,7 @@ import { withKnownOfRun } from "../result/known.ts";
 import { isOnStability } from "../result/stability.ts";
 import { labelArguments, planArguments } from "./arguments.ts";
 import type { EntryKind } from "./kind.ts";
-import { readRun } from "./run-report.ts";
+import { readRun, readUpgrade } from "./run-report.ts";
 
 /** The estimated time for launching, healing, final reads, checks and the report. */
 const OVERHEAD_MS = 15_000;
@@ -87,8 +87,7 @@ export const UPGRADES: EntryKind<PlainSpec<"upgrades">> = {
     ...["--upgrade-to", run.target],
     ...planArguments(spec, run, labelArguments(run)),
   ],
-  // It runs two builds, so its result names neither.
-  read: (report, attempt, run) => ({ ...readRun(report, attempt, run), version: null, build: null }),
+  read: readUpgrade,
 };
 
 /** A measured run, whose metrics are compared with the history. */

@@ -1,5 +1,8 @@
 /** Reads what `faultline run --json` prints into an `Attempt`. */
+
 import { join } from "node:path";
+import { isFailure, ofPreviousBuild } from "../../model/outcome.ts";
+import { isBeforeUpgrade } from "../../plan/faults.ts";
 import { failuresOf } from "../../reproduce/trials/problems.ts";
 import { readEvents } from "../../stored/run-files.ts";
 import type { Attempt } from "../attempt.ts";
@@ -16,6 +19,23 @@ export function readRun(report: ChildReport, base: Attempt, run: EndedRun): Atte
   const attempt = { ...base, ...factsOf(report, run) };
   const demand = base.isPrevious ? undefined : run.entry.failoverDemand;
   return demand === undefined ? attempt : withFailoverRequired(attempt, demand);
+}
+
+/** It runs two builds, so its result names neither. Until it begins, whatever fails is the previous build's. */
+export function readUpgrade(report: ChildReport, base: Attempt, run: EndedRun): Attempt {
+  if (!("samples" in report)) return base;
+  const { samples, verdict } = report;
+  const { build, otherBuilds: [other] = [] } = samples.environment;
+  const attempt: Attempt = {
+    ...readRun(report, base, run),
+    version: null,
+    build: null,
+    ...(build && other && { bothBuilds: [build, other] }),
+  };
+  if (verdict.outcome.status !== "FAIL") return attempt;
+  if (!isBeforeUpgrade(run.entry.plan.faults, readEvents(join(run.folder, verdict.run)))) return attempt;
+  const evidence = attempt.evidence.map((one) => (isFailure(one.kind) ? ofPreviousBuild(one) : one));
+  return { ...attempt, evidence, broken: [], rules: {}, failures: [], crashes: [], missed: [], figures: [] };
 }
 
 function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: EndedRun): Partial<Attempt> {

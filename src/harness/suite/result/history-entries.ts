@@ -21,6 +21,7 @@ import { isTimed } from "../kinds/catalogue.ts";
 import { bisectArguments } from "../kinds/compare.ts";
 import { lostSettingEvidence } from "../previous/lost-settings.ts";
 import { previousBuildOf, previousEvidence, previousRemark } from "../previous/previous-evidence.ts";
+import { sameBuildWarnings } from "../previous/same-build.ts";
 import { replacementOf } from "../run/replaced-builds.ts";
 import { argumentsOf, seedOf } from "../run/run-arguments.ts";
 import { detectedBug, type Job, listedJobs, MEASUREMENTS_MAX, trialsOf } from "../schedule.ts";
@@ -52,23 +53,33 @@ const MAJORITY = Math.ceil(MEASUREMENTS_MAX / 2);
 
 /** One entry for each measured plan on each target, and one for each distinct way in which a search's runs ended. */
 export function historyEntries(facts: SuiteRunFacts): readonly SuiteEntry[] {
-  return listedJobs(facts.suite, facts.attempts).flatMap((job) => {
-    // The reference runs measure the host, not a target.
-    if (job.part === "before" || job.part === "after") return [];
-    // No suite run is expected to get through all bug plans, unless `--only` has chosen them.
-    if (isBugPlan(job.entry) && job.entry.isOptional && job.ended.length === 0) return [];
-    const whyUnfit = job.entry.whyUnfit ?? whyUnsupported(job);
-    if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
-    if (job.ended.length === 0) return [skipped(job, facts)];
-    if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
-    if (job.settingLoss === "confirmed") return [measuredEntry(job, job.ended, facts, [lostSettingEvidence(job)])];
-    if (comparesPrevious(job.entry)) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
-    if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
-    const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
-    return mergeSimilarEntries(lines).toSorted(
-      (a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome),
-    );
+  const jobs = listedJobs(facts.suite, facts.attempts);
+  const warnings = sameBuildWarnings(jobs, facts.suite.against);
+  return jobs.flatMap((job) => {
+    const warning = warnings.get(job);
+    const entries = entriesOfJob(job, facts);
+    return warning === undefined
+      ? entries
+      : entries.map((one) => ({ ...one, evidence: [...(one.evidence ?? []), warning] }));
   });
+}
+
+function entriesOfJob(job: Job, facts: SuiteRunFacts): readonly SuiteEntry[] {
+  // The reference runs measure the host, not a target.
+  if (job.part === "before" || job.part === "after") return [];
+  // No suite run is expected to get through all bug plans, unless `--only` has chosen them.
+  if (isBugPlan(job.entry) && job.entry.isOptional && job.ended.length === 0) return [];
+  const whyUnfit = job.entry.whyUnfit ?? whyUnsupported(job);
+  if (whyUnfit !== undefined) return [unfit(job, whyUnfit, facts)];
+  if (job.ended.length === 0) return [skipped(job, facts)];
+  if (job.part === "mustFail") return [selfCheckEntry(job, facts)];
+  if (job.settingLoss === "confirmed") return [measuredEntry(job, job.ended, facts, [lostSettingEvidence(job)])];
+  if (comparesPrevious(job.entry)) return [withAbsentKnown(comparedEntry(job, facts), facts.suite)];
+  if (job.part !== "search") return [withAbsentKnown(measuredEntry(job, job.ended, facts), facts.suite)];
+  const lines = trialsOf(job).map((trial) => measuredEntry(job, trial, facts));
+  return mergeSimilarEntries(lines).toSorted(
+    (a, b) => WORST_OUTCOMES.indexOf(a.outcome) - WORST_OUTCOMES.indexOf(b.outcome),
+  );
 }
 
 /** Merges entries that ended in the same way. Entries with different kinds of evidence stay apart, so none is lost. */

@@ -27,8 +27,12 @@ interface MissingTarget {
   readonly isRequired: boolean;
 }
 
-/** The targets that this machine lacks, each once. */
-export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEnv): Promise<readonly MissingTarget[]> {
+/** The targets that this machine lacks, each once. By default, no image is pulled to find out. */
+export async function missingTargets(
+  suite: Suite,
+  environment: NodeJS.ProcessEnv,
+  whyMissing: typeof whyTargetMissing = whyTargetMissing,
+): Promise<readonly MissingTarget[]> {
   const missing = new Map<string, MissingTarget>();
   for (const entry of suite.entries) {
     const { part, plan, registry } = entry;
@@ -36,9 +40,10 @@ export async function missingTargets(suite: Suite, environment: NodeJS.ProcessEn
     for (const name of [entry.target, ...previous]) {
       if (missing.get(name)?.isRequired) continue;
       const target = readTarget(name, registry.targets, "suite");
-      const reason = await whyTargetMissing({ ...plan, target }, registry.targets, environment);
+      const reason = await whyMissing({ ...plan, target }, registry.targets, environment);
       if (reason === null) continue;
-      const text = `the ${isReference(part) ? "reference build" : "target"} ${name} is missing: ${reason}`;
+      const role = name === entry.target ? "target" : "previous build";
+      const text = `the ${isReference(part) ? "reference build" : role} ${name} is missing: ${reason}`;
       missing.set(name, { text, isRequired: !isReference(part) });
     }
   }

@@ -34,6 +34,16 @@ slowTest("the release suite loads for kine, and its list shows what is fitted an
   assert.doesNotMatch(warnings.join("\n"), /cannot run on|always INCONCLUSIVE/);
 });
 
+slowTest("in containers, the release suite leaves out the upgrade of a target file, and others refuse it", async () => {
+  const file = join(FOLDER, "image.yaml");
+  const roles = [{ name: "store", image: "example/store:1", command: ["store", "{client}", "{peer}", "{peers}"] }];
+  writeFileSync(file, JSON.stringify({ name: "store", roles }));
+  const builds = { target: [file], against: file, runtime: "docker" };
+  const warnings = suiteWarnings(await loadSuite("release", { registry: BUILT_IN, ...builds }));
+  assert.match(warnings.join("\n"), /^upgrade: skipped on \S+: target files are upgraded only with --runtime process/m);
+  await assert.rejects(suiteOf("upgrades: [upgrade-aged]", builds), /upgraded only with --runtime process/);
+});
+
 slowTest("each target runs its own fit, which its result reports and its command repeats", async (t) => {
   const suite = await suiteOf("plans: [faults, locks], metrics: [put.run.p50]", { target: ["kine", "ts"] });
   const fake = fakeSuiteRunner(t);

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { conclude } from "../../../../src/harness/bench/compare/conclude.ts";
-import { evidenceOf, isNotable } from "../../../../src/harness/model/outcome.ts";
+import { evidenceOf, isNotable, ofPreviousBuild } from "../../../../src/harness/model/outcome.ts";
 import type { Shard } from "../../../../src/harness/model/suite-run.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
@@ -69,6 +69,14 @@ async function runNights(t: TestContext, nights: readonly Night[]) {
   };
 }
 
+function withCrashedPin(result: ScriptedResult): ScriptedResult {
+  return {
+    ...result,
+    exitCode: 1,
+    evidence: [ofPreviousBuild({ subject: "pair 11", kind: "crash", summary: "n1 crashed" })],
+  };
+}
+
 const SLOW_TAIL: Night = { metric: P99, ratio: 5 };
 const UNDECIDED_TAIL: Night = { metric: P99, ratio: 1, noise: 1 };
 for (const [title, nights, statuses] of [
@@ -84,6 +92,11 @@ for (const [title, nights, statuses] of [
     "a new pin accepts it, until it moves back",
     [BAD, { ...UNDECIDED, pin: "c1" }, UNDECIDED],
     "FAIL INCONCLUSIVE FAIL",
+  ],
+  [
+    "a pin that fails closes nothing, whether it is the old or a new one",
+    [BAD, { ...GOOD, alter: withCrashedPin }, { ...GOOD, pin: "c1", alter: withCrashedPin }, GOOD],
+    "FAIL FAIL FAIL PASS",
   ],
   ["a limit above the change accepts it", [BAD, { ...UNDECIDED, limits: [`${CPU} +12%`] }], "FAIL INCONCLUSIVE"],
   ["a limit that is raised too little does not", [BAD, { ...UNDECIDED, limits: [`${CPU} +8%`] }], "FAIL FAIL"],

@@ -1,0 +1,59 @@
+/** Keeps a failure of the previous build from counting as one of the target, which it has kept from being tested. */
+
+import { DOUBTS } from "../../model/doubts.ts";
+import { SIGNAL_EXITS } from "../../model/exit.ts";
+import { type Evidence, headlineOf, withPrefix } from "../../model/outcome.ts";
+import type { EntryComparison } from "../../model/suite-run.ts";
+import { worded } from "../../model/wording.ts";
+import { waive } from "../../policy/waivers.ts";
+import type { Attempt } from "../attempt.ts";
+import { comparesPrevious, type EntrySpec } from "../entry.ts";
+import { usesPrevious } from "../kinds/catalogue.ts";
+import { outcomeOfEntry } from "../result/outcome.ts";
+
+/** Names `against` in its own evidence, and turns its failures into doubts. The target's failures stay as they are. */
+export function withPreviousFailures(attempt: Attempt, entry: EntrySpec, against: string | null): Attempt {
+  // Any plan may have an upgrade, but that starts on the target. With `comparePrevious`, each build has its own runs.
+  const hasBothBuilds = against !== null && usesPrevious(entry) && !comparesPrevious(entry);
+  if (!hasBothBuilds || !attempt.evidence.some(isCausedByPrevious)) return attempt;
+  const evidence = attempt.evidence.flatMap((one) => {
+    if (isCausedByPrevious(one)) return attributed(one, against);
+    // The steps that the previous build has prevented would only bury the cause.
+    return one.kind === "inconclusive" && one.cause === "no-result" ? [] : one;
+  });
+  const outcome = outcomeOfEntry(evidence);
+  const { shown: _, comparison, ...rest } = attempt;
+  const regressions = comparison === undefined ? null : onlyRegressions(comparison);
+  return {
+    ...rest,
+    ...worded((wording) => ({ headline: headlineOf(outcome, attempt.headline, wording) })),
+    evidence,
+    exitCode: outcome.exitCode,
+    ...(regressions !== null && { comparison: regressions }),
+  };
+}
+
+function attributed(evidence: Evidence, against: string): Evidence {
+  const named = withPrefix(`On the previous build ${against}`, evidence);
+  const isError = evidence.kind === "environment" || evidence.kind === "usage";
+  return isError ? { advice: DOUBTS["previous-failed"].advice, ...named } : waive("previous-build", named);
+}
+
+/** A signal or a bug of faultline may end a run of either build. */
+function isCausedByPrevious({ isOfPreviousBuild, kind }: Evidence): boolean {
+  return isOfPreviousBuild === true && kind !== "bug" && !(kind in SIGNAL_EXITS);
+}
+
+/**
+ * A prevented comparison must close no open limit: neither by a pass, nor by its record of a new pin, which accepts
+ * every change. Null unless it has proven a regression.
+ */
+function onlyRegressions({ pinned, changes, costs }: EntryComparison): EntryComparison | null {
+  if (!changes.some(({ status }) => status === "FAIL")) return null;
+  const unmeasured = Object.entries(costs ?? {}).map(([name, record]) => [name, { ...record, ratios: {} }]);
+  return {
+    pinned,
+    changes: changes.map((change) => (change.status === "PASS" ? { ...change, status: "INCONCLUSIVE" } : change)),
+    ...(costs !== undefined && { costs: Object.fromEntries(unmeasured) }),
+  };
+}

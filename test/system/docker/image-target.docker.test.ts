@@ -1,0 +1,105 @@
+/** The target `etcd@image:REF`, on images that the tests build with the layout of etcd's official ones. */
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { onPath } from "../../../src/harness/host/exec.ts";
+import { findImage } from "../../../src/harness/run/launch/containers.ts";
+import type { Engine } from "../../../src/harness/runtimes/docker/engine/engine.ts";
+import { ensureBase } from "../../../src/harness/runtimes/docker/images/images.ts";
+import { packTar } from "../../../src/harness/runtimes/docker/images/tar.ts";
+import { readSuiteHistory } from "../../../src/harness/stored/suite-history.ts";
+import { TARGET_KINDS } from "../../../src/harness/targets/catalogue.ts";
+import { GO_ETCD } from "../../../src/harness/targets/go-etcd.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
+import { clustersOf, engineFor, timeout } from "./support.ts";
+
+const context = { environment: process.env, log: () => undefined, signal: new AbortController().signal };
+const VERSION = 'echo "etcd Version: 3.6.4"; echo "Git SHA: 5400cdc"; echo "Go Version: go1.23.11"';
+/** Nothing listens on this port of the engine's host, so no image of the tests is looked for in a registry. */
+const REPOSITORY = `127.0.0.1:9/etcd-${process.pid}`;
+
+const UPGRADE_PLAN = `
+name: small
+members: 1
+keys: { count: 4 }
+phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 5s, mix: { put: 1, get-linearizable: 1 } }]
+faults: [{ upgrade: { to: ts }, phase: steady, at: 1s, duration: 2s }]
+`;
+
+/** Builds an image whose /usr/local/bin/etcd is a shell script, and removes it after the test. */
+async function scriptImage(t: TestContext, { dockerode }: Engine, tag: string, script: string | null, base?: string) {
+  const reference = `${REPOSITORY}:${tag}`;
+  const from = base ?? (await ensureBase({ ...context, dockerode })).reference;
+  const steps = [`FROM ${from}`, `LABEL tag=${tag}`, script === null ? "" : "COPY etcd /usr/local/bin/etcd"];
+  const files = packTar([
+    { name: "Dockerfile", bytes: Buffer.from(steps.join("\n")), executable: false },
+    { name: "etcd", bytes: Buffer.from(`#!/bin/sh\n${script}\n`), executable: true },
+  ]);
+  const stream = await dockerode.buildImage(files, { t: reference, version: "1" });
+  for await (const line of stream) assert.doesNotMatch(String(line), /"error"/);
+  t.after(() => dockerode.getImage(reference).remove({ force: true }));
+  return reference;
+}
+
+function find(reference: string, more: object = {}) {
+  return findImage(GO_ETCD.parse(`etcd@image:${reference}`), TARGET_KINDS, { ...context, ...more });
+}
+
+test("an image's version comes from its server, and its identity from its content", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const tag = await scriptImage(t, engine, "v9.9.9", VERSION);
+  const { label, identity, capabilities } = await find(tag);
+  assert.equal(label, `etcd 3.6.4 (image ${tag}, go1.23.11)`);
+  assert.deepEqual([identity.version, identity.commit], ["3.6.4", "5400cdc"]);
+  assert.ok(capabilities.includes("catch-up-entries"));
+
+  const relabelled = await scriptImage(t, engine, "relabelled", null, tag);
+  assert.deepEqual((await find(relabelled)).identity, identity);
+  const patched = await scriptImage(t, engine, "patched", `${VERSION} # patched`);
+  assert.notEqual((await find(patched)).identity.hash, identity.hash);
+
+  await assert.rejects(find(tag, { restoresBackup: true }), { missing: "restore-program", message: /etcdutl, which/ });
+  assert.deepEqual(await clustersOf(engine, process.pid), []);
+});
+
+test("an image that is missing, has another layout or does not run is an error", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  for (const [reference, message] of [
+    [`${REPOSITORY}:absent`, /absent is not in the Docker engine and cannot be pulled$/],
+    [await scriptImage(t, engine, "empty", null), /empty has no \/usr\/local\/bin\/etcd: it needs the layout/],
+    [await scriptImage(t, engine, "other", "echo hello"), /other does not report an etcd version$/],
+    [await scriptImage(t, engine, "broken", "echo no CPU >&2; exit 3"), /broken exits with code 3: no CPU$/],
+  ] as const)
+    await assert.rejects(find(reference), message);
+  assert.deepEqual(await clustersOf(engine, process.pid), []);
+
+  const builds = ["--target", "ts", "--against", `etcd@image:${REPOSITORY}:absent`, "--runtime", "docker"];
+  const { code, stderr } = await faultline("conformance", ...builds);
+  assert.equal(code, 69, stderr);
+  assert.match(stderr, /--against \S+absent is missing/);
+});
+
+test("a suite upgrades from one image to another, and notices that both hold one build", {
+  timeout,
+  skip: onPath("etcd", process.env) === null && "needs etcd on the PATH",
+}, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const packed = (await findImage(GO_ETCD.parse("etcd"), TARGET_KINDS, context)).reference;
+  const { Entrypoint } = (await engine.dockerode.getImage(packed).inspect()).Config;
+  const last = await scriptImage(t, engine, "last", `exec ${Entrypoint.join(" ")} "$@"`, packed);
+  const tonight = await scriptImage(t, engine, "tonight", null, last);
+
+  const place = new Workspace(UPGRADE_PLAN);
+  t.after(() => place.remove());
+  const suite = join(place.folder, "suite.yaml");
+  writeFileSync(suite, JSON.stringify({ name: "own", budget: "5m", mustFail: null, upgrades: ["small.yaml"] }));
+  const builds = ["--target", `etcd@image:${tonight}`, "--against", `etcd@image:${last}`, "--runtime", "docker"];
+  const { code, stdout, stderr } = await faultline("suite", suite, ...builds, "--seed", "1", "--out", place.reports);
+  assert.equal(code, 0, stderr + stdout);
+  const [{ evidence }] = readSuiteHistory(place.reports).suiteRuns[0].runs;
+  assert.ok(evidence.some(({ summary }) => /tonight is the same build as \S+last, with the same/.test(summary)));
+});
