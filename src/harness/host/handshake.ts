@@ -4,7 +4,7 @@ import { ClosedAfterHandshake } from "../../env/node/socket-stream.ts";
 import { renewedSecrets, type TlsOptions, tlsStreams } from "../../env/node/streams-tls.ts";
 
 /** A server that accepts the client may send nothing, so only the end of this time shows that it has. */
-const TRIAL_MS = 1000;
+const TRIAL_MS = 3000;
 
 /** Node's codes for a server's certificate that no trusted CA has signed. */
 const UNTRUSTED = /SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER_CERT|VERIFY_LEAF)|^CERT_(SIGNATURE_FAILURE|UNTRUSTED)$/;

@@ -247,8 +247,10 @@ export function evaluateRunThresholds(
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
     }
     if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
-    if (plain.value === null && needsMissingMetrics(plain.figure, samples))
-      return { ...plain, reason: `/metrics failed on ${listText(samples.withoutMetrics ?? [])}`, lacksMetrics: true };
+    if (plain.value === null && needsMissingMetrics(plain.figure, samples)) {
+      const reason = `/metrics failed on ${listText((samples.withoutMetrics ?? []).map((name) => `member ${name}`))}`;
+      return { ...plain, reason, lacksMetrics: true };
+    }
     return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
   });
   return results.map((result) => ({ ...withLowerBound(result, scopes), ...coverageOf(result, samples) }));

@@ -170,7 +170,7 @@ test("a threshold that needs /metrics says that the member does not serve it", a
   const checked = await faultline("check", place.runs().at(-1) as string);
   for (const { code, stdout } of [run, checked]) {
     assert.equal(code, 3, stdout);
-    assert.match(stdout, /\/metrics failed on n1/);
+    assert.match(stdout, /\/metrics failed on member n1/);
     assert.match(stdout, /k3s\s+and\s+RKE2/);
     assert.doesNotMatch(stdout, /Collect\s+more\s+samples/);
   }
