@@ -160,6 +160,7 @@ async function validateSuite(file: string, text: string, written: object, option
     ...(lacksBaseline ? { against: "ts", isAgainstUnknown: true } : {}),
     runtime: imposedRuntime(options),
     refusesImpossible: true,
+    sendsNothing: true,
   };
   const suite = await loadSuite(file, overrides, text);
   const { name, leftOut } = suite;

@@ -11,6 +11,7 @@ import { EXIT } from "../../harness/model/exit.ts";
 import { isExternal } from "../../harness/model/plan.ts";
 import type { ResultDocument } from "../../harness/report/document/result.ts";
 import { checkReportsDir, makeRunFolder } from "../../harness/run/folder.ts";
+import { PASSWORD_VARIABLE } from "../../harness/run/launch/access.ts";
 import { whyTargetUnavailable } from "../../harness/run/launch/given-image.ts";
 import { clusterPlanText } from "../../harness/run/managed-cluster.ts";
 import { type LoadedPlan, loadPlanText, type PlanFileOptions, randomSeed } from "../../harness/run/plan-file.ts";
@@ -83,9 +84,12 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
   }
   checkReportsDir(options.out);
   const load = (overrides: PlanFileOptions): Promise<LoadedPlan> => loadSubject(rows, overrides);
-  const targets = await targetsOf(options, load);
-  const [against] =
-    options.against === undefined ? [] : await targetsOf({ ...options, targets: [options.against] }, load);
+  // The access options need an external cluster on either side.
+  const named = options.targets ?? ["ts"];
+  const sides = await targetsOf({ ...options, targets: named.concat(options.against ?? []) }, load);
+  const [targets, against] = [sides.slice(0, named.length), sides[named.length]];
+  // The members that are launched beside that cluster must not inherit its password.
+  if (options.user !== undefined) delete process.env[PASSWORD_VARIABLE];
   if (against !== undefined) await requirePresent(against);
   if (options.differential) requireComparable(targets, against);
   const differentialSeed = options.differential ? (options.seed ?? randomSeed()) : undefined;

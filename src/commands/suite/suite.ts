@@ -6,12 +6,14 @@ import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { requireConfined } from "../../harness/stored/confined-path.ts";
+import { isGranted } from "../../harness/suite/access.ts";
+import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
 import { loadSuite } from "../../harness/suite/load.ts";
 import { suiteRunResult } from "../../harness/suite/result/outputs.ts";
 import { runSuiteInPods } from "../../harness/suite/run/fan-out.ts";
 import { probeHost } from "../../harness/suite/run/host-probes.ts";
-import { runOnce } from "../../harness/suite/run/run-once.ts";
+import { type RunRequest, runOnce } from "../../harness/suite/run/run-once.ts";
 import { shareOf, UNSHARDED } from "../../harness/suite/start/shard.ts";
 import { runSuite } from "../../harness/suite/suite-run.ts";
 import { TARGET_FORMS } from "../../harness/targets/catalogue.ts";
@@ -27,6 +29,7 @@ import { PLUGIN_OPTIONS, registryOf } from "../shared/plugin-options.ts";
 import { programText } from "../shared/program-text.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { parseShard } from "../shared/shard.ts";
+import { refuseSecondCluster, SUITE_ACCESS_OPTIONS, takeAccess } from "./access.ts";
 import { suiteListing } from "./list.ts";
 import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
 
@@ -49,6 +52,7 @@ const OPTIONS = {
   ...outputOptions("print the suite run as JSON instead of the table"),
   open: OPEN,
   ...TRACKER_OPTIONS,
+  ...SUITE_ACCESS_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
   sharedNodes: toggle("with --runtime kubernetes: do not reserve nodes; timings then do not gate").with({
@@ -68,7 +72,9 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
   if (options.only !== undefined && shard.of > 1)
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
-  const whole = await loadSuite(file, { ...options, ...plugins, runtime: imposedRuntime(options) });
+  const { access, variables } = takeAccess(options, line.words(SUITE_ACCESS_OPTIONS), plugins.registry) ?? {};
+  const whole = await loadSuite(file, { ...options, ...plugins, access, runtime: imposedRuntime(options) });
+  refuseSecondCluster(whole, plugins.registry);
   const suite = options.only === undefined ? whole : withOnly(whole, options.only);
   const share = shareOf(suite, shard);
   if (share.entries.every(({ part }) => part === "mustFail"))
@@ -84,10 +90,11 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     if (suite.only !== undefined) plainContext.progress.log("this is a partial run, so it is INCONCLUSIVE at best");
     announce(plainContext, [], suite.budgetMs);
     const context = namingTargets(plainContext, targets);
-    const launcher = {
-      program: nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? ""),
-      environment: process.env,
-    } as const;
+    const program = nodeCommand(process.execPath, process.execArgv, process.argv[1] ?? "");
+    const runInChild = (request: RunRequest): Promise<Attempt> => {
+      const own = isGranted(access, request.job.entry, request.job.target) ? variables : {};
+      return runOnce(request, { program, environment: { ...process.env, ...own } });
+    };
     const common = {
       suite,
       reportsDir,
@@ -103,7 +110,7 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     };
     const suiteRun = isInPods
       ? await runSuiteInPods({ ...common, sharesNodes }, await fanOutRuntime(`suite ${suite.name}`, options, context))
-      : await runSuite({ ...common, run: (request) => runOnce(request, launcher), probe: probeHost });
+      : await runSuite({ ...common, run: runInChild, probe: probeHost });
     // Publish here, so that the advice after an interrupt is the last line.
     const exitCode = await publishResult(suiteRunResult(suiteRun, reportsDir, options.out), options);
     if (context.interruption.by !== null)

@@ -61,6 +61,7 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
     label,
     runtime: options.runtime,
     pluginArguments,
+    access: options.access,
     ...(concessions.length > 0 && { concessions }),
   };
   for (const known of options.known ?? []) suite = await withKnownFile(suite, known, kinds, target !== null);

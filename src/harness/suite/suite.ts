@@ -33,9 +33,21 @@ export interface Suite<Item = Entry> {
   readonly runtime?: "docker" | undefined;
   /** `--plugin` and `--trust` as they were given; every run gets them. */
   readonly pluginArguments: readonly string[];
+  /** Absent unless the command line has options for a running cluster. */
+  readonly access?: SuiteAccess | undefined;
   /** A hash of each plugin file that the plans were loaded with, by its path. */
   readonly pluginHashes: ReadonlyMap<string, string>;
   readonly keep: Retention;
+}
+
+/** How the runs on a running cluster reach it. The password is not part of it. */
+export interface SuiteAccess {
+  /** The cluster, as `--target` names it. */
+  readonly target: string;
+  /** The options that those runs get. */
+  readonly arguments: readonly string[];
+  /** Whether `--yes` is among them. */
+  readonly isConfirmed: boolean;
 }
 
 /** A suite whose entries still have all of their targets. */

@@ -14,7 +14,7 @@ import type { LoadedPlan } from "../plan-file.ts";
 import type { Access } from "./launch.ts";
 import { partsRequiring } from "./requirements.ts";
 
-const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
+export const PASSWORD_VARIABLE = "ETCDCTL_PASSWORD";
 const TLS_NAMES = ["cacert", "cert", "key", "insecureSkipTlsVerify"] as const;
 const ACCESS_NAMES = [...TLS_NAMES, "user", "quota", "yes", "disposable"] as const;
 
@@ -77,7 +77,7 @@ export function accessOf(
 }
 
 /** The part of `accessOf` that holds for any plan. Throws `PlanError`. */
-function accessTo(
+export function accessTo(
   { endpoints }: Pick<ExternalTarget, "endpoints">,
   options: AccessOptions,
   environment: NodeJS.ProcessEnv,

@@ -18,7 +18,7 @@ export type PlanRequest = EntrySpec &
   };
 
 /** The command-line options that affect how an entry's plan is loaded. */
-export interface EntryOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime"> {
+export interface EntryOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite, "runtime" | "access"> {
   readonly registry: Registry;
   readonly target?: readonly string[];
   readonly against?: string;
@@ -29,6 +29,8 @@ export interface EntryOptions extends Pick<PlanFileOptions, "trust">, Pick<Suite
    * refused, which a shard or a short budget may never reach.
    */
   readonly refusesImpossible?: boolean;
+  /** Whether the suite is only validated, so that a remote cluster needs no confirmation. Default: false. */
+  readonly sendsNothing?: boolean;
 }
 
 /** Rejects with `PlanError`, also if `whyRefused` has a reason against what the entry runs of the plan. */

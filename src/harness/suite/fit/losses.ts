@@ -18,10 +18,10 @@ import { PlanError } from "../../plan/error.ts";
 import { readTarget } from "../../plan/target.ts";
 import { isDecidable, isMeasurable } from "../../run/fit/fit.ts";
 import { loadFitted, orRefusal, REFERENCE } from "../../run/fit/load.ts";
-import { accessOf } from "../../run/launch/access.ts";
 import { engineImages } from "../../run/launch/given-image.ts";
 import { FILES_UPGRADE_AS_PROCESSES, whyImpossible, whyOutsideProfile } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
+import { requireAccess } from "../access.ts";
 import { type Entry, isBugPlan, limitsOf, skipsIfUnsupported, type TargetFit } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { entryKind, isSelfCheck } from "../kinds/catalogue.ts";
@@ -42,7 +42,7 @@ export async function fitToTarget(target: string, request: PlanRequest, options:
 async function wholePlan(target: string, request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
   const loaded = await loadEntryPlan(target, request, options, whyImpossible);
   const { plan } = loaded;
-  accessOf(loaded, { runtime: options.runtime });
+  requireAccess(loaded, request, target, options);
   // Where the flags are known, the kind spells them for the build.
   const hasKnownFlags = options.registry.targets.some((kind) => kind.name === plan.target.kind && kind.flagSupport);
   if (!hasKnownFlags && !canStartPlan({ target: plan.target, acceptsFlag: null }, plan))
@@ -118,7 +118,7 @@ async function withoutLackingParts(target: string, request: PlanRequest, options
   const written = original ?? loaded;
   assert(written !== null, "a plan that does not run has an original");
   if (whyPointless !== null) return { ...unchanged(written, request), whyUnfit: whyPointless };
-  accessOf(loaded, { runtime: options.runtime });
+  requireAccess(loaded, request, target, options);
   return { ...unchanged(written, request), plan: loaded.plan, set: [...request.set, ...settings], changes };
 }
 
@@ -142,10 +142,15 @@ async function unlessUnsupported(
   const loaded = await loadEntryPlan(target, request, options, whyInvalid).catch((error: Error) => {
     throw refusal ?? error;
   });
-  accessOf(loaded, { runtime });
+  requireAccess(loaded, request, target, options);
   // The baseline of a comparison needs an image too.
   if (runtime !== undefined && request.kind === "compare" && request.against !== null)
-    accessOf(await loadEntryPlan(request.against, request, options, whyRefused), { runtime });
+    requireAccess(
+      await loadEntryPlan(request.against, request, options, whyRefused),
+      request,
+      request.against,
+      options,
+    );
   const whyUnfit = maySkip && whyImpossible(withoutFaults(loaded)) === null ? whyImpossible(loaded) : null;
   return { ...unchanged(loaded, request), ...(whyUnfit !== null && { whyUnfit }) };
 }

@@ -36,6 +36,7 @@ export const COMPARISONS: EntryKind<ComparisonSpec> = {
   isSelfCheck: false,
   takesThresholds: false,
   isRetried: true,
+  launchesAs: "a comparison",
   specOf: (common, { name, plan, limits = [], keepFaults }) => ({
     ...common,
     kind: "compare",

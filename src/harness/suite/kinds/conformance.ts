@@ -5,7 +5,7 @@ import { differentialText } from "../../conformance/differential/evidence.ts";
 import { countsText } from "../../conformance/matrix.ts";
 import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../../model/failure.ts";
 import { headlineOf } from "../../model/outcome.ts";
-import { loadDurationMs } from "../../model/plan.ts";
+import { isExternal, loadDurationMs } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { Attempt } from "../attempt.ts";
 import type { ConformanceSettings, ConformanceSpec } from "../entry.ts";
@@ -46,12 +46,17 @@ export const CONFORMANCE: EntryKind<ConformanceSpec> = {
   // It cuts no link, and a suite does not give it --power-loss.
   launchedPlan: () => null,
   knownErrors: (_, known, path) => knownRowErrors(known, path),
+  warnings: ({ plan, target }) =>
+    isExternal(plan.target)
+      ? [`the cluster-wide rows are left out on ${target}, since they disturb other clients`]
+      : [],
   expectedMs: ({ conformance }) => conformanceMs(conformance),
   shortestMs: ({ plan }) => loadDurationMs(plan),
   isTimed: () => false,
   arguments: ({ conformance }, run) => [
     ...["conformance", "--target", run.target],
     ...(run.against === null ? [] : ["--against", run.against]),
+    ...(run.isExternal ? ["--skip", "cluster-wide"] : []),
     ...(conformance?.gateway ? ["--gateway"] : []),
     ...(conformance?.duration === undefined ? [] : ["--duration", `${conformance.duration / 1000}s`]),
     ...(conformance?.differential ? ["--differential", "--seed", String(DIFFERENTIAL_SEED)] : []),

@@ -87,6 +87,8 @@ export interface PlannedRun extends RunOptions {
   /** The entry's target or, with `isPrevious`, the previous build. */
   readonly target: string;
   readonly isPrevious: boolean;
+  /** Whether the entry's target is a running cluster. */
+  readonly isExternal: boolean;
   readonly seed: number;
 }
 

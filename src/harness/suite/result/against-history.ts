@@ -1,6 +1,7 @@
 /** Evidence from a suite's history: confirmed regressions, and thresholds that refer to the baseline. */
 
 import { groupBy } from "../../../base/group-by.ts";
+import { measureOf } from "../../metrics/measures.ts";
 import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
 import { type RatioRegression, ratioRegressionsOf } from "../../metrics/trends/paired-trends.ts";
 import {
@@ -42,6 +43,10 @@ import {
 } from "../../report/text/regression.ts";
 import type { Attempt } from "../attempt.ts";
 import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts";
+
+/** The history does not record whether a run could read /metrics. */
+const SCRAPED_ADVICE =
+  "See the run's report. If it could not read the members' `/metrics`, as on k3s and RKE2, remove the threshold. Otherwise, lengthen the run.";
 
 /** A comparison of costs has hundreds of ratios. */
 const OTHER_RATIOS_MAX = 20;
@@ -252,6 +257,7 @@ function thresholdEvidence(
       kind: "inconclusive",
       cause: "too-few-samples",
       summary: `${subject}: not measured`,
+      ...(measureOf(metric)?.scraped !== undefined && { advice: SCRAPED_ADVICE }),
       details: [repeat],
     };
   const result = evaluateAgainstBaseline(threshold, measured, earlier);

@@ -1,12 +1,15 @@
 /** The seed and the command line of each run of a suite. */
 
 import { namedPrng } from "../../../base/named-prng.ts";
+import { isExternal } from "../../model/plan.ts";
 import type { Shard } from "../../model/suite-run.ts";
+import { isGranted } from "../access.ts";
 import type { Attempt } from "../attempt.ts";
 import { comparesPrevious, type PortableEntry } from "../entry.ts";
 import { entryKind } from "../kinds/catalogue.ts";
 import type { RunOptions } from "../kinds/kind.ts";
 import { type Job, needsMeasuringAgain, trialsOf } from "../schedule.ts";
+import type { Suite } from "../suite.ts";
 import { pendingRetry } from "./retries.ts";
 
 /** Seeds have at most six digits, so that they are easy to copy. */
@@ -33,8 +36,10 @@ export function seedOf(suiteSeed: number, job: Job, { index, of }: Shard): numbe
 /** The command-line arguments of a run, without the program itself. */
 export function argumentsOf(
   { entry, target, isPrevious }: Pick<Job<PortableEntry>, "entry" | "target" | "isPrevious">,
-  suite: RunOptions,
+  suite: RunOptions & Pick<Suite, "access">,
   seed: number,
 ): readonly string[] {
-  return entryKind(entry).arguments(entry, { ...suite, target, isPrevious: isPrevious === true, seed });
+  const { access } = suite;
+  const run = { ...suite, target, isPrevious: isPrevious === true, isExternal: isExternal(entry.plan.target), seed };
+  return [...entryKind(entry).arguments(entry, run), ...(isGranted(access, entry, target) ? access.arguments : [])];
 }
