@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { join, resolve } from "node:path";
 import { after, test } from "node:test";
 import { pathToFileURL } from "node:url";
+import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
 import { eventually } from "../../support/etcd-server.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
@@ -106,6 +107,13 @@ test("a build that saves work with a wrong response has a violation", async () =
   const { code, comparison } = await start("lazy", build, "page-descending").ended;
   assert.equal(code, 2);
   assert.match(comparison.headline, /lazy: .* got a wrong response: the keys were in the wrong order/);
+});
+
+test("a build that saves time by skipping syncs has a violation, and is not measured", async (t) => {
+  if (!countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
+  const { code, comparison } = await start("unsynced", "mutant:skip-sync", "put").ended;
+  assert.deepEqual([code, comparison.judged], [2, []]);
+  assert.match(comparison.headline, /mutant:skip-sync: the store acknowledges puts before they are synced/);
 });
 
 test("a crash fails the comparison, and its logs stay", async () => {
