@@ -25,6 +25,8 @@ plans:
   - { plan: durability, skipIfUnsupported: true }
   - plan: interruptions
     skipIfUnsupported: true
+    # In containers, faultline cannot see when a defragmentation has begun.
+    optionalSettings: [faults.1.defragment.interrupt]
     set: { leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s } }
   - plan: soak
     name: short soak

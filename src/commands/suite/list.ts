@@ -1,8 +1,10 @@
 /** `faultline suite --list`: what a suite would run. */
+
 import { sum } from "../../base/sum.ts";
 import { plural } from "../../harness/model/format.ts";
 import { redact } from "../../harness/secrets/known.ts";
 import { comparesPrevious, type EntryGroup, entryGroups, isBugPlan, isRequired } from "../../harness/suite/entry.ts";
+import { leftOutBugPlans } from "../../harness/suite/kinds/bug-plans.ts";
 import { ENTRY_KINDS, kindOfRun } from "../../harness/suite/kinds/catalogue.ts";
 import { expectedMs, jobsOf } from "../../harness/suite/schedule.ts";
 import { entryRootNeed, privilegeText } from "../../harness/suite/start/privileges.ts";
@@ -64,7 +66,17 @@ export function suiteListing(suite: Suite, warnings: readonly string[]): Printou
   ];
   return {
     text: redact(lines.join("\n")),
-    json: redact({ suite: name, budgetMs, against, only, entries, bugs, bugsNeedingRoot, warnings }),
+    json: redact({
+      suite: name,
+      budgetMs,
+      against,
+      only,
+      entries,
+      bugs,
+      bugsNeedingRoot,
+      bugsLeftOut: leftOutBugPlans(suite),
+      warnings,
+    }),
   };
 }
 

@@ -76,6 +76,8 @@ export interface PlanSpec extends CommonSpec {
   readonly comparesPrevious?: true;
   /** Whether it is skipped on a build that cannot take one of its faults. */
   readonly skipsIfUnsupported?: true;
+  /** The paths of the plan's settings that are left out if the entry would otherwise be skipped. */
+  readonly optionalSettings?: readonly string[];
 }
 
 export interface ComparisonSpec extends CommonSpec {

@@ -16,7 +16,7 @@ import type { Entry, Part } from "./entry.ts";
 import { writeCarryOver } from "./folder/carry-over.ts";
 import { addAttempt, addProbe, releaseOwnership } from "./folder/journal.ts";
 import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
-import { withBugPlansShuffled } from "./kinds/bug-plans.ts";
+import { leftOutBugEvidence, withBugPlansShuffled } from "./kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
 import { withPreviousFailures } from "./previous/previous-failures.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
@@ -76,7 +76,13 @@ export function concludeSuiteRun(
   const conceded = (suite.concessions ?? []).map(
     (summary): Evidence => ({ subject: CONCESSION_SUBJECT, kind: "warning", summary }),
   );
-  const all = [...interruptEvidence("suite", by), ...evidence, ...conceded, ...ofHistory];
+  const all = [
+    ...interruptEvidence("suite", by),
+    ...evidence,
+    ...conceded,
+    ...leftOutBugEvidence(suite.leftOutBugPlans),
+    ...ofHistory,
+  ];
   const suiteRun = decideSuiteRun(current, expected, all);
   try {
     if (by === null) {

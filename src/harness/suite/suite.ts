@@ -21,6 +21,8 @@ export interface Suite<Item = Entry> {
   readonly entries: readonly Item[];
   /** The comparisons that `skipWithoutAgainst` has left without targets. They are only validated. */
   readonly leftOut: readonly Item[];
+  /** The bug plans that a target cannot run whole. They have no record in `entries`. */
+  readonly leftOutBugPlans: readonly LeftOutPlan[];
   /** The names of `entries`, if `--only` has chosen them from the whole suite. */
   readonly only?: readonly string[];
   readonly known: readonly KnownFailure[];
@@ -48,6 +50,12 @@ export interface SuiteAccess {
   readonly arguments: readonly string[];
   /** Whether `--yes` is among them. */
   readonly isConfirmed: boolean;
+}
+
+export interface LeftOutPlan {
+  readonly name: string;
+  readonly target: string;
+  readonly reason: string;
 }
 
 /** A suite whose entries still have all of their targets. */

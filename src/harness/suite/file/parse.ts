@@ -15,7 +15,7 @@ import type { PlanRequest } from "../fit/entry-plan.ts";
 import { bugPlanName } from "../kinds/bug-plans.ts";
 import { ENTRY_KINDS } from "../kinds/catalogue.ts";
 import { ANY_GO_ETCD } from "../result/known.ts";
-import type { KnownFailure, ListedSuite, SuiteOverrides } from "../suite.ts";
+import type { KnownFailure, LeftOutPlan, ListedSuite, SuiteOverrides } from "../suite.ts";
 import { withSuiteMetrics } from "./metrics.ts";
 import { ofPinnedStore } from "./pinned-store.ts";
 import { type EntrySettings, LISTS, listedMetrics, readSettings, type SuiteSettings } from "./schema.ts";
@@ -85,7 +85,8 @@ export async function parseSuite(
     if (refusal !== undefined) missing.push({ path, message: refusal });
     else listed.push(...listedEntry(spec, found).map((one) => ({ ...one, targets: chosen })));
   }
-  listed.push(...(await bugPlansOf(data.bugs, overrides.targets ?? data.targets, find)));
+  const bugPlans = await bugPlansOf(data.bugs, overrides.targets ?? data.targets, find);
+  listed.push(...bugPlans.entries);
   // Further validation would only repeat that a plan is missing.
   if (missing.length > 0) throw written.toError(missing);
   const entries = withSuiteMetrics(listed, listedMetrics(data).names);
@@ -97,6 +98,7 @@ export async function parseSuite(
     ...(data.fitSettings && { fitsSettings: true }),
     entries,
     leftOut: [],
+    leftOutBugPlans: bugPlans.leftOut,
     known: data.known.map(({ rule, ...rest }) => ({ ...rest, rules: rule })),
     failsOnRegression: data.regressions === "fail",
     accepted: data.accepted.map(({ since, plan, target, metric }) => ({ since, plan, target, metric })),
@@ -135,14 +137,18 @@ async function bugPlansOf(
   plans: readonly string[],
   targets: readonly string[],
   find: PlanFinder,
-): Promise<readonly ListedEntry[]> {
+): Promise<{ readonly entries: readonly ListedEntry[]; readonly leftOut: readonly LeftOutPlan[] }> {
   const entries: ListedEntry[] = [];
+  const leftOut: LeftOutPlan[] = [];
   for (const plan of plans.map(bugPlanName)) {
     const spec = specOf("bugs", { plan }, null);
     const request = { ...spec, targets, against: null, fitSettings: false };
-    entries.push(...listedEntry(spec, await Promise.all(targets.map((target) => find(target, request)))));
+    const found = await Promise.all(targets.map((target) => find(target, request)));
+    entries.push(...listedEntry(spec, found));
+    for (const [i, reason] of found.entries())
+      if (typeof reason === "string") leftOut.push({ name: plan, target: targets[i] as string, reason });
   }
-  return entries;
+  return { entries, leftOut };
 }
 
 /** The entry with the targets for which its plan was found. Empty if there are none. */

@@ -20,6 +20,9 @@ export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const unknown = names.find((name) => !all.includes(name));
   if (suite.leftOut.some(({ name }) => name === unknown))
     throw new PlanError(`--only: the entry "${unknown}" needs --against, with a build of a target's store`);
+  const leftOut = suite.leftOutBugPlans.find(({ name }) => name === unknown);
+  if (leftOut !== undefined)
+    throw new PlanError(`--only: ${leftOut.name} cannot run on ${leftOut.target}: ${leftOut.reason}`);
   if (unknown !== undefined)
     throw new PlanError(
       `--only: the suite ${suite.name} has no entry "${unknown}" (${groups.join(", ")})${suggestion(unknown, all)}`,
@@ -27,5 +30,8 @@ export function withOnly(suite: Suite, names: readonly string[]): Suite {
   const entries = listed
     .filter((entry) => names.includes(entry.name) || names.includes(groupOf(entry)))
     .map(({ isOptional: _optional, isBeyondBudget: _beyondBudget, ...entry }) => entry);
-  return { ...suite, entries, only: all.filter((name) => names.includes(name)) };
+  const leftOutBugPlans = suite.leftOutBugPlans.filter(
+    ({ name }) => names.includes(name) || names.includes(ALL_BUG_PLANS),
+  );
+  return { ...suite, entries, leftOutBugPlans, only: all.filter((name) => names.includes(name)) };
 }

@@ -31,9 +31,10 @@ export interface EntrySettings {
   /** The older spelling of `metrics`. */
   readonly figures?: readonly string[] | undefined;
   readonly optional?: boolean | undefined;
-  /** These two are only in `plans`. */
+  /** These three are only in `plans`. */
   readonly comparePrevious?: boolean | undefined;
   readonly skipIfUnsupported?: boolean | undefined;
+  readonly optionalSettings?: readonly string[] | undefined;
   /** Only comparisons have `limits` and `keepFaults`, only hunts `includeKnownBugs`, and only these two `budget`. */
   readonly budget?: string;
   readonly limits?: readonly string[];
@@ -76,6 +77,7 @@ export const KNOWN_MAX = 500;
 const RULES_MAX = 20;
 const ACCEPTED_MAX = 200;
 const THRESHOLDS_MAX = 200;
+const OPTIONAL_SETTINGS_MAX = 20;
 const HUNT_MIN_MS = 10_000;
 const FOLDERS_MAX = 10_000;
 
@@ -168,6 +170,18 @@ const planned = entry.safeExtend({
   skipIfUnsupported: z
     .boolean()
     .describe("Skips the plan with a warning on a build that cannot take one of its faults. Default: false.")
+    .optional(),
+  optionalSettings: z
+    .array(
+      z
+        .string()
+        .regex(/^\w[\w.-]*$/, "expected a path, such as faults.1.defragment.interrupt")
+        .max(200),
+    )
+    .max(OPTIONAL_SETTINGS_MAX)
+    .describe(
+      "Paths of the plan's settings that are left out, with a warning, where the entry would otherwise be skipped.",
+    )
     .optional(),
 });
 const compared = z.strictObject({

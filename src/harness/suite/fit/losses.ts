@@ -6,7 +6,8 @@
  * 2. the parts of the plan that a target file lacks, or the entry if it would then test nothing, and with `fitSettings`
  *    the upgrade of a target file in containers;
  * 3. the entry, if it has `skipIfUnsupported` and the build cannot take one of its faults;
- * 4. the thresholds, limits and metrics that the remaining plan cannot measure.
+ * 4. its `optionalSettings` instead, if it then need not be skipped;
+ * 5. the thresholds, limits and metrics that the remaining plan cannot measure.
  *
  * A bug plan loses nothing, or is left out. Whatever else a target cannot do is an error.
  */
@@ -35,7 +36,23 @@ type LoadedFit = TargetFit & Pick<LoadedPlan, "registry">;
 /** What `target` gets of the entry's plan. Rejects with a usage error if the target refuses it. */
 export async function fitToTarget(target: string, request: PlanRequest, options: EntryOptions): Promise<LoadedFit> {
   if (isBugPlan(request)) return await wholePlan(target, request, options);
-  return await withoutRuledOutSettings(target, request, options);
+  const fit = await withoutRuledOutSettings(target, request, options);
+  return fit.whyUnfit === undefined ? fit : await withoutOptionalSettings(fit, target, request, options);
+}
+
+/** Resolves with `skipped` unless the entry runs without those settings. */
+async function withoutOptionalSettings(
+  skipped: LoadedFit,
+  target: string,
+  request: PlanRequest,
+  options: EntryOptions,
+): Promise<LoadedFit> {
+  const paths = request.kind === "plans" ? (request.optionalSettings ?? []) : [];
+  if (paths.length === 0) return skipped;
+  const set = [...request.set, ...paths.map((path) => `${path}=null`)];
+  const fit = await withoutRuledOutSettings(target, { ...request, set }, options);
+  if (fit.whyUnfit !== undefined) return skipped;
+  return { ...fit, written: skipped.written, changes: [...leftOut("setting", paths, []), ...fit.changes] };
 }
 
 /** A plan that was changed to fit would no longer provoke its bug, so the target must take all of it. */

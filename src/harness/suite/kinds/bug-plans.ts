@@ -19,10 +19,12 @@ import { argumentsInRelease } from "../../targets/go-etcd-flags.ts";
 import type { Attempt } from "../attempt.ts";
 import { type Entry, isBugPlan, type PlainSpec } from "../entry.ts";
 import { afterKnownCrashes } from "../result/known.ts";
-import type { Suite } from "../suite.ts";
+import type { LeftOutPlan, Suite } from "../suite.ts";
 import type { BuildFacts, EntryKind } from "./kind.ts";
 import { PLAN_RUN, SEARCH } from "./plans.ts";
 import { readRun } from "./run-report.ts";
+
+export const LEFT_OUT_BUGS_SUBJECT = "bug plans";
 
 type BugPlan = Entry<PlainSpec<"bugs">>;
 
@@ -57,6 +59,27 @@ export function withBugPlansShuffled(suite: Suite, seed: number, { index, of }: 
   const start = Math.floor((shuffled.length * (index - 1)) / of);
   const others = suite.entries.filter((entry) => !isBugPlan(entry));
   return { ...suite, entries: [others, ...shuffled.slice(start), ...shuffled.slice(0, start)].flat() };
+}
+
+/** The bug plans that are known not to run, because a target cannot take them or the previous build has their bugs. */
+export function leftOutBugPlans(suite: Suite): readonly LeftOutPlan[] {
+  const ofKnownBugs = suite.entries.flatMap((entry) => {
+    const { name, target } = entry;
+    const reason =
+      entry.kind === "bugs" ? forBuilds(entry, { against: suite.against, attempts: [] }).whyUnfit : undefined;
+    return reason === undefined ? [] : [{ name, target, reason }];
+  });
+  return [...suite.leftOutBugPlans, ...ofKnownBugs];
+}
+
+/** One warning for each target, with the reasons as its details. */
+export function leftOutBugEvidence(plans: readonly LeftOutPlan[]): readonly Evidence[] {
+  return [...groupBy(plans, ({ target }) => target)].map(([target, own]) => ({
+    subject: LEFT_OUT_BUGS_SUBJECT,
+    kind: "warning",
+    summary: `these plans of old bugs are left out on ${target}: ${own.map(({ name }) => name).join(", ")}`,
+    details: own.map(({ name, reason }) => `${name}: ${reason}`),
+  }));
 }
 
 /** The entry with the target's spelling of its flags, or left out if the previous build has its bug. */

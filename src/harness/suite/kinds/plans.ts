@@ -95,11 +95,12 @@ export const PLANS: EntryKind<PlanSpec> = {
   ...PLAN_RUN,
   part: "plans",
   label: "plan",
-  specOf: (common, { comparePrevious, skipIfUnsupported }) => ({
+  specOf: (common, { comparePrevious, skipIfUnsupported, optionalSettings }) => ({
     ...common,
     kind: "plans",
     ...(comparePrevious === true && { comparesPrevious: true }),
     ...(skipIfUnsupported === true && { skipsIfUnsupported: true }),
+    ...(optionalSettings !== undefined && { optionalSettings }),
   }),
   previousUse: (spec) => (spec.comparesPrevious ? "always" : "never"),
 };

@@ -1,7 +1,9 @@
 /** Merges the shards of a suite run, and verifies that they are complete and belong together. */
+
 import { type BuildIdentity, hashedBuildText, isSameSource } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
+import { LEFT_OUT_BUGS_SUBJECT } from "../kinds/bug-plans.ts";
 import { historyEvidence } from "./against-history.ts";
 import { mergeSimilarEntries } from "./history-entries.ts";
 import { CONCESSION_SUBJECT, type DecidedSuiteRun, decideSuiteRun } from "./outcome.ts";
@@ -54,14 +56,14 @@ export function mergeShards(
   const count = shard?.of ?? 0;
   const expected = Array.from({ length: count }, (_, i) => `shard ${i + 1}/${count}`);
   const ofHistory = isSound && merged.gate !== undefined ? historyEvidence(merged, merged.gate, context.history) : [];
-  return decideSuiteRun(merged, expected, [...evidence, ...concessionsIn(suiteRuns), ...ofHistory, ...ofMerge]);
+  return decideSuiteRun(merged, expected, [...evidence, ...lossesIn(suiteRuns), ...ofHistory, ...ofMerge]);
 }
 
-/** The shards' warnings about promises given up, each once. A merge has no target files to derive them from. */
-function concessionsIn(shards: readonly SuiteRun[]): readonly Evidence[] {
+/** The shards' warnings about promises given up and bug plans left out, each once. A merge loads no suite. */
+function lossesIn(shards: readonly SuiteRun[]): readonly Evidence[] {
   const all = shards
     .flatMap(({ outcome }) => outcome?.notes ?? [])
-    .filter(({ subject }) => subject === CONCESSION_SUBJECT);
+    .filter(({ subject }) => subject === CONCESSION_SUBJECT || subject === LEFT_OUT_BUGS_SUBJECT);
   return [...new Map(all.map((warning) => [warning.summary, warning])).values()];
 }
 

@@ -14,6 +14,7 @@ import { whyTargetMissing } from "../../targets/missing.ts";
 import { comparesPrevious, type Entry, isBugPlan, isRequired, type Part } from "../entry.ts";
 import { unknownClassWarnings } from "../file/validate.ts";
 import { failoverWarnings } from "../fit/failover.ts";
+import { leftOutBugEvidence, leftOutBugPlans } from "../kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
 import { mostlySkipped } from "../result/outcome.ts";
 import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
@@ -55,7 +56,14 @@ export function suiteWarnings(suite: Suite): readonly string[] {
   const ofEntries = suite.entries
     .filter((entry) => !isSelfCheck(entry))
     .flatMap((entry) => entryWarnings(entry, suite).map((warning) => `${entry.name}: ${warning}`));
-  return [...budgetWarnings(suite), ...(suite.concessions ?? []), ...new Set(ofEntries), ...coverageWarnings(suite)];
+  const ofBugPlans = leftOutBugEvidence(leftOutBugPlans(suite)).map(({ summary }) => summary);
+  return [
+    ...budgetWarnings(suite),
+    ...(suite.concessions ?? []),
+    ...new Set(ofEntries),
+    ...ofBugPlans,
+    ...coverageWarnings(suite),
+  ];
 }
 
 /** Warns of each target for which most entries are skipped. */

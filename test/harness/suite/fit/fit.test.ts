@@ -140,3 +140,20 @@ test("a known failure may name a check that only a later target has", async () =
   assert.equal((await suiteOf(keys, { target: ["kine", "ts"] })).known.length, 1);
   await assert.rejects(suiteOf(keys, { target: ["kine"] }), /"hashes" is not a check of that plan/);
 });
+
+slowTest("in containers an entry loses its optional settings, and without any it is skipped", async () => {
+  const interrupt = "faults.1.defragment.interrupt";
+  const entryOf = async (runtime?: string, ...optionalSettings: string[]) => {
+    const plans = JSON.stringify([{ plan: "interruptions", skipIfUnsupported: true, optionalSettings }]);
+    return (await suiteOf(`fitSettings: true, plans: ${plans}`, { target: ["ts"], runtime })).entries[0];
+  };
+  const fitted = await entryOf("docker", interrupt);
+  assert.deepEqual([fitted.whyUnfit, fitted.changes], [undefined, [{ kind: "setting", name: interrupt }]]);
+  assert.deepEqual([fitted.set, fitted.plan.faults.length], [[`${interrupt}=null`], 4]);
+  assert.deepEqual((await entryOf(undefined, interrupt)).set, []);
+  assert.match((await entryOf("docker")).whyUnfit, /`interrupt` must see the members' files/);
+  assert.match((await entryOf("docker", "faults.0.name")).whyUnfit, /`interrupt` must see the members' files/);
+
+  const { entries } = await loadSuite("pull-request", { registry: BUILT_IN, runtime: "docker" });
+  assert.deepEqual(entries.find(({ name }) => name === "interruptions").changes, fitted.changes);
+});

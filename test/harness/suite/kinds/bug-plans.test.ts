@@ -1,11 +1,15 @@
 /** Which plans of old bugs a suite's search runs, in which order, and what it forgives them. */
+
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { suiteListing } from "../../../../src/commands/suite/list.ts";
 import { ABOUT_RUN, about } from "../../../../src/harness/model/outcome.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { withOnly } from "../../../../src/harness/suite/file/partial.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
+import { mergeShards } from "../../../../src/harness/suite/result/merge.ts";
+import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { fakeSuiteRunner, type ScriptedResult, withOutages } from "../fake-runner.ts";
 
 function suiteWith(bugs: readonly (number | string)[], keys: object = {}) {
@@ -78,6 +82,25 @@ test("a plan that a target cannot run is left out, and a wrong name is rejected"
   );
   await assert.rejects(suiteWith([18676]), /bugs\.0: "etcd-18676" is not a plan of a catalogued bug; did you mean/);
   await assert.rejects(suiteWith([18667], { plans: ["bugs/etcd-18667"] }), /etcd-18667 is listed twice/);
+});
+
+test("a plan that is left out is named at the start, in the list, in the result and after a merge", async (t) => {
+  const suite = await suiteWith([12292, 11456], { targets: ["etcd@3.7.5"] });
+  const warning = "these plans of old bugs are left out on etcd@3.7.5: bugs/etcd-12292";
+  assert.deepEqual(suiteWarnings(suite), [warning]);
+  const [{ name, target, reason }] = suiteListing(suite, []).json.bugsLeftOut;
+  assert.deepEqual([name, target], ["bugs/etcd-12292", "etcd@3.7.5"]);
+  assert.throws(() => withOnly(suite, [name]), { message: `--only: ${name} cannot run on ${target}: ${reason}` });
+  assert.deepEqual(suiteWarnings(withOnly(suite, ["steady"])), []);
+
+  const suiteRun = await fakeSuiteRunner(t).run(suite, () => ({}));
+  const context = { name: "merged", now: new Date(suiteRun.endedAt), maxAgeMs: 1000, history: [] };
+  for (const { outcome } of [suiteRun, mergeShards([{ folder: "a", suiteRun, unfinished: null }], context)]) {
+    assert.equal(outcome.status, "PASS");
+    assert.deepEqual(outcome.notes.find(({ summary }) => summary === warning).details, [`${name}: ${reason}`]);
+  }
+  const withBug = await suiteWith([11456], { targets: ["etcd@3.4.23"] });
+  assert.match(suiteWarnings(withBug).join(), /left out on etcd@3.4.23: bugs\/etcd-11456$/);
 });
 
 test("waiver bug-plan stops at a failure, a failed launch and a store that did not serve", async (t) => {
