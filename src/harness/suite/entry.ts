@@ -118,6 +118,8 @@ export interface TargetFit {
   /** Why the entry is skipped: the target would leave nothing of what it tests. */
   readonly whyUnfit?: string;
   readonly failoverDemand?: FailoverDemand | undefined;
+  /** How much longer a run takes because its plan was stretched to a promise. Default: 0. */
+  readonly stretchMs?: number;
 }
 
 /** A target file's promise to survive a loss, which an entry is there to test (fit/failover.ts). */
@@ -125,6 +127,8 @@ export interface FailoverDemand {
   readonly recoveryMs: number;
   /** Whether the floor is evidence enough. It is all that applies while a file's command isolates the leader. */
   readonly acceptsFloor: boolean;
+  /** Set if no fault of the entry's own timing outlasts the recovery time. The user has chosen not to test it. */
+  readonly onlyWarns?: true;
 }
 
 export interface FitOnTarget extends TargetFit {
@@ -145,7 +149,7 @@ export type ListedEntry<Spec extends EntrySpec = EntrySpec> = Spec & {
 
 /** What a run needs to know of its entry. Unlike a registry, it can be sent to another process. */
 export type PortableEntry<Spec extends EntrySpec = EntrySpec> = Spec &
-  Pick<FitOnTarget, "target" | "plan" | "fingerprint" | "whyUnfit" | "failoverDemand"> & {
+  Pick<FitOnTarget, "target" | "plan" | "fingerprint" | "whyUnfit" | "failoverDemand" | "stretchMs"> & {
     /** What the target goes without, or gets instead. Absent if it gets the entry as it is written. */
     readonly changes?: readonly PlanChange[];
     /** Set if the entry may differ between its targets, which are then listed and hashed one by one. */

@@ -74,7 +74,8 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
   // An optional entry that starts without time for the previous build would make the suite inconclusive.
   const neededMs = ({ entry, ended }: Job): number => {
-    if (isRequired(entry) || ended.length > 0) return expectedMs(entry, attempts);
+    if (entry.part === "search" && ended.length > 0) return expectedMs(entry, attempts);
+    if (isRequired(entry) || ended.length > 0) return chargedMs(entry, attempts);
     return (entry.isOptional ? plannedMs : cautiousMs)(entry, attempts);
   };
   const possible = all.filter((job) => job.part !== "after" && neededMs(job) <= leftMs - lastMs);
@@ -133,16 +134,39 @@ export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftM
   const jobs = jobsOf(suite, attempts);
   if (jobs.some(({ entry }) => entry.kind === "search")) return leftMs;
   const open = jobs.filter((job) => needsRun(job) || job.ended.length === 0);
-  const needsMs = open.reduce(
-    (total, { entry, ended }) => total + (ended.length === 0 ? plannedMs : expectedMs)(entry, attempts),
-    0,
-  );
-  return Math.min(leftMs, needsMs);
+  const needsMs = sum(open.map(({ entry, ended }) => (ended.length === 0 ? plannedMs : chargedMs)(entry, attempts)));
+  return Math.min(leftMs, needsMs) + sum(open.map(({ entry }) => entry.stretchMs ?? 0));
 }
 
-/** The estimated duration of an entry on one target, including one run on the previous build. */
+/**
+ * The time that stretching has added to the finished runs, and that does not count against the budget. Of a search
+ * that is only the first run, or the suite could take many times its budget.
+ */
+export function unchargedMs({ entries }: Suite, attempts: readonly Attempt[]): number {
+  const uncharged = attempts.map((attempt) => {
+    const isSameJob = ({ part, target }: Pick<Attempt, "part" | "target">, name: string): boolean =>
+      part === attempt.part && name === attempt.plan && (attempt.isPrevious === true || target === attempt.target);
+    const stretchMs = entries.find((entry) => isSameJob(entry, entry.name))?.stretchMs;
+    if (stretchMs === undefined) return 0;
+    const isRepeatedSearch = attempt.part === "search" && attempts.find((one) => isSameJob(one, one.plan)) !== attempt;
+    return isRepeatedSearch ? 0 : Math.min(stretchMs, attempt.tookMs);
+  });
+  return sum(uncharged);
+}
+
+/** The most that `unchargedMs` can reach: each entry is measured again and retried, on both builds. */
+export function unchargedMaxMs({ entries }: Suite): number {
+  return 2 * MEASUREMENTS_MAX * (1 + WAIVER_LIMITS.retries) * sum(entries.map(({ stretchMs = 0 }) => stretchMs));
+}
+
+/** The part of `expectedMs` that counts against the budget. */
+export function chargedMs(entry: PortableEntry, attempts: readonly Attempt[]): number {
+  return Math.max(0, expectedMs(entry, attempts) - (entry.stretchMs ?? 0));
+}
+
+/** The budget that an entry takes on one target, including one run on the previous build. */
 export function plannedMs(entry: PortableEntry, attempts: readonly Attempt[]): number {
-  return expectedMs(entry, attempts) * (comparesPrevious(entry) ? 2 : 1);
+  return chargedMs(entry, attempts) * (comparesPrevious(entry) ? 2 : 1);
 }
 
 /** Like `plannedMs`, on a slow runner. A comparison or a hunt keeps its own budget there too. */

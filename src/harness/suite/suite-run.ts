@@ -36,7 +36,7 @@ import { type OpenSuiteRun, openSuiteRun, type SuiteRunOptions } from "./run/ope
 import { hasStalled, pendingRetry } from "./run/retries.ts";
 import { argumentsOf, seedOf } from "./run/run-arguments.ts";
 import { attemptText } from "./run/text.ts";
-import { expectedRestMs, type Job, nextRun, positionText } from "./schedule.ts";
+import { expectedRestMs, type Job, nextRun, positionText, unchargedMs } from "./schedule.ts";
 import { shareOf } from "./start/shard.ts";
 import type { Suite } from "./suite.ts";
 
@@ -156,10 +156,10 @@ export class SuiteRunner {
   async run(): Promise<void> {
     const series = this.#series;
     // A slow probe must not decide whether a tight budget allows any run at all.
-    const beforeProbeMs = series.leftMs;
+    const beforeProbeMs = this.#leftMs;
     if (this.#probes.length === 0) await this.#probe();
-    for (const step of series.steps()) {
-      const job = nextRun(this.#share, this.#attempts, step === 0 ? beforeProbeMs : series.leftMs);
+    for (const step of series.steps(Infinity, () => -unchargedMs(this.#share, this.#attempts))) {
+      const job = nextRun(this.#share, this.#attempts, step === 0 ? beforeProbeMs : this.#leftMs);
       if (job === null) break;
       const ended = await this.#run(job);
       if (ended === null) continue;
@@ -178,6 +178,10 @@ export class SuiteRunner {
     if (kept === null) return;
     this.#attempts.push(kept);
     addAttempt(this.#folder, kept);
+  }
+
+  get #leftMs(): number {
+    return this.#series.leftMs + unchargedMs(this.#share, this.#attempts);
   }
 
   async #probe(): Promise<void> {
@@ -270,7 +274,7 @@ export class SuiteRunner {
   #statusOf(job: Job): (text: string) => void {
     const series = this.#series;
     const position = positionText(this.#share, job, this.#attempts);
-    const endMs = series.elapsedMs + expectedRestMs(this.#share, this.#attempts, series.leftMs);
+    const endMs = series.elapsedMs + expectedRestMs(this.#share, this.#attempts, this.#leftMs);
     return (text) => {
       const minutes = Math.max(1, Math.round((endMs - series.elapsedMs) / 60_000));
       this.#options.progress.status(`${position}, ${minutes} min left: ${job.entry.name} on ${job.target}: ${text}`);

@@ -106,24 +106,27 @@ export function promisedKill(plan: Plan): Adjustment | null {
   };
 }
 
-/** Foresees from the entry's plan that its run on a target will check no failover. */
-export function failoverWarnings({ failoverDemand, plan, target }: PortableEntry): readonly string[] {
-  if (failoverDemand === undefined) return [];
-  const { recoveryMs } = failoverDemand;
-  if (plan.faults.some(({ durationMs }) => durationMs > recoveryMs)) return [];
+/** Says that the entry takes longer than the budget shows, or that its own timing is too short for a failover. */
+export function failoverWarnings({ failoverDemand, stretchMs, target }: PortableEntry): readonly string[] {
+  if (stretchMs !== undefined)
+    return [`each run on ${target} takes ${seconds(stretchMs)} longer, which does not count against the budget`];
+  if (!failoverDemand?.onlyWarns) return [];
   return [
-    `it cannot pass on ${target}, because no fault outlasts the recovery time of ${seconds(recoveryMs)}: lengthen the entry's own timing, or remove it`,
+    `it checks no failover on ${target}, because no fault outlasts the recovery time of ${seconds(failoverDemand.recoveryMs)}: lengthen the entry's own timing, or remove it`,
   ];
 }
 
-/** Makes a run INCONCLUSIVE if it has checked no failover. */
-export function withFailoverRequired(attempt: Attempt, { recoveryMs, acceptsFloor }: FailoverDemand): Attempt {
+/** Makes a run INCONCLUSIVE if it has checked no failover, unless the demand only warns. */
+export function withFailoverRequired(attempt: Attempt, demand: FailoverDemand): Attempt {
+  const { recoveryMs, acceptsFloor, onlyWarns } = demand;
   const isChecked = attempt.evidence
     .flatMap(({ coverage }) => coverage ?? [])
     .some(({ runsWithFailover, excusedBy }) => runsWithFailover > 0 || (acceptsFloor && excusedBy?.isFloorChecked));
   if (isChecked || !attempt.evidence.every(({ kind }) => COMPLETE_RUN.includes(kind))) return attempt;
 
   const summary = `No failover was checked, although the target file promises one within ${seconds(recoveryMs)}`;
+  if (onlyWarns)
+    return { ...attempt, evidence: [...attempt.evidence, { subject: "failover", kind: "warning", summary }] };
   const doubt: Evidence = { subject: "failover", kind: "inconclusive", cause: "no-failover", summary };
   const evidence = [...attempt.evidence, doubt];
   if (attempt.exitCode !== EXIT.pass) return { ...attempt, evidence };

@@ -1,4 +1,5 @@
 /** Applies failover.ts to an entry. Its builds get the same plan, stretched for the slowest of them. */
+import { loadDurationMs } from "../../model/plan.ts";
 import { orRefusal } from "../../run/fit/load.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
@@ -21,8 +22,15 @@ export async function withPromisedFailover(
   options: EntryOptions,
 ): Promise<TargetFit> {
   if (fit.whyUnfit !== undefined || !runsShippedFailover(request)) return fit;
-  const adjusted = hasShippedTiming(fit.plan, request) ? await stretched(fit, target, request, options) : fit;
-  return { ...adjusted, failoverDemand: failoverDemandOf(fit.plan) };
+  const demand = failoverDemandOf(fit.plan);
+  if (hasShippedTiming(fit.plan, request)) {
+    const longer = await stretched(fit, target, request, options);
+    const stretchMs = loadDurationMs(longer.plan) - loadDurationMs(fit.plan);
+    return { ...longer, failoverDemand: demand, ...(stretchMs > 0 && { stretchMs }) };
+  }
+  if (demand === undefined) return fit;
+  const isOutlasted = fit.plan.faults.some(({ durationMs }) => durationMs > demand.recoveryMs);
+  return { ...fit, failoverDemand: isOutlasted ? demand : { ...demand, onlyWarns: true } };
 }
 
 async function stretched(

@@ -21,6 +21,7 @@ import { isTimed, keepsFolder, usesPrevious } from "../kinds/catalogue.ts";
 import { mergedEntries } from "../result/merge.ts";
 import { asNoisy } from "../result/noise.ts";
 import type { DecidedSuiteRun } from "../result/outcome.ts";
+import { unchargedMaxMs } from "../schedule.ts";
 import { shareOf } from "../start/shard.ts";
 import type { Suite } from "../suite.ts";
 import { concludeSuiteRun, SuiteRunner } from "../suite-run.ts";
@@ -96,7 +97,8 @@ export async function runSuiteInPods(options: PodSuiteOptions, runtime: FanOutRu
   try {
     const work = (remote: RemoteShard, elapsedMs: () => number): Promise<void> =>
       (parts[remote.shard.index - 1] as SuiteShard).run(remote, elapsedMs);
-    results = await fanOut({ shards, isExclusive, budgetMs: suite.budgetMs, inputs, work }, runtime, options);
+    const budgetMs = suite.budgetMs + unchargedMaxMs(share);
+    results = await fanOut({ shards, isExclusive, budgetMs, inputs, work }, runtime, options);
   } finally {
     options.progress.end();
     releaseOwnership(join(reportsDir, opened.name));

@@ -18,7 +18,7 @@ import { leftOutBugEvidence, leftOutBugPlans } from "../kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
 import { mostlySkipped } from "../result/outcome.ts";
 import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
-import { expectedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
+import { chargedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
 import type { Suite } from "../suite.ts";
 
 interface MissingTarget {
@@ -140,7 +140,7 @@ function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry:
     const isFirst = jobs.find(({ part, entry }) => part === job.part && entry.name === job.entry.name) === job;
     const runs = comparesPrevious(job.entry) && isFirst ? 2 : 1;
     // The host is timed before the first run, so even that never has the whole budget.
-    if (expectedMs(job.entry, []) >= leftMs) skipped.push(job);
+    if (chargedMs(job.entry, []) >= leftMs) skipped.push(job);
     else leftMs -= runs * tookMs(job.entry);
   }
   return skipped;
@@ -148,11 +148,11 @@ function jobsWithoutTime(jobs: readonly Job[], budgetMs: number, tookMs: (entry:
 
 /** The schedule's estimates are generous, so a run usually ends halfway between its load's end and them. */
 function usualMs(entry: Entry): number {
-  return (shortestMs(entry) + expectedMs(entry, [])) / 2;
+  return (shortestMs(entry) + chargedMs(entry, [])) / 2;
 }
 
 function shortestMs(entry: Entry): number {
-  return entryKind(entry).shortestMs(entry);
+  return entryKind(entry).shortestMs(entry) - (entry.stretchMs ?? 0);
 }
 
 function isReference(part: Part): boolean {

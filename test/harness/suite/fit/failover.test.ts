@@ -1,5 +1,6 @@
 /** How a suite stretches the shipped `failover` to a target file's promise, and what it then requires. */
-import { deepEqual, equal, match, notEqual } from "node:assert/strict";
+
+import { deepEqual, doesNotMatch, equal, match, notEqual } from "node:assert/strict";
 import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import { loadSuite } from "../../../../src/harness/suite/load.ts";
 import { expectedMs } from "../../../../src/harness/suite/schedule.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { slowTest } from "../../../support/effort.ts";
+import { fakeSuiteRunner } from "../fake-runner.ts";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "faultline-failover-"));
 after(() => rmSync(FOLDER, { recursive: true }));
@@ -43,16 +45,53 @@ function timingOf({ plan }: Pick<Entry, "plan">): string {
   return `${faults.join(" ")} of ${plan.phases[0].durationMs / 1000}, TTL ${plan.leases?.ttlSeconds}`;
 }
 
-slowTest("the plan, its command, its estimate and its budget follow the recovery time", async () => {
+slowTest("the plan, its command and its estimate follow the recovery time", async () => {
   const [slow, quick] = [await entryOf(SLOW), await entryOf(QUICK)];
   equal(timingOf(slow), STRETCHED);
   equal(timingOf(await loadPlanFile("failover", { registry: BUILT_IN, target: SLOW, set: slow.set })), STRETCHED);
   equal(expectedMs(slow, []) - expectedMs(quick, []), 100_000);
   notEqual(slow.fingerprint.id, quick.fingerprint.id);
   deepEqual([quick.set, quick.failoverDemand.recoveryMs], [[], 10_000]);
-  match(suiteWarnings(await suiteOf(SLOW, {}, { budget: 150_000 })).join(), /budget has no time for failover/);
   equal(timingOf(await entryOf(storeOf("raft", { electionTimeout: "3s" }))), STRETCHED);
   equal(timingOf(await entryOf(storeOf("slowest", { electionTimeout: "50s" }))), "6+1005 1019+1005 of 2541, TTL 1010");
+});
+
+slowTest("the time that stretching adds does not count against the budget", async (t) => {
+  const runOf = async (keys: object, result: object = {}) => {
+    const text = JSON.stringify({ name: "own", mustFail: null, ...keys });
+    const suite = await loadSuite("-", { registry: BUILT_IN, target: [SLOW] }, text);
+    const fake = fakeSuiteRunner(t);
+    fake.spendsBudget = true;
+    const { outcome } = await fake.run(suite, (run, count) => ({
+      tookMs: run.startsWith("failover") ? 200_000 : 10_000,
+      ...(count === 1 && result),
+    }));
+    return { status: outcome.status, runs: fake.ran.length, warnings: suiteWarnings(suite).join("\n") };
+  };
+  const fitting = await runOf({ budget: "150s", plans: ["failover", "short"] });
+  deepEqual([fitting.status, fitting.runs], ["PASS", 2]);
+  match(fitting.warnings, /takes 100s longer, which does not count against the budget/);
+  doesNotMatch(fitting.warnings, /budget has no time/);
+  const remeasured = await runOf({ budget: "310s", plans: ["failover"] }, { exitCode: 1, missed: ["p50 < 1s"] });
+  deepEqual([remeasured.status, remeasured.runs], ["PASS", 3]);
+
+  const tooShort = await runOf({ budget: "100s", plans: ["failover"] });
+  deepEqual([tooShort.status, tooShort.runs], ["INCONCLUSIVE", 0]);
+  match(tooShort.warnings, /budget has no time for failover/);
+  equal((await runOf({ budget: "550s", search: ["failover"] })).runs, 3);
+});
+
+slowTest("an entry's own timing only warns if no fault outlasts the recovery time", async () => {
+  const unchecked = { exitCode: 0, evidence: [] };
+  const resultOf = async (target: string, entry: object) => {
+    const { exitCode, evidence } = withFailoverRequired(unchecked, (await entryOf(target, entry)).failoverDemand);
+    return [exitCode, ...evidence.map(({ kind }) => kind)];
+  };
+  deepEqual(await resultOf(QUICK, { duration: "20s" }), [0, "warning"]);
+  deepEqual(await resultOf(SLOW, { duration: "91s" }), [0, "warning"]);
+  deepEqual(await resultOf(QUICK, { duration: "60s" }), [3, "inconclusive"]);
+  deepEqual(await resultOf(SLOW, { set: { "faults.1.duration": "40s" } }), [3, "inconclusive"]);
+  deepEqual(await resultOf(SLOW, {}), [3, "inconclusive"]);
 });
 
 slowTest("other stores and a user's own plan run as they are written", async () => {

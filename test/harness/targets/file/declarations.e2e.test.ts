@@ -132,9 +132,9 @@ async function failoverWith(entry: object) {
   return { code, output: (stdout + stderr).replace(/\s+/g, " ") };
 }
 
-test("a suite's failover is inconclusive if it has checked none", async () => {
+test("a suite's failover that the entry has shortened passes, and warns that it has checked none", async () => {
   const { code, output } = await failoverWith({ duration: "2s" });
-  equal(code, 3, output);
+  equal(code, 0, output);
   match(output, /No failover was checked, although the target file promises one within 30s/);
 });
 
