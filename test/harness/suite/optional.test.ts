@@ -78,15 +78,21 @@ for (const minutes of [28, 40, ...nightlyCases(20, 34, 45, 50, 55)])
       assert.equal(warnings.length, 1);
       const named = warnings[0].split("unless time remains: ")[1].split(", ");
       for (const name of skipped) assert.ok(named.includes(name), name);
-      if (minutes >= 40 && runnerMs === USUAL_RUNNER_MS) assert.ok(plans.includes("compare steady"));
+      if (minutes >= 28) assert.ok(plans.includes("compare steady"));
     }
   });
+
+test("40 minutes require the comparison, and leave out what the guide says", () => {
+  const beyond = withBudget(RELEASE, 40 * MINUTE_MS).entries.filter(({ isBeyondBudget }) => isBeyondBudget);
+  const plans = ["locks", "lease-churn", "bugs/etcd-15247", "restore"];
+  assert.deepEqual(namesOf(beyond), [...plans, "soak", "compare costs", "hunt"]);
+});
 
 test("waiver optional-entry stops at a required entry, and at any result of an optional one", async (t) => {
   const reasonsOf = ({ outcome }) => outcome.reasons.map(({ subject }) => subject);
   const results = { conformance: { tookMs: 30 * MINUTE_MS } };
   assert.deepEqual(reasonsOf(await release(t, 60, { results })), ["compare steady on ts"]);
-  assert.ok(reasonsOf(await release(t, 40, { results })).includes("api on ts"));
+  assert.ok(reasonsOf(await release(t, 40, { results })).includes("compare steady on ts"));
   const tooShort = await release(t, 4);
   assert.ok(reasonsOf(tooShort).includes("failover on ts"));
   assert.match(tooShort.warnings[0], /^the suite cannot pass/);

@@ -1,9 +1,15 @@
 /** Decides what a suite with a `core` still requires when `--budget` gives it less time than its file does. */
 import { sum } from "../../../base/sum.ts";
-import { type Entry, type EntryGroup, entryGroups, isBugPlan } from "../entry.ts";
+import { type Entry, type EntryGroup, entryGroups, isBugPlan, type Part } from "../entry.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
 import { cautiousMs } from "../schedule.ts";
 import type { Suite } from "../suite.ts";
+
+/**
+ * The parts whose time is reserved right after the core's, in this order. No other entry finds a slower build, and the
+ * later shards run nothing but the search.
+ */
+const RESERVED_FIRST: readonly Part[] = ["compare", "search"];
 
 /**
  * The suite under another budget. The entries that may not fit are chosen now, so that the start can name them, and all
@@ -17,8 +23,6 @@ export function withBudget(suite: Suite, budgetMs: number): Suite {
   const neededMs = (group: EntryGroup): number => sum(group.map((entry) => cautiousMs(entry, [])));
   let leftMs = budgetMs - sum(planned.filter(isKept).map(neededMs));
   const beyond = new Set<Entry>();
-  // A search comes first, because the later shards run nothing else.
-  const rankOf = ([{ part }]: EntryGroup): number => (part === "search" ? 0 : 1);
   for (const group of planned.filter((one) => !isKept(one)).toSorted((a, b) => rankOf(a) - rankOf(b))) {
     if (!group[0].isOptional && neededMs(group) <= leftMs) leftMs -= neededMs(group);
     else for (const entry of group) beyond.add(entry);
@@ -28,4 +32,8 @@ export function withBudget(suite: Suite, budgetMs: number): Suite {
     budgetMs,
     entries: entries.map((entry) => (beyond.has(entry) ? { ...entry, isBeyondBudget: true } : entry)),
   };
+}
+
+function rankOf([{ part }]: EntryGroup): number {
+  return RESERVED_FIRST.includes(part) ? RESERVED_FIRST.indexOf(part) : RESERVED_FIRST.length;
 }
