@@ -1,6 +1,7 @@
 /** Decides which run of a suite comes next, from the runs that have ended and the remaining budget. */
 
 import { assert } from "../../base/assert.ts";
+import { groupBy } from "../../base/group-by.ts";
 import { sum } from "../../base/sum.ts";
 import { EXIT } from "../model/exit.ts";
 import { statusOf } from "../model/outcome.ts";
@@ -72,11 +73,14 @@ export function nextRun(suite: Suite, attempts: readonly Attempt[], leftMs: numb
   const all = jobsOf(suite, attempts);
   const last = all.find((job) => job.part === "after" && needsRun(job));
   const lastMs = last === undefined ? 0 : expectedMs(last.entry, attempts);
-  // An optional entry that starts without time for the previous build would make the suite inconclusive.
+  const byStretch = groupBy(attempts, (attempt) => stretchMsOf(attempt, suite));
   const neededMs = ({ entry, ended }: Job): number => {
-    if (entry.part === "search" && ended.length > 0) return expectedMs(entry, attempts);
-    if (isRequired(entry) || ended.length > 0) return chargedMs(entry, attempts);
-    return (entry.isOptional ? plannedMs : cautiousMs)(entry, attempts);
+    // A run that was stretched for another target does not tell how long this one takes.
+    const alike = byStretch.get(entry.stretchMs ?? 0) ?? [];
+    if (entry.part === "search" && ended.length > 0) return expectedMs(entry, alike);
+    if (isRequired(entry) || ended.length > 0) return chargedMs(entry, alike);
+    // An optional entry that starts without time for the previous build would make the suite inconclusive.
+    return (entry.isOptional ? plannedMs : cautiousMs)(entry, alike);
   };
   const possible = all.filter((job) => job.part !== "after" && neededMs(job) <= leftMs - lastMs);
   const required = possible.filter(({ entry }) => isRequired(entry));
@@ -142,16 +146,18 @@ export function expectedRestMs(suite: Suite, attempts: readonly Attempt[], leftM
  * The time that stretching has added to the finished runs, and that does not count against the budget. Of a search
  * that is only the first run, or the suite could take many times its budget.
  */
-export function unchargedMs({ entries }: Suite, attempts: readonly Attempt[]): number {
-  const uncharged = attempts.map((attempt) => {
-    const isSameJob = ({ part, target }: Pick<Attempt, "part" | "target">, name: string): boolean =>
-      part === attempt.part && name === attempt.plan && (attempt.isPrevious === true || target === attempt.target);
-    const stretchMs = entries.find((entry) => isSameJob(entry, entry.name))?.stretchMs;
-    if (stretchMs === undefined) return 0;
-    const isRepeatedSearch = attempt.part === "search" && attempts.find((one) => isSameJob(one, one.plan)) !== attempt;
-    return isRepeatedSearch ? 0 : Math.min(stretchMs, attempt.tookMs);
-  });
-  return sum(uncharged);
+export function unchargedMs(suite: Suite, attempts: readonly Attempt[]): number {
+  const isRepeatedSearch = (run: Attempt): boolean =>
+    run.part === "search" &&
+    attempts.find(({ part, plan, target }) => part === run.part && plan === run.plan && target === run.target) !== run;
+  const uncharged = attempts.filter((run) => stretchMsOf(run, suite) > 0 && !isRepeatedSearch(run));
+  return sum(uncharged.map((run) => Math.min(stretchMsOf(run, suite), run.tookMs)));
+}
+
+/** How far a run's plan was stretched. The previous build gets the same plan as all targets of the entry. */
+function stretchMsOf({ part, plan, target, isPrevious }: Attempt, { entries }: Suite): number {
+  const entry = entries.find((one) => one.part === part && one.name === plan && (isPrevious || one.target === target));
+  return entry?.stretchMs ?? 0;
 }
 
 /** The most that `unchargedMs` can reach: each entry is measured again and retried, on both builds. */

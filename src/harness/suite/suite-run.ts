@@ -158,7 +158,9 @@ export class SuiteRunner {
     // A slow probe must not decide whether a tight budget allows any run at all.
     const beforeProbeMs = this.#leftMs;
     if (this.#probes.length === 0) await this.#probe();
-    for (const step of series.steps(Infinity, () => -unchargedMs(this.#share, this.#attempts))) {
+    // A negative reserve lets the series go on beyond its budget, by the time that does not count against it.
+    const reserveMs = (): number => -unchargedMs(this.#share, this.#attempts);
+    for (const step of series.steps(Infinity, reserveMs)) {
       const job = nextRun(this.#share, this.#attempts, step === 0 ? beforeProbeMs : this.#leftMs);
       if (job === null) break;
       const ended = await this.#run(job);

@@ -81,6 +81,15 @@ slowTest("the time that stretching adds does not count against the budget", asyn
   equal((await runOf({ budget: "550s", search: ["failover"] })).runs, 3);
 });
 
+slowTest("a run that was stretched for one target takes no time from the next", async (t) => {
+  const text = JSON.stringify({ name: "own", mustFail: null, budget: "250s", plans: ["failover"] });
+  const suite = await loadSuite("-", { registry: BUILT_IN, target: [SLOW, QUICK] }, text);
+  const fake = fakeSuiteRunner(t);
+  fake.spendsBudget = true;
+  const { outcome } = await fake.run(suite, (run) => ({ tookMs: run.includes(SLOW) ? 200_000 : 100_000 }));
+  deepEqual([outcome.status, fake.ran.length], ["PASS", 2]);
+});
+
 slowTest("an entry's own timing only warns if no fault outlasts the recovery time", async () => {
   const unchecked = { exitCode: 0, evidence: [] };
   const resultOf = async (target: string, entry: object) => {
