@@ -148,6 +148,8 @@ async function identify(endpoint: string, options: EndpointsOptions, user: Login
       throw new TargetError(
         `${endpoint} refuses the request: ${message}; it has authentication enabled, so pass --user`,
       );
+    if (message === ETCD_MESSAGES.authFailed)
+      throw new TargetError(`${endpoint} refuses the login: check the name and the password of --user`);
     if (!isDenied(message)) {
       const ofTls = wasUnreachable(error) ? await whyHandshakeFails(endpoint, options.tls) : null;
       throw new TargetError(ofTls ?? `${endpoint} does not respond: ${message}`);

@@ -123,6 +123,22 @@ test("only the runs on the running cluster get the access options and the passwo
   for (const { args } of processes) assert.ok(!args.includes(PASSWORD), args);
 });
 
+test("a wrong password is not taken for a member that does not respond", async (t) => {
+  const target = `endpoints=127.0.0.1:${await startSecured(t)}`;
+  const access = [...TLS, "--user", "team:wrong"];
+  const { code, stderr } = await faultlineInProcess(
+    "run",
+    place.plan,
+    "--target",
+    target,
+    ...access,
+    "--out",
+    place.reports,
+  );
+  assert.equal(code, 69, stderr);
+  assert.match(stderr, /refuses the login: check the name and the password of --user/);
+});
+
 test("conformance keeps the password from the previous build that it launches", async (t) => {
   const [clientPort] = (await freePorts(t, 1)) as [number];
   const args = ["--target", `endpoints=127.0.0.1:${clientPort}`, "--against", "ts", "--user", "team"];

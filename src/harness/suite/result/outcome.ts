@@ -61,7 +61,7 @@ export function suiteHeadline(
   wording: Wording,
 ): string {
   const counts = countsText(runs, warnings);
-  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome, wording).replace(/\.$/, "")}; ${counts}`;
+  return outcome.status === "PASS" ? counts : `${reasonsText(runs, outcome, wording).replace(/[.:]$/, "")}; ${counts}`;
 }
 
 /** After a regression, "and 1 more" reads as another one. Entries are left to the counts that follow. */
