@@ -59,7 +59,7 @@ compare:
       - list-unpaged.steady.p50 2x
       - grant.steady.p50 2x
       - keepalive.steady.p50 2x
-  # About four minutes. As an optional entry, it takes them from the search, and never from a required entry.
+  # As an optional entry, it takes its time from the search, and starts only after the required entries.
   - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
 
 # Repeated with new seeds until the budget is spent.

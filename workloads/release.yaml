@@ -108,7 +108,7 @@ compare:
       - update.steady.p98 3x
       - delete.steady.p50 3x
       - delete.steady.p98 3x
-  # About four minutes. As an optional entry, it takes them from the search, and never from a required entry.
+  # As an optional entry, it takes its time from the search, and starts only after the required entries.
   - { plan: costs, budget: 10m, skipWithoutAgainst: true, optional: true }
 # The optional entries fit even if `compare steady` takes all of its time. A slow runner may then lose the hunt or the
 # costs.

@@ -180,7 +180,7 @@ const planned = entry.safeExtend({
     )
     .max(OPTIONAL_SETTINGS_MAX)
     .describe(
-      "Paths of the plan's settings that are left out, with a warning, where the entry would otherwise be skipped.",
+      "Paths of the plan's settings that are left out, with a warning, where `skipIfUnsupported` or a target file would skip the entry.",
     )
     .optional(),
 });

@@ -27,7 +27,7 @@ import { briefCostAttempt } from "./cost-attempt.ts";
 import type { EndedRun, EntryKind, Path, RunOptions } from "./kind.ts";
 import { PLAN_RUN } from "./plans.ts";
 
-/** The usual time of a comparison of costs on two slow cores. Only an excess to confirm takes more of its budget. */
+/** The time of the first pair of a comparison of costs, on two slow cores. Its repeats take more of its budget. */
 const COSTS_MS = 4 * 60_000;
 
 export const COMPARISONS: EntryKind<ComparisonSpec> = {
