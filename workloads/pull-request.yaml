@@ -17,7 +17,7 @@ plans:
       api.gateway: true
       flags.snapshot-count: 100
       flags.snapshot-catchup-entries: 100
-  - { plan: durability, skipIfUnsupported: true }
+  - { plan: durability, skipIfUnsupported: true, set: { phases.changes.untilFaultsEnd: true } }
   - plan: interruptions
     skipIfUnsupported: true
     # In containers, faultline cannot see when a defragmentation has begun.

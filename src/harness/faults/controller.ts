@@ -65,13 +65,14 @@ export class FaultController {
    * Runs a phase's load together with its faults, and resolves when all faults have healed. A fault that spans the
    * whole phase is injected before the load starts and healed after its last request; the others run concurrently on
    * their own schedules. An abort heals at once and injects nothing more. Rejects only if `load` does: a failure to
-   * inject, verify or heal a fault is reported in its result.
+   * inject, verify or heal a fault is reported in its result. With `untilFaultsEnd`, `load` gets the signal that
+   * ends it.
    */
   async runPhase(
     phase: Phase,
     planned: readonly PlannedFault[],
     signal: AbortSignal,
-    load: () => Promise<void>,
+    load: (until?: AbortSignal) => Promise<void>,
   ): Promise<readonly FaultResult[]> {
     this.#triggers.faultNames = planned.map(({ name }) => name);
     const slow = planned.filter(({ until }) => until === NEEDS_SNAPSHOT);
@@ -90,8 +91,10 @@ export class FaultController {
     }
     const scheduled = [...running.values()];
     let healed: readonly FaultResult[] = [];
+    const lastSteps = (): Promise<unknown> =>
+      Promise.all([...phaseLong.map((injection) => injection.finishSteps()), ...untriggered(running)]);
     try {
-      await load();
+      await (phase.untilFaultsEnd ? prolonged(load, phase.durationMs, lastSteps) : load());
     } finally {
       over.abort();
       const healing = phaseLong.map((injection) => injection.end(over.signal));
@@ -177,6 +180,23 @@ export class FaultController {
   }
 }
 
+/** Runs the load for `durationMs`, and then until `lastSteps` resolves. An interrupted load ends sooner. */
+async function prolonged(
+  load: (until: AbortSignal) => Promise<void>,
+  durationMs: number,
+  lastSteps: () => Promise<unknown>,
+): Promise<void> {
+  const ended = new AbortController();
+  const loading = load(ended.signal);
+  await Promise.race([loading, sleep(durationMs, ended.signal).then(lastSteps)]).finally(() => ended.abort());
+  await loading;
+}
+
+/** The results of those `running` faults that have no trigger. */
+function untriggered(running: ReadonlyMap<PlannedFault, Promise<unknown>>): readonly Promise<unknown>[] {
+  return [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
+}
+
 /**
  * If one of the `running` faults has a late trigger, waits for those that could still cause it, including the
  * phase-long ones that are `healing`.
@@ -188,8 +208,7 @@ async function waitForLateTriggers(
   ended: AbortSignal,
 ): Promise<void> {
   const waiting = [...running].flatMap(([{ after }, result]) => (lateTriggers.includes(after) ? [result] : []));
-  const scheduled = [...running].flatMap(([{ after }, result]) => (after === undefined ? [result] : []));
-  const causes = [...healing, ...scheduled];
+  const causes = [...healing, ...untriggered(running)];
   if (waiting.length === 0 || causes.length === 0) return;
   await Promise.all(causes);
   await Promise.race([Promise.all(waiting), sleep(SNAPSHOT_WAIT_MS, ended)]);

@@ -113,6 +113,12 @@ export class Injection {
     });
   }
 
+  /** Tells the fault that its time is over, and resolves when it has taken its last step. It is not healed yet. */
+  async finishSteps(): Promise<void> {
+    this.#ended.abort();
+    await this.#sustained;
+  }
+
   /** Heals the fault, then waits for writes to resume in order to measure its impact, at most until `loadOver` aborts.
    */
   async end(loadOver: AbortSignal): Promise<FaultResult> {

@@ -80,10 +80,10 @@ export class LoadDriver {
       leader,
       nowNs: this.#senders.nowNs,
       workloads: this.#workloads,
-      send: (order, stopped) =>
+      send: (order, stopped, until) =>
         pool === null
-          ? this.#senders.mix.run({ ...order, signal, stopped })
-          : this.#senders.mix.whileCancelling(() => pool.run(order, stopped)),
+          ? this.#senders.mix.run({ ...order, signal: until ? AbortSignal.any([signal, until]) : signal, stopped })
+          : this.#senders.mix.whileCancelling(() => pool.run(order, stopped, until)),
       successes: () => this.#senders.total("ok"),
       isOver: () => signal.aborted || this.hasCrashed,
     });
@@ -148,8 +148,8 @@ export class LoadDriver {
   }
 
   /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
-  runPhase(phase: Phase): Promise<PhaseRun> {
-    return this.#phases.run(phase);
+  runPhase(phase: Phase, until?: AbortSignal): Promise<PhaseRun> {
+    return this.#phases.run(phase, until);
   }
 
   /** Runs a phase without load, which lasts as long as `body`. */

@@ -73,7 +73,7 @@ type MixRecords = Pick<MixOptions, "workload" | "recorder" | "account">;
 export interface PhaseOrder extends Pick<LoopOptions, "phase" | "signal" | "stopped" | "beganNs"> {
   /** The member that counts as the leader for the phase's `via`, or null to send to all members. */
   readonly leader: string | null;
-  /** How long to run a closed loop, if only for a part of its phase. The next part continues its operations. */
+  /** How long to run, if not for the phase's duration. The next part of a closed loop continues its operations. */
   readonly partMs?: number | undefined;
 }
 
@@ -194,7 +194,7 @@ export class Mix {
     const arrivals = new Arrivals(loop, phase.durationMs * 1e6, arrivalsPrng, share);
     // Consecutive operations go to different members, also across threads.
     const staggered: ClientPicker = (kind, sequence) => clientFor(kind, sequence + share.index);
-    return await runOpenLoop(options, source, arrivals, staggered, phase.durationMs * 1e6);
+    return await runOpenLoop(options, source, arrivals, staggered, part.durationMs * 1e6);
   }
 
   /** Starts a put with a large value outside the loop. `calls` must have capacity. */

@@ -28,8 +28,8 @@ interface PhaseRunnerOptions extends Pick<SequenceContext, "isOver"> {
   readonly signal: AbortSignal;
   readonly onEvent: (event: RunEvent) => void;
   readonly workloads: Pick<Workloads, "during">;
-  /** Sends the operation mix. Resolves with the number of dropped requests when none is in flight. */
-  readonly send: (order: Order, stopped: (workersBusy?: number) => void) => Promise<number>;
+  /** Sends the operation mix, unless `until` stops it. Resolves with the dropped requests when none is in flight. */
+  readonly send: (order: Order, stopped: (workersBusy?: number) => void, until?: AbortSignal) => Promise<number>;
   /** The number of successful operations so far. */
   readonly successes: () => number;
   /** Called if a phase has not reached its `untilRequests`, on which the later ones rely. */
@@ -63,13 +63,17 @@ export class PhaseRunner {
     this.#sequence = { nowMs: () => options.clock.monotonicMs(), isOver: options.isOver };
   }
 
-  /** Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. */
-  async run(phase: Phase): Promise<PhaseRun> {
+  /**
+   * Runs one phase of the plan, and resolves when all its operations have finished. Phases must not overlap. `until`
+   * takes the place of the phase's duration.
+   */
+  async run(phase: Phase, until?: AbortSignal): Promise<PhaseRun> {
     const order = await this.#orderOf(phase);
     return await this.#withWorkloads(order.phase, () =>
       this.measure(phase.name, phase.untilSteadyMs ?? phase.durationMs, (stopped) => {
         if (phase.untilSteadyMs !== undefined) return this.#warmUp(phase, order, stopped);
         if (phase.untilRequests !== undefined) return this.#sendRequests(phase, order, stopped);
+        if (until !== undefined) return this.#options.send({ ...order, partMs: Infinity }, stopped, until);
         return this.#options.send(order, stopped);
       }),
     );

@@ -112,7 +112,7 @@ export class Arrivals {
     }
     const { startNs, lastsNs, from, to } = interval;
     const left = this.#expected - this.#before;
-    // Past the phase's end the rate stays constant. These operations are never started.
+    // Past the phase's duration the rate stays constant. Only a prolonged phase starts these operations.
     if (left > total(interval)) return Math.round(startNs + lastsNs + (left - total(interval)) / to);
     // Solves from * t + (to - from) * t^2 / (2 * lastsNs) = left for t, in a form that also holds for from = to. At the
     // end of a ramp to 0, rounding can make the square of the rate negative.

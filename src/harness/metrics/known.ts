@@ -180,7 +180,7 @@ export function whyTooShort(name: string, plan: Pick<Plan, "phases" | "faults">)
   const { where = "" } = splitMetricName(name) ?? {};
   const row = measureOf(name);
   const isOpenEnded =
-    plan.phases.some(({ untilSteadyMs, untilRequests }) => (untilSteadyMs ?? untilRequests) !== undefined) ||
+    plan.phases.some((phase) => (phase.untilSteadyMs ?? phase.untilRequests ?? phase.untilFaultsEnd) !== undefined) ||
     plan.faults.some(({ until, after }) => until !== undefined || after !== undefined);
   if (row?.whyTooShort === undefined || isOpenEnded) return null;
   const reason = row.whyTooShort(intervalsByName(plan, true).get(where) ?? []);

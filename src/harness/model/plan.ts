@@ -353,6 +353,8 @@ export interface Phase {
   readonly untilSteadyMs?: number;
   /** Prolongs a warm-up until this many of its requests have succeeded. */
   readonly untilRequests?: number;
+  /** Prolongs the load until the phase's faults have taken their last steps. */
+  readonly untilFaultsEnd?: true;
   /** Divides the duration into this many slices, which alternate with those of adjacent phases: see `phaseGroups`. */
   readonly slices?: number;
 }

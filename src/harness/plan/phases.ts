@@ -1,4 +1,4 @@
-/** Validates the settings that order a plan's phases: `untilSteady`, `untilRequests` and `slices`. */
+/** Validates the settings that order a plan's phases: `untilSteady`, `untilRequests`, `untilFaultsEnd` and `slices`. */
 import { phaseGroups } from "../model/alternation.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { ValidationError } from "./text.ts";
@@ -12,6 +12,7 @@ export function sequenceErrors({ phases, faults }: Pick<Plan, "phases" | "faults
       const messages = {
         untilSteady: warmUpError(phase),
         untilRequests: requestsError(phase),
+        untilFaultsEnd: faultsEndError(phase),
         slices: slicesError(phase, group.length),
       };
       const errors: ValidationError[] = Object.entries(messages).flatMap(([key, message]) =>
@@ -38,6 +39,13 @@ function requestsError({ untilRequests, untilSteadyMs, loop, measured }: Phase):
   if (untilRequests === undefined) return null;
   if (loop.kind !== "closed" || measured) return "requires a closed loop with `measured: false`";
   return untilSteadyMs === undefined ? null : "cannot be combined with `untilSteady`";
+}
+
+function faultsEndError({ untilFaultsEnd, untilSteadyMs, untilRequests, slices, loop }: Phase): string | null {
+  if (untilFaultsEnd === undefined) return null;
+  if (loop.kind === "open" && loop.to !== undefined) return "requires a constant rate or a closed loop";
+  const isAlone = (untilSteadyMs ?? untilRequests ?? slices) === undefined;
+  return isAlone ? null : "cannot be combined with `untilSteady`, `untilRequests` or `slices`";
 }
 
 function slicesError({ slices, durationMs, loop, measured }: Phase, groupSize: number): string | null {

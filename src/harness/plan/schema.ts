@@ -124,6 +124,10 @@ const phaseFields = z.strictObject({
       `Prolongs a closed-loop warm-up until this many requests have succeeded. After ${PROLONGATION_MAX} times its duration, the run ends as INCONCLUSIVE.`,
     )
     .optional(),
+  untilFaultsEnd: z
+    .boolean()
+    .describe("Prolongs the load while a fault outlasts its duration. It does not wait for a fault with `after`.")
+    .optional(),
   slices: count(SLICES_MAX, SLICES_MIN)
     .describe("Adjacent closed-loop phases with the same number of slices alternate, and their throughput is compared.")
     .optional(),
@@ -155,6 +159,7 @@ const phaseSchema = withKeyAliases(phaseFields, { via: "ask" }).transform((phase
     measured,
     ...(untilSteady === undefined ? {} : { untilSteadyMs: untilSteady }),
     ...(untilRequests === undefined ? {} : { untilRequests }),
+    ...(phase.untilFaultsEnd === true && { untilFaultsEnd: true }),
     ...(slices === undefined ? {} : { slices }),
   };
 });

@@ -34,6 +34,8 @@ export type ToWorker =
   | ({ readonly kind: "run"; readonly beganNs: number } & Pick<PhaseOrder, "phase" | "leader" | "partMs">)
   | { readonly kind: "restart"; readonly revision: number }
   | { readonly kind: "put-large" }
+  /** Ends the running phase, whereas `abort` also ends all later ones. */
+  | { readonly kind: "stop" }
   | { readonly kind: "abort" };
 
 export type FromWorker =

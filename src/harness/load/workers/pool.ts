@@ -89,15 +89,23 @@ export class WorkerPool {
 
   /**
    * Runs a phase, and resolves with the number of dropped requests when all its operations are in the history.
-   * `stopped` receives the utilization of the busiest worker. A crash ends the phase early.
+   * `stopped` receives the utilization of the busiest worker. A crash ends the phase early, and so does `until`.
    */
-  async run(order: Pick<PhaseOrder, "phase" | "leader" | "partMs">, stopped: (busy: number) => void): Promise<number> {
+  async run(
+    order: Pick<PhaseOrder, "phase" | "leader" | "partMs">,
+    stopped: (busy: number) => void,
+    until?: AbortSignal,
+  ): Promise<number> {
     const { nowNs } = this.#options;
     const beganNs = nowNs();
     this.#merger.begin(order.phase, beganNs);
     this.#tellAll({ kind: "run", ...order, beganNs });
     this.#keepMerging();
+    const stop = (): void => this.#tellAll({ kind: "stop" });
+    until?.addEventListener("abort", stop);
+    if (until?.aborted) stop();
     const stops = await this.#replies("stopped");
+    until?.removeEventListener("abort", stop);
     stopped(Math.max(0, ...(stops ?? []).map(({ busy }) => busy)));
     const ends = await this.#replies("ended");
     this.#timer?.cancel();

@@ -56,6 +56,7 @@ const mix = new Mix({
 });
 mix.calls.endedOutsideLanes = () => post({ kind: "large-ended" });
 const aborted = new AbortController();
+let phaseEnded = new AbortController();
 let meter: StarvationMeter | null = null;
 /** The phase that still starts operations. */
 let starting: number | null = null;
@@ -78,7 +79,8 @@ async function run(order: Extract<ToWorker, { kind: "run" }>): Promise<void> {
     post({ kind: "stopped", busy: performance.eventLoopUtilization(before).utilization });
   };
   starting = order.phase;
-  const unsent = await mix.run({ ...order, signal: aborted.signal, stopped });
+  phaseEnded = new AbortController();
+  const unsent = await mix.run({ ...order, signal: AbortSignal.any([aborted.signal, phaseEnded.signal]), stopped });
   post({ kind: "ended", unsent, dropped: account.take(), starvation: meter.found });
 }
 
@@ -103,6 +105,7 @@ async function open(): Promise<void> {
 parentPort?.on("message", async (message: ToWorker) => {
   if (message.kind === "run") await run(message);
   else if (message.kind === "restart") restartAt(message.revision);
+  else if (message.kind === "stop") phaseEnded.abort();
   else if (message.kind === "abort") aborted.abort();
   else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting);
   else post({ kind: "large-ended" });

@@ -304,7 +304,8 @@ async function runPhases(
       const [phase] = group;
       // A closed loop has no schedule to keep, and would take a whole core from the members.
       await priority.want(phase.loop.kind === "open" && !isIdle(phase));
-      const load = async (): Promise<void> => void runs.push(...(await runGroup(driver, group, context)));
+      const load = async (until?: AbortSignal): Promise<void> =>
+        void runs.push(...(await runGroup(driver, group, context, until)));
       const planned = plan.faults.filter((fault) => fault.phase === phase.name);
       if (controller === null) await load();
       else await controller.runPhase(phase, planned, signal, load);
@@ -371,11 +372,17 @@ async function afterLoad(
   return appRecords;
 }
 
-async function runGroup(driver: LoadDriver, group: PhaseGroup, context: LoadContext): Promise<readonly PhaseRun[]> {
+async function runGroup(
+  driver: LoadDriver,
+  group: PhaseGroup,
+  context: LoadContext,
+  until: AbortSignal | undefined,
+): Promise<readonly PhaseRun[]> {
   await context.inStep?.();
   if (group.length > 1 && context.isProfiled !== true) return await driver.alternate(group);
   const runs: PhaseRun[] = [];
-  for (const phase of group) if (!context.signal.aborted && !driver.hasCrashed) runs.push(await driver.runPhase(phase));
+  for (const phase of group)
+    if (!context.signal.aborted && !driver.hasCrashed) runs.push(await driver.runPhase(phase, until));
   return runs;
 }
 

@@ -40,6 +40,19 @@ for (const [mutant, group, finding] of [
     assert.equal((await faultline("check", folder)).code, 2);
   });
 
+for (const workers of [1, ...nightlyCases(2)])
+  test(`with untilFaultsEnd, the load of ${workers} threads lasts from the first restart to the last`, async (t) => {
+    const phase = set("phases.changes.duration=100ms", "phases.changes.untilFaultsEnd=true");
+    const others = set("faults.0.change-and-restart.changes=[leases]", `clients.workers=${workers}`);
+    const { folder } = await run(t, "durability", 0, ...phase, ...others);
+    const order = readEvents(folder).flatMap((event) => {
+      if (event.kind === "metadata-compared") return event.restart?.method ?? [];
+      if (event.kind === "phase-ended" && event.phase === "changes") return event.kind;
+      return event.kind === "fault-healed" ? event.kind : [];
+    });
+    assert.deepEqual(order, ["LeaseGrant", "LeaseRevoke", "phase-ended", "fault-healed"]);
+  });
+
 test("a warm-up that falls short of its requests ends the run before the upgrade", async (t) => {
   const settings = set("members=1", "keys.count=10", "phases.0.duration=50ms", "phases.0.untilRequests=10000000");
   const { output, folder } = await run(t, "upgrade-aged", 3, ...settings);
