@@ -300,6 +300,7 @@ function readLease(fields: Fields): LeaseRecord {
     action,
     member: text(fields, "member"),
     ...readTimes(fields),
+    ...(fields["isProbe"] === true && { isProbe: true }),
     outcome: readLeaseOutcome(object(fields["outcome"], "outcome")),
   };
 }

@@ -126,10 +126,10 @@ export class RunTallies {
     });
   }
 
-  /** The history has all keepalives, so they need no timings of their own. */
+  /** The history has all keepalives, so they need no timings of their own. Probes of permissions are not load. */
   addKeepalives(leases: readonly LeaseRecord[]): void {
-    for (const { action, member, startNs, endNs, outcome } of leases)
-      if (action === "keepalive") this.addTiming({ subject: action, member, startNs, endNs, outcome });
+    for (const { action, member, startNs, endNs, outcome, isProbe } of leases)
+      if (action === "keepalive" && !isProbe) this.addTiming({ subject: action, member, startNs, endNs, outcome });
   }
 
   addTiming(timing: Timing): void {

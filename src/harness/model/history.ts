@@ -320,6 +320,8 @@ export interface LeaseRecord {
   readonly member: string;
   readonly startNs: number;
   readonly endNs: number;
+  /** Set on a request that tests a permission, and that the store may therefore have to deny. */
+  readonly isProbe?: true;
   /**
    * A `revoke` has a `ttlSeconds` of 0, and the header's `revision`: that in which its keys were deleted, if any. An
    * imported `grant` has its header's too. A `time-to-live` that asked for the lease's keys and found the lease has

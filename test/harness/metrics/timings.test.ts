@@ -216,6 +216,13 @@ test("a plan has only the subjects that its workloads send", () => {
   assert.equal(subjectsOf({ ...planWith(), campaigns: { clients: 5 }, api: { mix: "x" }, list: {} }), "");
 });
 
+test("a denied keepalive is an error, unless it probes a permission", () => {
+  const served = timed("keepalive", "n1", 100, 1);
+  const denied = timed("keepalive", "n1", 200, 1, { kind: "failed", reason: "etcdserver: permission denied" });
+  const samples = measured([served, denied, { ...denied, isProbe: true }]);
+  assertTruths(metricsOf(samples, NO_READS), { "keepalive.run.errors": 1 / 2 });
+});
+
 test("an application keeps its failover if it is named like a subject", () => {
   const samples = { ...measured(timingsOf("grant")), failovers: [{ app: "grant", count: 1, maxNs: SECOND }] };
   const plan = {

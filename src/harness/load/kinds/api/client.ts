@@ -36,7 +36,8 @@ export type ApiContext = Pick<
   WorkloadContext,
   "network" | "clock" | "prng" | "login" | "recorder" | "nowNs" | "deadlineMs"
 > &
-  Pick<LinkOptions, "accountant" | "canceller" | "transport">;
+  Pick<LinkOptions, "accountant" | "canceller" | "transport"> &
+  Pick<LeaseRecord, "isProbe">;
 
 type Unsuccessful = Exclude<CallRecord["outcome"], { kind: "ok" }>;
 type Outcome<Response> = { readonly kind: "ok"; readonly response: Response; readonly revision: number } | Unsuccessful;
@@ -115,7 +116,7 @@ export class ApiClient {
     const record = recorder.reserve(startNs);
     const sent = await this.#unary(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: leaseId(lease) }));
     const outcome = sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: 0, revision: sent.revision } : sent;
-    record({ type: "lease", lease, action: "revoke", member: this.member, startNs, endNs: nowNs(), outcome });
+    record(this.#leaseRecord({ lease, action: "revoke", startNs, outcome }));
     return outcome;
   }
 
@@ -179,8 +180,16 @@ export class ApiClient {
     const keys = sent.kind === "ok" ? sent.response.attached : undefined;
     const outcome =
       sent.kind === "ok" ? { kind: sent.kind, ttlSeconds: sent.response.ttl, ...(keys && { keys }) } : sent;
-    recorder.lease({ type: "lease", lease, action, member: this.member, startNs, endNs: nowNs(), outcome });
+    recorder.lease(this.#leaseRecord({ lease, action, startNs, outcome }));
     return outcome;
+  }
+
+  /** The record of a request that has just ended. */
+  #leaseRecord(request: Pick<LeaseRecord, "lease" | "action" | "startNs" | "outcome">): LeaseRecord {
+    const { lease, action, startNs, outcome } = request;
+    const { nowNs, isProbe } = this.#context;
+    const { member } = this;
+    return { type: "lease", lease, action, member, startNs, endNs: nowNs(), ...(isProbe && { isProbe }), outcome };
   }
 
   #unrecorded<Response>(start: (connection: Connection, done: Done<Response>) => void): Promise<Sent<Response>> {

@@ -20,7 +20,7 @@ export function provokingClient(
   context: WorkloadContext,
   login: WorkloadContext["login"],
 ): ApiClient {
-  return new ApiClient(member, { ...context, login, accountant: undefined, canceller: undefined });
+  return new ApiClient(member, { ...context, login, accountant: undefined, canceller: undefined, isProbe: true });
 }
 
 /**
