@@ -105,7 +105,8 @@ export function issue(commonName: string, options: CertificateOptions = {}): Iss
     keyInfo,
     writeDer(EXTENSIONS, sequence(...extensions)),
   ]);
-  const key = privateKey.export({ type: "sec1", format: "pem" }).toString();
+  // Java, and so jetcd, reads only PKCS#8.
+  const key = privateKey.export({ type: "pkcs8", format: "pem" }).toString();
   return { cert: writePem("CERTIFICATE", der), key, der, serial, subject, keyId, privateKey };
 }
 

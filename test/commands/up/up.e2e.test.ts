@@ -1,7 +1,16 @@
 /** Tests `faultline up`: its example commands, member restarts, signals and cleanup. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { after, test } from "node:test";
@@ -372,7 +381,9 @@ test("with mutual TLS, the examples connect, and the keys are removed even after
   const { code, stdout } = await paste([...examples.flat(), "echo", 'echo "$ETCDCTL_KEY"'].join(" && "));
   assert.equal(code, 0, stdout);
   assert.match(stdout, /^OK\ngreeting\nhello\n.*"health":"true"/s);
-  const keys = dirname(stdout.trimEnd().split("\n").at(-1) as string);
+  const key = stdout.trimEnd().split("\n").at(-1) as string;
+  assert.match(readFileSync(key, "utf8"), /^-+BEGIN PRIVATE KEY/, "Java needs PKCS#8");
+  const keys = dirname(key);
   assert.equal(statSync(keys).mode & 0o777, 0o700);
   await up.signal("SIGKILL");
   await eventually(() => !existsSync(keys), "the watchdog removes the keys");
