@@ -4,8 +4,9 @@ import { hasChange } from "../policy/known-issues.ts";
 /** This release dropped the prefix `experimental-` and the v2 API, and introduced feature gates. */
 const STABLE_SINCE = ["3.6.0-rc.0"];
 const GATES_FLAG = "feature-gates";
+export const CATCH_UP_ENTRIES_SINCE: readonly string[] = ["3.5.14"];
 
-/** For each flag, the first releases that are known to accept it with the prefix. Without any, it needs 3.6. */
+/** For each flag, the first releases that are known to accept it with the prefix. */
 const EXPERIMENTAL_SINCE: ReadonlyMap<string, readonly string[]> = new Map([
   ["bootstrap-defrag-threshold-megabytes", ["3.5.0"]],
   ["compact-hash-check-enabled", ["3.5.5"]],
@@ -16,7 +17,7 @@ const EXPERIMENTAL_SINCE: ReadonlyMap<string, readonly string[]> = new Map([
   // 3.4.23 has this flag, but panics at its start with it.
   ["enable-lease-checkpoint", ["3.5.0"]],
   ["initial-corrupt-check", ["3.4.0"]],
-  ["snapshot-catchup-entries", []],
+  ["snapshot-catchup-entries", CATCH_UP_ENTRIES_SINCE],
   ["watch-progress-notify-interval", ["3.4.23", "3.5.0"]],
 ]);
 

@@ -15,7 +15,7 @@ import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
 import { architectureOptIn, goEtcdFlags, raceBuildFlags } from "./command-line.ts";
 import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
-import { argumentsInRelease } from "./go-etcd-flags.ts";
+import { argumentsInRelease, CATCH_UP_ENTRIES_SINCE } from "./go-etcd-flags.ts";
 import {
   findEtcdImage,
   formatImage,
@@ -150,7 +150,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     // An unknown version is asked about again once the binary has been found.
     if (version === undefined || canBumpRevision(minor, patch)) capabilities.push("revision-bump");
     if (hasChange(version ?? "", HTTP_LISTENER_SINCE)) capabilities.push("http-listener");
-    if (minor >= 6) capabilities.push("catch-up-entries");
+    if (hasChange(version ?? "", CATCH_UP_ENTRIES_SINCE)) capabilities.push("catch-up-entries");
     if (failpoints) capabilities.push("failpoints");
     if (instrumented) capabilities.push("clock", "lock-sites", "wal-segments");
     return {

@@ -92,7 +92,7 @@ export function variedFlags(minor: number, patch: number, isSlowed = false): Ser
     ...since({ 4: 0, 5: 0 }, each(stable("compaction-batch-limit"), [1, 1, 10, 100, 1000])),
     ...since({ 5: 16 }, each(stable("compaction-sleep-interval"), ["20ms", "10ms", "1ms"])),
     ...since({ 4: 23, 5: 0 }, each(stable("watch-progress-notify-interval"), ["100ms", "1s"])),
-    ...since({}, each("snapshot-catchup-entries", [1, 1, 5, 20, 100])),
+    ...since({ 5: 14 }, each(stable("snapshot-catchup-entries"), [1, 1, 5, 20, 100])),
   ];
 }
 

@@ -76,5 +76,6 @@ test("--snapshot-catchup-entries is passed only to builds that support it", () =
   const few = ["--snapshot-count=3", "--snapshot-catchup-entries=4"];
   assert.deepEqual(formatFlags(ETCD_TS, flags), few);
   assert.deepEqual(formatFlags(buildOf("etcd@3.6.0"), flags), few);
+  assert.deepEqual(formatFlags(buildOf("etcd@3.5.14"), flags), few);
   assert.deepEqual(formatFlags(buildOf("etcd@3.5.13"), flags), few.slice(0, 1));
 });

@@ -39,7 +39,7 @@ async function leftOut(keys: string, target: string, options: object = {}) {
 }
 
 test("a version, a target file or a runtime rules settings out", async () => {
-  write("go-3.5/api/version/version.go", 'MinClusterVersion = "3.0.0"\nVersion = "3.5.21"');
+  write("go-3.5/api/version/version.go", 'MinClusterVersion = "3.0.0"\nVersion = "3.5.13"');
   write("go-3.8/api/version/version.go", 'MinClusterVersion = "3.0.0"\nVersion = "3.8.0-alpha.0"');
   write("first/package.json", '{ "version": "0.1.0" }');
   write("later/package.json", '{ "version": "0.5.0" }');
@@ -47,6 +47,7 @@ test("a version, a target file or a runtime rules settings out", async () => {
   for (const [target, expected] of Object.entries({
     ts: [],
     "etcd@3.7.5": [],
+    "etcd@3.5.14": [],
     "etcd@3.4.23": [CATCH_UP],
     [`etcd@git:${FOLDER}/go-3.5`]: [CATCH_UP],
     [`etcd@git:${FOLDER}/go-3.8`]: [],
@@ -62,7 +63,7 @@ test("a version, a target file or a runtime rules settings out", async () => {
 test("the previous build counts in the entries that it runs", async () => {
   const keys = `upgrades: [{ plan: upgrade, ${SET} }],
     plans: [{ plan: faults, comparePrevious: true, ${SET} }, { plan: steady, ${SET} }]`;
-  assert.deepEqual(await leftOut(keys, "etcd@3.6.5", { against: "etcd@3.5.21" }), [[CATCH_UP], [CATCH_UP], []]);
+  assert.deepEqual(await leftOut(keys, "etcd@3.6.5", { against: "etcd@3.5.13" }), [[CATCH_UP], [CATCH_UP], []]);
 });
 
 test("the entry runs without the setting, and its result says so", async (t) => {

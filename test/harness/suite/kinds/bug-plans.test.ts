@@ -71,7 +71,7 @@ test("a plan gets the target's spelling of its flags, and none of the suite's th
     "--set flags.experimental-compaction-batch-limit=null --set flags.compaction-batch-limit=1",
   );
   assert.equal(await commandOf(17780, "etcd@3.5.21"), "");
-  assert.equal(await commandOf(20271, "etcd@3.5.30"), "--set flags.snapshot-catchup-entries=null");
+  assert.equal(await commandOf(20271, "etcd@3.4.38"), "--set flags.snapshot-catchup-entries=null");
 });
 
 test("a plan that a target cannot run is left out, and a wrong name is rejected", async () => {
