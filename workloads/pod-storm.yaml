@@ -23,7 +23,7 @@ kubernetes:
   streamRelists: true
   # The page size of kube-apiserver's watch cache, for a store without RangeStream.
   pageKeys: 10000
-  # The default of kube-apiserver's --request-timeout.
+  # kube-apiserver's watch cache lists without a deadline. This one bounds the run, so raise it for a larger store.
   listDeadline: 60s
   relistBackoff: kube-apiserver
   # Kubernetes retries a watch for 30 s first. Leaving that out lets a short partition cause the same storm.
