@@ -4,7 +4,7 @@ import { assert } from "../base/assert.ts";
 import { readLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
 import { readCostLimits } from "../harness/bench/costs/limits.ts";
-import { CASE_REVISIONS, type CostSettings, splitCostMetric } from "../harness/model/costs.ts";
+import { CASE_REVISIONS, splitCostMetric } from "../harness/model/costs.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
@@ -91,7 +91,7 @@ function questionOf(plan: Plan, options: Options): FailureQuestion | RegressionQ
   const { limit, check } = options;
   if (limit !== undefined && check !== undefined)
     throw new CommandError("faultline: follow either --check or --limit, not both");
-  if (plan.costs !== undefined) return costQuestion(plan.costs, options);
+  if (plan.costs !== undefined) return costQuestion(options);
   return limit === undefined ? failureQuestion(plan, options) : regressionQuestion(limit, plan, options);
 }
 
@@ -112,7 +112,7 @@ function regressionQuestion(text: string, plan: Plan, options: Options): Regress
   return { limit, phase, durationMs: options.duration, keepFaults: options.keepFaults };
 }
 
-function costQuestion(settings: CostSettings, { limit: text, duration, keepFaults }: Options): CostQuestion {
+function costQuestion({ limit: text, duration, keepFaults }: Options): CostQuestion {
   if (text === undefined)
     throw new CommandError(
       "faultline: a plan with `costs` needs the --limit that failed in `compare`, such as 'cost.keepalive.cpu 1.7x'",
@@ -121,7 +121,7 @@ function costQuestion(settings: CostSettings, { limit: text, duration, keepFault
     throw new CommandError(
       `faultline: ${keepFaults ? "--keep-faults" : "--duration"} does not apply to a plan with \`costs\``,
     );
-  const { limits, errors } = readCostLimits([text], settings);
+  const { limits, errors } = readCostLimits([text]);
   const [limit] = limits;
   if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
   const { costCase } = splitCostMetric(limit.figure) ?? {};

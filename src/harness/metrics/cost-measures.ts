@@ -1,5 +1,6 @@
 /** The measures of a plan with `costs`: their definitions, default limits and floors. */
 import type { CostMeasureName, RatioBound } from "../model/costs.ts";
+import { LIMIT_MAX } from "../model/limit.ts";
 import type { MetricUnit } from "../model/metric.ts";
 
 /** The measures that are read around a burst, and those that are read after it. */
@@ -118,8 +119,9 @@ export function isWellWithin(ratio: number, factor: number): boolean {
 /** A counter's floor falls with the length of its burst, so a ratio to it can be this much higher on a faster host. */
 const FLOOR_SPREAD = 10;
 
-/** A limit that accepts `ratio` with the margin that the limit `factor` gave the old build. */
-export function acceptingFactor(measure: CostMeasureName, ratio: number, factor: number, bound?: RatioBound): number {
+/** A limit that accepts `ratio` with the margin of the default limit, or else the widest that is valid. */
+export function acceptingFactor(measure: CostMeasureName, ratio: number, bound?: RatioBound): number {
   const isUncertain = bound === "lower" && COUNTERS.some((counter) => counter === measure);
-  return Number((ratio * (isUncertain ? FLOOR_SPREAD : factor)).toPrecision(2));
+  const margin = isUncertain ? FLOOR_SPREAD : COST_MEASURES[measure].factor;
+  return Math.min(LIMIT_MAX.factor, Number((Math.max(ratio, 1) * margin).toPrecision(2)));
 }

@@ -309,4 +309,5 @@ export interface AcceptingEntry {
   readonly class?: string;
   readonly stuck?: string;
   readonly crash?: string;
+  readonly limit?: string;
 }

@@ -225,11 +225,11 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "a failure that is listed as known",
     isQuoted: true,
     scope: "known",
-    covers: ["violation", "crash", "liveness", "threshold"],
+    covers: ["violation", "crash", "liveness", "threshold", "regression"],
     becomes: "known",
     needs: "An entry under `known` matches the plan, the target and the failure.",
     limit:
-      "Every other failure of the same run still counts. A plan's entry for liveness must name what is stuck. The only threshold that an entry can name is an unsupported row of `conformance`.",
+      "Every other failure of the same run still counts. A plan's entry for liveness must name what is stuck. The only threshold that an entry can name is an unsupported row of `conformance`, and the only regression is one cost, up to its `limit`.",
   },
   "known-bug": {
     shown: "a known bug of this etcd release",

@@ -78,6 +78,8 @@ export interface KnownFailure {
   readonly stuck?: readonly string[] | undefined;
   /** A substring of the signature of a crash or a logged failure. */
   readonly crash: string | null;
+  /** For a comparison of costs: the limit up to which one cost is accepted. */
+  readonly limit?: string | undefined;
   /** A reference to the bug report: an issue number, or any text. */
   readonly issue: string | null;
 }

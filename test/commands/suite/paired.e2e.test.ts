@@ -47,7 +47,7 @@ nightlyTest(
   },
 );
 
-nightlyTest("a costly keepalive fails a suite, which repeats only that case", { timeout: 900_000 }, async () => {
+nightlyTest("a costly keepalive fails a suite, until its printed lines accept it", { timeout: 900_000 }, async () => {
   const suite = join(place.folder, "costs.yaml");
   const out = join(place.folder, "costs-reports");
   const costs = { keys: 100, leases: 1, leaseKeys: 10, watches: 1, users: 1, cases: ["get", "keepalive"] };
@@ -60,4 +60,10 @@ nightlyTest("a costly keepalive fails a suite, which repeats only that case", { 
   assert.match(command, / --set 'costs.cases=\[keepalive\]'$/);
   assert.ok(comparison.changes.some(({ metric, status }) => metric.startsWith("cost.keepalive.") && status === "FAIL"));
   assert.ok(comparison.costs.get.ratios.syncs > 0);
+
+  const known = join(place.folder, "known-costs.yaml");
+  writeFileSync(known, stdout.match(/- \{ target: .* \}/g).join("\n"));
+  const accepted = await faultline("suite", suite, ...builds, "--known", known, "--seed", "1", "--out", out);
+  assert.equal(accepted.code, 0, accepted.stderr + accepted.stdout);
+  assert.equal(readSuiteHistory(out).suiteRuns[1].runs[0].outcome, "known");
 });

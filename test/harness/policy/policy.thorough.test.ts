@@ -70,7 +70,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "race-detector": { from: ["threshold"], to: "warning" },
   "unsettled-cluster": { from: ["liveness"], to: "unsettled" },
   "known-bug": { from: ["violation", "crash", "liveness"], to: "known" },
-  "known-failure": { from: ["violation", "crash", "liveness", "threshold"], to: "known" },
+  "known-failure": { from: ["violation", "crash", "liveness", "threshold", "regression"], to: "known" },
   "after-known-crash": { from: LACKED_DATA, to: "warning" },
   "after-known-row": { from: ["no-result"], to: "warning" },
   "unlucky-seeds": { from: UNLUCKY, to: "warning" },

@@ -4,7 +4,6 @@ import { groupBy } from "../../../base/group-by.ts";
 import { acceptingFactor, COST_MEASURES } from "../../metrics/cost-measures.ts";
 import { COST_CASES, type CostCase } from "../../model/costs.ts";
 import { formatBytes, formatDuration, plural } from "../../model/format.ts";
-import { LIMIT_MAX } from "../../model/limit.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import {
   type NextStep,
@@ -118,8 +117,8 @@ function resultText({ decision }: CostResult): Text {
 
 function stepsFor(result: CostResult, { diagnosis }: Comparison, { bisect }: CostCommands): readonly NextStep[] {
   if (result.decision === "inconclusive") return [{ text: "Repeat this case alone, or raise `--budget`." }];
-  const { limit, figure, ratio, factor, bound, measure } = result;
-  const sufficient = Math.min(LIMIT_MAX.factor, acceptingFactor(measure, ratio, factor, bound));
+  const { limit, figure, ratio, bound, measure } = result;
+  const sufficient = acceptingFactor(measure, ratio, bound);
   const advice = `If it is intended, raise each failed limit, as in \`--limit '${figure} ${sufficient}x'\`. Otherwise find the commit`;
   return [
     ...(diagnosis?.profile?.functions.length ? [{ text: 'Read "Where the CPU time went" in the report.' }] : []),

@@ -1,11 +1,13 @@
 /** The limits of a comparison of costs: one factor for each case and measure. */
 import { nearest } from "../../../base/nearest.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
-import { type CostSettings, casesOf, costMetricName } from "../../model/costs.ts";
+import { type CostSettings, casesOf, costMetricName, DEFAULT_COSTS } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import type { Limit } from "../compare/comparison.ts";
 import { LIMIT_FORM, type ReadLimits } from "../compare/limits.ts";
 import { measuresOfCase } from "./cases/catalogue.ts";
+
+export type CostLimit = Limit & { readonly factor: number };
 
 /** Even the steadiest measures differ by a few percent between two runs of one build. */
 const FACTOR_MIN = 1.1;
@@ -21,13 +23,11 @@ export function withDefaultCostLimits(settings: CostSettings, explicit: readonly
 }
 
 /** Parses limits such as "cost.keepalive.cpu 3x" or "cost.put.wal-bytes +10%". */
-export function readCostLimits(texts: readonly string[], settings: CostSettings): ReadLimits {
-  // The command that repeats one case keeps the limits of the others, so those must stay valid.
-  const known = withDefaultCostLimits({ ...settings, cases: undefined }, []).map(({ figure }) => figure);
+export function readCostLimits(texts: readonly string[]): ReadLimits {
   const limits: Limit[] = [];
   const errors: ReadLimits["errors"][number][] = [];
   for (const [index, text] of texts.entries()) {
-    const limit = parseLimit(text, known);
+    const limit = parseCostLimit(text);
     if (typeof limit === "string") errors.push({ index, message: limit });
     else if (limits.some(({ figure }) => figure === limit.figure))
       errors.push({ index, message: `${limit.figure} has two limits` });
@@ -37,7 +37,9 @@ export function readCostLimits(texts: readonly string[], settings: CostSettings)
 }
 
 /** Returns a string on error. */
-function parseLimit(text: string, known: readonly string[]): Limit | string {
+export function parseCostLimit(text: string): CostLimit | string {
+  // The command that repeats one case keeps the limits of the others, so those of all cases are valid.
+  const known = withDefaultCostLimits(DEFAULT_COSTS, []).map(({ figure }) => figure);
   const [, metric, sign, amount, suffix] = LIMIT_FORM.exec(text) ?? [];
   if (metric === undefined) return `"${text}" is not a limit; expected, for example, 'cost.keepalive.cpu 3x'`;
   if (!known.includes(metric)) {
@@ -50,6 +52,6 @@ function parseLimit(text: string, known: readonly string[]): Limit | string {
   return { ...limitOf(metric, factor), text: text.trim() };
 }
 
-function limitOf(figure: string, factor: number): Limit {
+function limitOf(figure: string, factor: number): CostLimit {
   return { text: `${figure} ${factor}x`, figure, share: factor - 1, factor, required: true };
 }

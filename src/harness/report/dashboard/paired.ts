@@ -14,6 +14,7 @@ import { type Html, html } from "../document/html.ts";
 import { blockHtml, stepHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import type { Mark } from "../plot/model.ts";
+import { acceptingSteps } from "../text/accepting.ts";
 import { openLimitSteps, openLimitSubject, openLimitText } from "../text/open-limit.ts";
 import { pairedBlocks } from "../text/paired-change.ts";
 import type { TargetNames } from "../text/target-names.ts";
@@ -99,7 +100,7 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
     latest: names.shorten(latest),
     charts,
     limits: open.map(shown),
-    steps: openLimitSteps(open),
+    steps: [...openLimitSteps(open), ...acceptingSteps([...new Set(open.map(({ lastBad }) => lastBad.run))])],
     hasWarning: worse.length > 0 || leftOutLimitsOf(latest, history).length > 0,
   };
 }

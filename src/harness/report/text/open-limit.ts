@@ -2,14 +2,11 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { shellLine, shellWord } from "../../../base/shell-word.ts";
-import { acceptingFactor } from "../../metrics/cost-measures.ts";
 import type { LimitPoint, OpenLimit } from "../../metrics/trends/open-limits.ts";
 import { buildText, isSameSource } from "../../model/build.ts";
-import { splitCostMetric } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import { type PairedChange, runSubject, testedBuild } from "../../model/suite-run.ts";
 import type { NextStep } from "../document/result.ts";
-import { LISTED_COSTS_MAX } from "./cost-changes.ts";
 import { certaintyText, changeText, limitText } from "./paired-change.ts";
 import { dateOf } from "./regression.ts";
 
@@ -57,9 +54,10 @@ function acceptanceStep({ run, lastBad }: OpenLimit, ofEntry: readonly OpenLimit
   const { newPin } = lastBad.comparison;
   const pin =
     newPin === undefined ? "point `--against` at a copy of this build" : `pass \`--against ${shellWord(newPin)}\``;
+  // A single cost is accepted by its entry for `known`, which `acceptingSteps` writes.
+  if (lastBad.comparison.costs !== undefined) return { text: `To accept all costs of this build, ${pin}.` };
   const raised = ofEntry.map((open) => raisedLimit(open.lastBad.change));
-  const isTooLong = lastBad.comparison.costs !== undefined && raised.length > LISTED_COSTS_MAX;
-  if (isTooLong || raised.includes(null)) return { text: `To accept the change, ${pin}.` };
+  if (raised.includes(null)) return { text: `To accept the change, ${pin}.` };
   const lines = raised.map((text) => `\`${text}\``).join(" and ");
   return { text: `To accept the change, set ${lines} in the \`limits\` of "${run.plan}", or ${pin}.` };
 }
@@ -68,14 +66,10 @@ function acceptanceStep({ run, lastBad }: OpenLimit, ofEntry: readonly OpenLimit
  * The limit that leaves the measured change the margin that the pinned build had, since one right beside the change
  * would stay undecided. Null if no limit can be that wide.
  */
-function raisedLimit({ metric, change, bound, limit }: PairedChange): string | null {
+function raisedLimit({ metric, change, limit }: PairedChange): string | null {
   const ratio = (1 + change) * (1 + limit.share);
   if (limit.factor !== undefined) {
-    const cost = splitCostMetric(metric);
-    const factor =
-      cost === null
-        ? Math.round(Math.max(ratio, 1 / ratio))
-        : acceptingFactor(cost.measure, 1 + change, limit.factor, bound);
+    const factor = Math.round(Math.max(ratio, 1 / ratio));
     return factor > LIMIT_MAX.factor ? null : `${metric} ${factor}x`;
   }
   const percent = Math.ceil(Math.abs(ratio - 1) * 100);

@@ -75,6 +75,7 @@ const acceptingEntry = z.object({
   class: text.optional(),
   stuck: text.optional(),
   crash: text.optional(),
+  limit: text.optional(),
 });
 
 const entry = z.object({

@@ -1,7 +1,9 @@
 /** Finds the names in an entry of `known` that can never match. They are probably typos. */
 import { nearest } from "../../../base/nearest.ts";
+import { parseCostLimit } from "../../bench/costs/limits.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import type { Registry } from "../../registry.ts";
+import { type ListedEntry, plansOf } from "../entry.ts";
 import { LIVENESS, rulesOfCheck } from "../result/known.ts";
 import type { KnownFailure } from "../suite.ts";
 
@@ -20,6 +22,20 @@ export function knownCheckErrors(
     ...(check === null || check === LIVENESS ? [] : notOneOf([...path, "check"], "check of that plan", check, checks)),
     ...rules.flatMap((rule) => notOneOf([...path, "rule"], what, rule, rulesOfCheck(check ?? "", registry))),
   ];
+}
+
+/** The errors in an entry that accepts a cost. */
+export function knownLimitErrors(
+  entry: ListedEntry,
+  { check, crash, rules, limit }: KnownFailure & { readonly limit: string },
+  path: ValidationError["path"],
+): readonly ValidationError[] {
+  const errorOf = (message: string): readonly ValidationError[] => [{ path: [...path, "limit"], message }];
+  if (check !== null || crash !== null || rules.length > 0)
+    return errorOf("needs an entry of its own, without `check`, `rule` or `crash`");
+  if (plansOf(entry).some(({ costs }) => costs === undefined)) return errorOf("applies only to a comparison of costs");
+  const parsed = parseCostLimit(limit);
+  return typeof parsed === "string" ? errorOf(parsed) : [];
 }
 
 export function notOneOf(

@@ -280,6 +280,12 @@ const known = z.strictObject({
     .describe("A substring of the signature of a crash or a logged failure. Use either this or `check`.")
     .nullable()
     .default(null),
+  limit: z
+    .string()
+    .trim()
+    .max(200)
+    .describe("Instead of `check` or `crash`: the limit up to which a cost is accepted, such as `cost.put.cpu 3x`.")
+    .optional(),
   issue: z
     .union([z.string(), z.number()])
     .describe("A URL or the number of an etcd issue, which is shown with the failure.")

@@ -14,7 +14,7 @@ import { entryKind, needsPrevious, usesPrevious } from "../kinds/catalogue.ts";
 import { ANY_GO_ETCD, LIVENESS } from "../result/known.ts";
 import { trackedMetrics } from "../result/tracked.ts";
 import type { ListedSuite, SuiteOverrides } from "../suite.ts";
-import { notOneOf } from "./known-errors.ts";
+import { knownLimitErrors, notOneOf } from "./known-errors.ts";
 import { LISTS, listedMetrics, METRICS_MAX, type SuiteSettings } from "./schema.ts";
 import { thresholdError } from "./thresholds.ts";
 
@@ -177,10 +177,10 @@ export function knownErrors(
 ): readonly ValidationError[] {
   const names = all.map(({ name }) => name);
   return known.flatMap((failure, i) => {
-    const { target, plan, check, crash, class: classes, stuck } = failure;
+    const { target, plan, check, crash, class: classes, stuck, limit } = failure;
     const entry = all.find(({ name }) => name === plan);
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
-    if ((check === null) === (crash === null))
+    if (limit === undefined && (check === null) === (crash === null))
       return [{ path: ["known", i], message: "specify either the `check` that fails or a `crash` signature" }];
     if (classes !== undefined && check === null)
       return [{ path: ["known", i, "class"], message: "applies only to the violations of a `check`" }];
@@ -190,6 +190,7 @@ export function knownErrors(
       otherTargets || target === ANY_GO_ETCD
         ? []
         : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets);
+    if (limit !== undefined) return [...ofTarget, ...knownLimitErrors(entry, { ...failure, limit }, ["known", i])];
     return [...ofTarget, ...entryKind(entry).knownErrors(entry, failure, ["known", i])];
   });
 }

@@ -6,6 +6,7 @@ import { parseThreshold, refersToBaseline } from "../../metrics/thresholds.ts";
 import { type Entry, type FitOnTarget, isBugPlan, type ListedEntry, limitsOf } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
 import { isSelfCheck } from "../kinds/catalogue.ts";
+import { withKnownLimits } from "../result/known-costs.ts";
 import type { ListedSuite, Suite } from "../suite.ts";
 import { withoutUnmeasurable } from "./losses.ts";
 
@@ -20,7 +21,7 @@ export function withFittedEntries(suite: ListedSuite): Suite {
   });
   return {
     ...suite,
-    entries: entries.map((entry) => withOwnChanges(entry, entries)),
+    entries: entries.map((entry) => withKnownLimits(withOwnChanges(entry, entries), suite.known)),
     leftOut: suite.leftOut.flatMap(recordsOf),
   };
 }

@@ -21,6 +21,7 @@ import {
   plansOf,
 } from "../entry.ts";
 import { limitErrors } from "../file/limits.ts";
+import { knownCostEvidence } from "../result/known-costs.ts";
 import { labelArguments, planArguments, runtimeArguments } from "./arguments.ts";
 import { comparisonRecord } from "./comparison-record.ts";
 import { briefCostAttempt } from "./cost-attempt.ts";
@@ -66,7 +67,10 @@ export const COMPARISONS: EntryKind<ComparisonSpec> = {
     ]),
   ],
   read: (report, attempt, run) => ("pairs" in report ? readComparison(report, attempt, run) : attempt),
-  withKnown: PLAN_RUN.withKnown,
+  withKnown: (attempt, known, registry) => [
+    ...PLAN_RUN.withKnown(attempt, known, registry),
+    ...knownCostEvidence(attempt, known),
+  ],
   keepsFolder: () => true,
 };
 

@@ -1,21 +1,18 @@
-/** Finds the narrowest `known` entries that would accept a suite's failures, and writes them for `--known FILE`. */
+/** Finds the narrowest `known` entries that would accept a suite's failures. */
 
-import { Document } from "yaml";
 import { groupBy } from "../../../base/group-by.ts";
 import { CONFORMANCE_CHECKS, type Failure, narrowestClass } from "../../model/failure.ts";
 import { type Evidence, isFailure } from "../../model/outcome.ts";
 import type { AcceptingEntry, SuiteEntry } from "../../model/suite-run.ts";
 import type { Registry } from "../../registry.ts";
 import type { NextStep } from "../../report/document/result.ts";
-import { redact } from "../../secrets/known.ts";
+import { entryLine } from "../../report/text/accepting.ts";
 import type { Attempt } from "../attempt.ts";
 import { KNOWN_MAX } from "../file/schema.ts";
 import { withKnown } from "../kinds/catalogue.ts";
 import type { KnownFailure } from "../suite.ts";
 import { coversFailure, knownOf, LIVENESS } from "./known.ts";
-
-/** The JSON has the rest. */
-const PRINTED_MAX = 50;
+import { acceptingLimits } from "./known-costs.ts";
 
 /**
  * An entry for each failure of the run that `known` lacks. They are tried on the evidence, because some failures cannot
@@ -29,7 +26,7 @@ export function acceptingEntries(
   const { target, plan } = attempt;
   const listed = knownOf(known, attempt);
   const isFailed = ({ kind }: Evidence): boolean => isFailure(kind);
-  return attempt.evidence.filter(isFailed).flatMap((evidence) => {
+  const ofFailures = attempt.evidence.filter(isFailed).flatMap((evidence) => {
     const { failures = [] } = evidence;
     const unlisted = failures.filter((failure) => !listed.some((entry) => coversFailure(entry, failure, registry)));
     // An entry for a plan's crash covers less than its site if it has numbers in it.
@@ -40,22 +37,13 @@ export function acceptingEntries(
     const tried = withKnown({ ...attempt, evidence: [evidence] }, [...listed, ...entries.map(asKnown)], registry);
     return tried.some(isFailed) ? [] : entries;
   });
+  return [...ofFailures, ...acceptingLimits(attempt).map((limit) => ({ target, plan, limit }))];
 }
 
 /** The field `acceptedBy` of a history entry, with each entry once. */
 export function acceptedByField(entries: readonly AcceptingEntry[]): Pick<SuiteEntry, "acceptedBy"> {
   const distinct = [...new Map(entries.map((entry) => [entryLine(entry), entry])).values()];
   return distinct.length === 0 ? {} : { acceptedBy: distinct.slice(0, KNOWN_MAX) };
-}
-
-/** The advice with the lines to paste. Empty if no failure can be accepted. */
-export function acceptingSteps(runs: readonly SuiteEntry[]): readonly NextStep[] {
-  // Quoting could hide a secret from a later redaction.
-  const lines = [...new Set(runs.flatMap(({ acceptedBy = [] }) => redact(acceptedBy).map(entryLine)))];
-  if (lines.length === 0) return [];
-  const more = lines.length > PRINTED_MAX ? [`# and ${lines.length - PRINTED_MAX} more: see acceptedBy in --json`] : [];
-  const text = "To accept a failure, put its line into a file, and pass that with `--known FILE`:";
-  return [{ text, command: [...lines.slice(0, PRINTED_MAX), ...more].join("\n") }];
 }
 
 /** Names each deviation that would cover a failure. It accepts less than a `known` entry, and holds for every plan. */
@@ -72,8 +60,9 @@ export function deviationSteps(runs: readonly SuiteEntry[]): readonly NextStep[]
 
 function keysOf(failure: Failure): Omit<AcceptingEntry, "target" | "plan"> | null {
   if (failure.kind === "crash") return failure.site === null ? null : { crash: failure.site };
+  // An entry without `stuck` would accept every outage.
   if (failure.kind === "liveness")
-    return { check: LIVENESS, ...(failure.stuck !== undefined && { stuck: failure.stuck }) };
+    return failure.stuck === undefined ? null : { check: LIVENESS, stuck: failure.stuck };
   const { check, rule } = failure;
   // An entry without `class` would cover all classes, and an empty one covers only violations that have none.
   const name = narrowestClass(failure) ?? (CONFORMANCE_CHECKS.includes(check) ? undefined : "");
@@ -85,8 +74,4 @@ function asKnown(entry: AcceptingEntry): KnownFailure {
   const listOf = (word: string | undefined) => (word === undefined ? undefined : [word]);
   const lists = { rules: listOf(entry.rule) ?? [], class: listOf(entry.class), stuck: listOf(entry.stuck) };
   return { target, plan, check, crash, ...lists, issue: null };
-}
-
-function entryLine(entry: AcceptingEntry): string {
-  return `- ${new Document(entry, { flow: true }).toString({ lineWidth: 0 }).trim()}`;
 }

@@ -54,9 +54,9 @@ export function knownOf(
 }
 
 /** Describes an entry: "watch, issue 15220" or 'crash "index out of range"'. */
-export function knownText({ check, crash, stuck, issue }: KnownFailure): string {
+export function knownText({ check, crash, stuck, limit, issue }: KnownFailure): string {
   const what = stuck === undefined ? "" : ` (${stuck.join(", ")})`;
-  return `${check ?? `crash "${crash}"`}${what}${issue === null ? "" : `, issue ${issue}`}`;
+  return `${limit ?? check ?? `crash "${crash}"`}${what}${issue === null ? "" : `, issue ${issue}`}`;
 }
 
 /** A hunt's evidence, with each finding that the entries cover in full turned into a known one. */
@@ -243,7 +243,7 @@ function rulesCovered(entry: KnownFailure, all: readonly string[]): readonly str
 }
 
 /** The failure, waived for the entries that match it. It is unchanged if there are none. */
-function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {
+export function asKnown(failure: Evidence, entries: readonly KnownFailure[]): Evidence {
   if (entries.length === 0) return failure;
   const issues = [...new Set(entries.flatMap(({ issue }) => issue ?? []))];
   const note = issues.length === 0 ? "known" : `known, issue ${issues.join(", ")}`;

@@ -13,6 +13,7 @@ import { type PairedChange, runSubject, type SuiteRun } from "../../model/suite-
 import { DASHBOARD_FILE } from "../../report/dashboard/write.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
+import { acceptingSteps } from "../../report/text/accepting.ts";
 import {
   type BaselineRow,
   BRIEF_ROWS,
@@ -30,7 +31,7 @@ import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
 import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
-import { acceptingSteps, deviationSteps } from "./accepting.ts";
+import { deviationSteps } from "./accepting.ts";
 import { continuationsIn, replacedTargetsIn } from "./against-history.ts";
 import { type DecidedSuiteRun, suiteHeadline } from "./outcome.ts";
 

@@ -22,7 +22,7 @@ function sample(ratios, { pair = {}, ...changes } = {}) {
 }
 
 function findings(samples, texts = [], settings = SETTINGS) {
-  const explicitLimits = readCostLimits(texts, settings).limits;
+  const explicitLimits = readCostLimits(texts).limits;
   const limits = withDefaultCostLimits(settings, explicitLimits);
   return { names: { a: "old", b: "new" }, cases: casesOf(settings), limits, explicitLimits, samples, evidence: [] };
 }
@@ -142,7 +142,7 @@ test("the other cases go on after a refusal, but not after a wrong response", ()
 });
 
 test("a limit is a factor or a percentage on a metric that its case has", () => {
-  const read = (...texts) => readCostLimits(texts, SETTINGS);
+  const read = (...texts) => readCostLimits(texts);
   assert.deepEqual(
     read(`${CPU} 1.2x`, `${LATENCY} +10%`).limits.map(({ factor }) => factor),
     [1.2, 1.1],

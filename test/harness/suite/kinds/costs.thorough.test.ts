@@ -48,7 +48,7 @@ const load = (entries: object, options: object = {}) => {
 function resultOf(night: Night): ScriptedResult {
   const { ratios = {}, general = 1.0123, pairs = 5, limits: texts = [], cases, floored } = night;
   const settings = { ...DEFAULT_COSTS, cases };
-  const explicitLimits = readCostLimits(texts, settings).limits;
+  const explicitLimits = readCostLimits(texts).limits;
   const limits = withDefaultCostLimits(settings, explicitLimits);
   const metrics = limits.map(({ figure }) => figure).filter((metric) => ratios[metric] !== null);
   const pair = {
@@ -172,6 +172,61 @@ test("the plan is valid only under `compare`, with limits on its own metrics", a
   await assert.rejects(compared({ limits: ["cost.keepalve.cpu 2x"] }), /limits\.0: .*did you mean cost.keepalive.cpu/);
   for (const part of ["plans", "upgrades", "search", "hunts"])
     await assert.rejects(load({ [part]: [{ plan: "costs" }] }), { message: /^.*under a suite's `compare`$/ }, part);
+});
+
+const accepting = (limit: string, keys: object = {}) => ({ target: "ts", plan: "compare costs", limit, ...keys });
+
+/** One night whose comparison has the limits that the suite gives it. */
+async function runWithKnown(fake: ReturnType<typeof fakeSuiteRunner>, known: readonly object[], night: Night) {
+  const suite = await load({ compare: ["costs"], known });
+  const { outcome, runs } = await fake.run(suite, () => resultOf({ ...night, limits: suite.entries[0].limits }));
+  return { status: outcome.status, entry: runs[0] };
+}
+
+test("waiver known-failure stops at the size, the case and the measure of an accepted cost", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const { acceptedBy } = (await runWithKnown(fake, [], BAD)).entry;
+  assert.deepEqual(acceptedBy, [accepting(`${CPU} 8.5x`)]);
+
+  const { status, entry } = await runWithKnown(fake, acceptedBy, BAD);
+  assert.deepEqual([status, entry.outcome, entry.acceptedBy], ["PASS", "known", undefined]);
+  assert.match(entry.headline, /keepalive takes 5 times the CPU/);
+  const stale = await runWithKnown(fake, acceptedBy, GOOD);
+  assert.equal(stale.status, "PASS");
+  assert.match(stale.entry.headline, /known failure not seen: cost.keepalive.cpu 8.5x/);
+
+  for (const metric of [CPU, "cost.keepalive.peer-bytes", "cost.user-keepalive.cpu"]) {
+    const night = { cases: ["keepalive", "user-keepalive"], ratios: { [CPU]: 5, [metric]: 9 } };
+    const beyond = await runWithKnown(fakeSuiteRunner(t), acceptedBy, night);
+    assert.equal(beyond.status, "FAIL", metric);
+    assert.equal((await runWithKnown(fake, [...beyond.entry.acceptedBy, ...acceptedBy], night)).status, "PASS", metric);
+  }
+});
+
+test("the printed entries also accept the undecided measures of a failed case, and of no other", async (t) => {
+  const ratios = { [CPU]: 5, "cost.keepalive.latency": 2.5, "cost.put.latency": 2.5 };
+  const { entry } = await runWithKnown(fakeSuiteRunner(t), [], { ...GOOD, ratios, pairs: 3 });
+  assert.deepEqual(entry.acceptedBy, [accepting(`${CPU} 8.5x`), accepting("cost.keepalive.latency 5x")]);
+});
+
+test("an accepted cost raises a limit of its own target, and lowers none", async () => {
+  const compare = [{ plan: "costs", limits: [`${CPU} 2x`, "cost.put.cpu 9x"] }];
+  const known = [`${CPU} +200%`, "cost.put.cpu 3x", "cost.get.cpu 1.1x"].map((limit) => accepting(limit));
+  const { entries } = await load({ compare, known, targets: ["ts", "mutant:slower"] });
+  assert.deepEqual(
+    entries.map(({ limits }) => limits),
+    [[`${CPU} +200%`, "cost.put.cpu 9x"], compare[0].limits],
+  );
+});
+
+test("an entry for a cost is rejected if it could accept nothing", async () => {
+  for (const [entry, message] of [
+    [accepting("cost.keepalve.cpu 2x"), /did you mean cost.keepalive.cpu/],
+    [accepting(CPU), /is not a limit/],
+    [accepting(`${CPU} 2x`, { check: "lease" }), /needs an entry of its own/],
+    [accepting(`${CPU} 2x`, { plan: "compare paired" }), /applies only to a comparison of costs/],
+  ])
+    await assert.rejects(load({ compare: ["costs", "paired"], known: [entry] }), message);
 });
 
 test("validate lists the metrics of the chosen cases, and each default limit once", async () => {

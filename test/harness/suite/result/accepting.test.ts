@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { type Failure, unavailable } from "../../../../src/harness/model/failure.ts";
+import { type Failure, LIVENESS_CAUSES, unavailable } from "../../../../src/harness/model/failure.ts";
 import { ABOUT_RUN, about } from "../../../../src/harness/model/outcome.ts";
 import { crashWith } from "../../../../src/harness/policy/identify.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { acceptingSteps } from "../../../../src/harness/report/text/accepting.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
-import { acceptingSteps } from "../../../../src/harness/suite/result/accepting.ts";
 import { mergeShards } from "../../../../src/harness/suite/result/merge.ts";
 import { suiteWarnings } from "../../../../src/harness/suite/start/warnings.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
@@ -72,6 +72,13 @@ test("nothing is printed for what is listed already, or cannot be listed", async
   assert.equal(second.printed, first.printed.replace("stale read", "lost write"));
   for (const result of [crashing(), failing({ kind: "liveness", cause: "restart-timeout" })])
     assert.deepEqual(await run(t, PLAN, "", result), { status: "FAIL", printed: undefined });
+});
+
+test("no entry is printed that would accept every outage of a hunt", async (t) => {
+  for (const cause of LIVENESS_CAUSES) {
+    const result = failing({ kind: "liveness", cause });
+    assert.deepEqual(await run(t, HUNT, "", result), { status: "FAIL", printed: undefined });
+  }
 });
 
 test("a merge prints the entries of all shards, and needs the same file on each", async (t) => {

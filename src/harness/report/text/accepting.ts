@@ -1,0 +1,22 @@
+/** Writes the `known` entries that would accept a suite's failures, for `--known FILE`. */
+import { Document } from "yaml";
+import type { AcceptingEntry, SuiteEntry } from "../../model/suite-run.ts";
+import { redact } from "../../secrets/known.ts";
+import type { NextStep } from "../document/result.ts";
+
+/** The JSON has the rest. */
+const PRINTED_MAX = 50;
+
+/** The advice with the lines to paste. Empty if no failure can be accepted. */
+export function acceptingSteps(runs: readonly SuiteEntry[]): readonly NextStep[] {
+  // Quoting could hide a secret from a later redaction.
+  const lines = [...new Set(runs.flatMap(({ acceptedBy = [] }) => redact(acceptedBy).map(entryLine)))];
+  if (lines.length === 0) return [];
+  const more = lines.length > PRINTED_MAX ? [`# and ${lines.length - PRINTED_MAX} more: see acceptedBy in --json`] : [];
+  const text = "To accept a failure, put its line into a file, and pass that with `--known FILE`:";
+  return [{ text, command: [...lines.slice(0, PRINTED_MAX), ...more].join("\n") }];
+}
+
+export function entryLine(entry: AcceptingEntry): string {
+  return `- ${new Document(entry, { flow: true }).toString({ lineWidth: 0 }).trim()}`;
+}
