@@ -9,7 +9,7 @@ core: [conformance, operations, failover, durability, interruptions, short soak]
 # default `snapshot-catchup-entries`, because Go etcd has bugs when it applies a snapshot with either.
 fitSettings: true
 
-conformance: { gateway: true, differential: true, duration: 1s }
+conformance: { gateway: true, differential: true, drawnSeed: true, duration: 1s }
 upgrades: [{ plan: upgrade-aged, name: upgrade, set: { clients.users: 3 } }]
 # `comparePrevious` doubles an entry's time, so the plans that only repeat the faults and requests of others go without.
 plans:
@@ -114,7 +114,7 @@ compare:
 # costs.
 hunts:
   - { budget: 165s, optional: true }
-# Shares the rest of the budget with `bugs`: about 8 minutes, and what the comparison does not need.
+# Shares the rest of the budget with `bugs`: about 7 minutes, and what the comparison does not need.
 search:
   - { plan: faults, name: faults again }
 # Old bugs come back. Add a plan only once it has passed on etcd-ts.

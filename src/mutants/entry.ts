@@ -22,6 +22,7 @@ import { delayedOf } from "./delayed.ts";
 import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
 import { serveFailpoints } from "./gofail-endpoint.ts";
+import { LONG_KEY_MUTANTS } from "./long-keys.ts";
 import { membershipMutantOf } from "./membership.ts";
 import { METADATA_MUTANTS } from "./metadata.ts";
 import { restoreMutantOf } from "./restores.ts";
@@ -52,6 +53,7 @@ function hooksOf(name: string): MutationHooks | string {
   return (
     unavailableOf(name, nodeClock) ??
     membershipMutantOf(name) ??
+    LONG_KEY_MUTANTS.get(name)?.(nodeClock) ??
     delayedOf(name, nodeClock) ??
     agingOf(name, nodeClock) ??
     restoreMutantOf(name) ??

@@ -83,6 +83,10 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "hanging-promotion": null,
   "remove-unknown": "bugs/etcd-15619",
   "update-promotes": "bugs/etcd-21736",
+  // The next three mutants need `conformance --differential`.
+  "key-limit-64k": null,
+  "key-limit-255": null,
+  "long-key-crash": null,
   // The next six mutants are correct and available, only slow: `faultline compare` detects them.
   slower: null,
   "high-latency": null,

@@ -8,6 +8,7 @@ import { readVerdict } from "../../src/harness/stored/run-files.ts";
 import { AGING } from "../../src/mutants/aging.ts";
 import { MUTANTS } from "../../src/mutants/catalogue.ts";
 import { DELAYED } from "../../src/mutants/delayed.ts";
+import { LONG_KEY_MUTANTS } from "../../src/mutants/long-keys.ts";
 import { MEMBERSHIP_MUTANTS } from "../../src/mutants/membership.ts";
 import { METADATA_MUTANTS } from "../../src/mutants/metadata.ts";
 import { MUTANT_NAMES } from "../../src/mutants/names.ts";
@@ -36,6 +37,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...Object.keys(UNAVAILABLE),
     ...Object.keys(MEMBERSHIP_MUTANTS),
     ...METADATA_MUTANTS.keys(),
+    ...LONG_KEY_MUTANTS.keys(),
     ...Object.keys(DELAYED),
     ...Object.keys(AGING),
     ...Object.keys(RESTORE_MUTANTS),

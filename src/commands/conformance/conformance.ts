@@ -39,6 +39,7 @@ const OPTIONS = {
   against: option("<target>", "the previous build: a row fails only if it has become worse"),
   differential: toggle("also compare its responses to random requests with those of --against"),
   seed: seedOption("the seed of those requests (default: random)"),
+  extraSeed: seedOption("then compare them again with the requests of this seed"),
   profile: choice("<profile>", "the profile that decides the exit code (default: the target's)", [
     "etcd",
     "kubernetes",
@@ -82,6 +83,8 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     const listed = rows.map((row) => ({ id: row.id, title: row.title, tags: tagsOf(row) }));
     return { text: listText(rows), json: { rows: listed } };
   }
+  if (options.extraSeed !== undefined && !options.differential)
+    throw new CommandError("--extra-seed needs --differential", EXIT.usage);
   checkReportsDir(options.out);
   const load = (overrides: PlanFileOptions): Promise<LoadedPlan> => loadSubject(rows, overrides);
   // The access options need an external cluster on either side.
@@ -102,6 +105,7 @@ async function conformance(options: Options, line: CommandLine<typeof OPTIONS>):
     targets,
     against,
     differentialSeed,
+    extraSeed: options.extraSeed,
     rows,
     complete: completeRows(options),
     profile: options.profile,

@@ -23,13 +23,20 @@ const ONLY_LOOPBACK =
 /** The cluster could not be started. The message includes the end of the failed process's log. */
 export class LaunchError extends EnvironmentError {
   override readonly name = "LaunchError";
+  /** Set if the target's own program has crashed, rather than refused to start. */
+  readonly crash: { readonly exit: MemberExit; readonly logFile: string } | undefined;
 
   /** `areAllUp` says that every process is ready, so that none can be missing a service outside the run. */
   constructor(
     message: string,
-    { areAllUp = false, ...options }: { readonly areAllUp?: boolean; readonly advice?: string } = {},
+    {
+      areAllUp = false,
+      crash,
+      ...options
+    }: { readonly crash?: LaunchError["crash"]; readonly areAllUp?: boolean; readonly advice?: string } = {},
   ) {
     super(isInPrivateNetwork() && !areAllUp ? `${message}\n${ONLY_LOOPBACK}` : message, options);
+    this.crash = crash;
   }
 }
 

@@ -121,6 +121,7 @@ export async function throwIfExited(host: Host, runDir: string): Promise<void> {
     const kept = `It ${exitText(exit)}, and its output is in ${logFile}`;
     throw new LaunchError(`the build of ${exit.member} crashed at its start: ${crash}\n${kept}`, {
       advice: START_CRASH_ADVICE,
+      crash: { exit, logFile },
     });
   }
   const refused = refusedFlag(tail);

@@ -51,6 +51,8 @@ interface ConformanceOptions extends SubjectOptions {
   readonly against?: BenchTarget | undefined;
   /** The seed of the differential test with `against`. Default: no such test. */
   readonly differentialSeed?: number | undefined;
+  /** The seed of a second differential test. Default: none. */
+  readonly extraSeed?: number | undefined;
   /** The rows to run, and those of a complete run. */
   readonly rows: readonly Row[];
   readonly complete: readonly Row[];
@@ -66,7 +68,7 @@ interface ConformanceOptions extends SubjectOptions {
 interface TargetOptions extends ConformanceOptions {
   readonly repeatsIncidents?: true;
   readonly onEvidence?: (evidence: readonly Evidence[]) => void;
-  /** Returns where to keep the logs of a cluster on which a row is not supported. */
+  /** Returns where to keep the logs of a cluster on which a row is not supported, or that has crashed. */
   readonly logsFolder?: () => string;
 }
 
@@ -92,6 +94,8 @@ export interface TargetConformance {
   readonly inapplicable?: readonly InapplicableRow[];
   /** Present if the differential test has run. */
   readonly differential?: DifferentialResult;
+  /** Present if it has also run with an extra seed. */
+  readonly extraDifferential?: DifferentialResult;
 }
 
 export interface ConformanceResult {
@@ -127,29 +131,48 @@ export async function testConformance(options: ConformanceOptions, context: Seri
     );
     if (compared.error !== null) evidence.push(evidenceOfFailure("--against", compared.error));
     const final = compared.result ?? result;
-    const { result: differential, error: untested } = await series.run(null, () =>
-      compareResponses(target, options, context),
-    );
+    // An error of the second test must not lose the first.
+    const differentials: DifferentialResult[] = [];
+    const { error: untested } = await series.run(null, async () => {
+      for await (const one of compareResponses(target, watched, context)) differentials.push(one);
+    });
+    const [differential, extraDifferential] = differentials;
     if (untested !== null) evidence.push(evidenceOfFailure("--differential", untested));
-    targets.push(differential ? { ...final, differential } : final);
+    targets.push({ ...final, ...(differential && { differential }), ...(extraDifferential && { extraDifferential }) });
     evidence.push(...evidenceOfConcessions(target, options.against));
     evidence.push(...evidenceOfTarget(final, options.targets.length > 1));
-    if (differential) evidence.push(...evidenceOfDifferential(target.name, differential));
+    evidence.push(...differentials.flatMap((one) => evidenceOfDifferential(target.name, one, one !== differential)));
   }
   const expected = options.targets.map(({ name }) => name);
   const outcome = decideOutcome(expected, [...interruptEvidence("conformance", context.interruption.by), ...evidence]);
   return { outcome, targets };
 }
 
-async function compareResponses(
+/** Yields the result of the differential test for each of its seeds. */
+async function* compareResponses(
   target: BenchTarget,
-  options: ConformanceOptions,
+  options: TargetOptions,
   context: SeriesContext,
-): Promise<DifferentialResult | undefined> {
-  const { against, differentialSeed: seed } = options;
-  if (against === undefined || seed === undefined || context.interruption.by !== null) return undefined;
-  const previous = await buildOf(against, options, context).catch(throwOfPreviousBuild);
-  return await testDifferential(previous, await buildOf(target, options, context), { seed }, context);
+): AsyncGenerator<DifferentialResult> {
+  const { against, differentialSeed, extraSeed, reportsDir, timeoutMs } = options;
+  if (against === undefined || differentialSeed === undefined || context.interruption.by !== null) return;
+  const previous = await buildOf(against, { reportsDir, timeoutMs }, context).catch(throwOfPreviousBuild);
+  const actual = await buildOf(target, options, context);
+  yield await testDifferential(previous, actual, { seed: differentialSeed }, context);
+  if (extraSeed !== undefined && context.interruption.by === null)
+    yield await testDifferential(previous, actual, { seed: extraSeed }, context);
+}
+
+/** The target's differential tests, each with a name that tells them apart. */
+export function differentialsOf({
+  target,
+  differential,
+  extraDifferential: extra,
+}: TargetConformance): readonly (DifferentialResult & { readonly target: string })[] {
+  return [
+    ...(differential ? [{ ...differential, target }] : []),
+    ...(extra ? [{ ...extra, target: `${target} with seed ${extra.seed}` }] : []),
+  ];
 }
 
 /** Several targets each have a folder, which is named after their position. */

@@ -9,7 +9,7 @@ import { dataTable, folded } from "../report/document/table.ts";
 import { TargetNames } from "../report/text/target-names.ts";
 import { saveResult } from "../run/series/save-result.ts";
 import { redact } from "../secrets/known.ts";
-import type { ConformanceResult, TargetConformance } from "./conformance.ts";
+import { type ConformanceResult, differentialsOf, type TargetConformance } from "./conformance.ts";
 import { differenceTable, differentialSections } from "./differential/sections.ts";
 import { rowsByHarm } from "./harm.ts";
 import { conformanceHead } from "./head.ts";
@@ -68,9 +68,8 @@ export function conformanceDocument(result: ConformanceResult, command: string):
   const { outcome } = result;
   const written = result.targets.map(({ target }) => target);
   const targets = new TargetNames(written).shorten(result.targets);
-  const differences = targets.map(({ target, differential }) =>
-    differential ? differenceTable(differential, target) : null,
-  );
+  const differentials = targets.flatMap(differentialsOf);
+  const differences = differentials.map((one) => differenceTable(one, one.target));
   const only = ["page"] as const;
   return {
     name: "conformance",
@@ -86,9 +85,7 @@ export function conformanceDocument(result: ConformanceResult, command: string):
     },
     sections: [
       ...matrixSections(targets),
-      ...targets.flatMap(({ target, differential }) =>
-        differential ? differentialSections(differential, target) : [],
-      ),
+      ...differentials.flatMap((one) => differentialSections(one, one.target)),
       ...targets.flatMap((one) => declarationSection(one, only)),
       { only, title: "All rows", blocks: [targets.length > 1 ? matrix(targets) : null] },
       ...targets.map((one, i) => ({ only, title: one.target, blocks: [details(one, i)] })),

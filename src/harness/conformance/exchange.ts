@@ -99,6 +99,12 @@ export function endingOf<Request, Response>(
   return new Refused(`${name}: ${text}`, exchangeOf(expectation, actual), formOf(method, request));
 }
 
+/** Whether the response has the status of a call that the server lacks. */
+export function lacksCall({ actual }: Exchange): boolean {
+  const error = typeof actual === "object" && actual !== null && "error" in actual ? actual["error"] : null;
+  return String(error).startsWith("UNIMPLEMENTED ");
+}
+
 export function errorText({ code, message }: EtcdError | GrpcError): string {
   const name = Object.entries(StatusCode).find(([, number]) => number === code)?.[0] ?? `code ${code}`;
   return `${code ? `${name} ` : ""}'${oneLine(message)}'`;

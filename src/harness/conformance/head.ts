@@ -1,9 +1,9 @@
 /** The head of a conformance result: the targets that differ from etcd, the worst such rows, and what to do next. */
 import { plural } from "../model/format.ts";
-import { type Evidence, headlineOf, isFailure, type Outcome, sourceName } from "../model/outcome.ts";
+import { type Evidence, harmOf, headlineOf, type Outcome, sourceName } from "../model/outcome.ts";
 import type { NextStep, ResultDocument } from "../report/document/result.ts";
-import type { ConformanceResult } from "./conformance.ts";
-import { changeText, DIFFERENTIAL_CHECK, differentialText } from "./differential/evidence.ts";
+import { type ConformanceResult, differentialsOf } from "./conformance.ts";
+import { changesOf, changeText, DIFFERENTIAL_CHECK, differentialText, lastDetails } from "./differential/evidence.ts";
 import { rowsByHarm } from "./harm.ts";
 import { countsText } from "./matrix.ts";
 import { stateOf, statusText } from "./result.ts";
@@ -16,6 +16,8 @@ export function conformanceHead(
 ): Pick<ResultDocument, "headline" | "proof" | "next" | "evidence"> {
   const { outcome, targets } = result;
   if (outcome.status === "PASS") return headOfPass(result);
+  const crash = outcome.reasons.find(({ kind, difference }) => kind === "crash" && difference !== undefined);
+  if (crash !== undefined && harmOf(outcome.reasons[0] as Evidence) !== "data") return headOfCrash(outcome, crash);
   if (outcome.reasons[0] !== undefined && isDifference(outcome.reasons[0])) return headOfDifferences(result);
   const failing = targets.filter((target) => failedRows(target).length > 0);
   if (failing.length === 0 || outcome.reasons[0]?.source?.type !== "row")
@@ -43,22 +45,35 @@ export function conformanceHead(
   };
 }
 
-/** The warnings about a target as a whole. The rows and the differential test have sections of their own. */
+/** The warnings about a target as a whole, and those of the differential test. The rows have a section of their own. */
 function targetWarnings({ notes }: Outcome): readonly Evidence[] {
-  return notes.filter(({ kind, source, waived }) => kind === "warning" && source === undefined && waived === undefined);
+  return notes.filter(
+    ({ kind, source, waived }) => kind === "warning" && source?.type !== "row" && waived === undefined,
+  );
+}
+
+function headOfCrash(outcome: Outcome, crash: Evidence): ReturnType<typeof conformanceHead> {
+  const others = outcome.reasons.filter((evidence) => evidence !== crash);
+  return {
+    headline: headlineOf({ ...outcome, reasons: [crash, ...others] }, "", "shown"),
+    proof: [{ text: lastDetails(crash.details ?? []).join("\n"), style: "code" }],
+    next: [{ text: "Read the end of the crashed member's log. The report has the requests that led to the crash." }],
+    evidence: [...others.filter((evidence) => !isDifference(evidence)), ...targetWarnings(outcome)],
+  };
 }
 
 function isDifference(evidence: Evidence): boolean {
-  return sourceName(evidence, "check") === DIFFERENTIAL_CHECK && isFailure(evidence.kind);
+  return sourceName(evidence, "check") === DIFFERENTIAL_CHECK && evidence.kind === "violation";
 }
 
 function headOfDifferences({ outcome, targets }: ConformanceResult): ReturnType<typeof conformanceHead> {
-  const changed = targets.flatMap(({ target, differential }) =>
-    differential?.isSameStore && differential.differences.length > 0 ? { target, ...differential } : [],
-  );
+  const changed = targets
+    .flatMap(differentialsOf)
+    .map((one) => ({ ...one, differences: changesOf(one) }))
+    .filter(({ isSameStore, differences }) => isSameStore && differences.length > 0);
   const counts = changed.map(
     ({ target, against, differences }) =>
-      `${target} responds differently from ${against} in ${plural(differences.length, "field")}`,
+      `${target} responds differently from ${against} in ${plural(new Set(differences.map(({ rule }) => rule)).size, "field")}`,
   );
   return {
     headline: counts.join("; "),
@@ -91,7 +106,7 @@ function headOfPass({ outcome, targets }: ConformanceResult): ReturnType<typeof 
   return {
     headline: `All selected rows of the profile ${profiles} are supported${apart}${unknown}`,
     proof: targets.map(
-      (one) => `${one.target}: ${countsText(one)}.${one.differential ? ` ${differentialText(one.differential)}.` : ""}`,
+      (one) => `${one.target}: ${[countsText(one), ...differentialsOf(one).map(differentialText)].join(". ")}.`,
     ),
     next: isPartial ? [{ text: "Run all rows before you call the store compatible." }] : [],
     evidence: targetWarnings(outcome),

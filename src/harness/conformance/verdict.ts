@@ -7,7 +7,8 @@ import { about, classified, type Evidence, isFailure } from "../model/outcome.ts
 import { type Deviation, deviationHint, type Profile } from "../model/store-traits.ts";
 import { affects, findBug, type KnownIssue } from "../policy/known-issues.ts";
 import { waive } from "../policy/waivers.ts";
-import { GATEWAY_SERVED } from "./gateway.ts";
+import { lacksCall } from "./exchange.ts";
+import { GATEWAY_SERVED, isGatewayRow } from "./gateway.ts";
 import { harmOfResponses, rowsByHarm } from "./harm.ts";
 import {
   type Crash,
@@ -310,6 +311,7 @@ function evidenceOfResponses(subject: string, result: RowResult, profile: Profil
     ...failuresOf(result),
     ...harmField(harmOfResponses(result)),
     ...(result.isCutShort && { isCutShort: result.isCutShort }),
+    ...(isGatewayRow(result) && last && lacksCall(last) && { missingInGateway: last.method }),
     ...(result.deviation && { declarable: [{ finding: result.id, deviation: result.deviation }] }),
     summary,
     details,

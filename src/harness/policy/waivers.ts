@@ -250,6 +250,15 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit:
       "Every crash of the run must be known. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
   },
+  "drawn-seed": {
+    shown: "a further difference in a field that is known to have changed",
+    scope: "known",
+    covers: ["violation"],
+    becomes: "warning",
+    needs:
+      "The differential test's drawn seed found a difference in a call and field that `known` lists, or that the fixed seed reports too.",
+    limit: "A crash still counts, and so does every difference of the fixed seed.",
+  },
   "after-known-row": {
     shown: "a row whose setup has a known failure",
     scope: "known",
@@ -420,7 +429,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["violation"],
     becomes: "warning",
     needs: "`conformance --differential` compared two stores, such as etcd-ts and Go etcd, and not two builds of one.",
-    limit: "Two target files with the same `name` count as one store. The rows still count.",
+    limit: "Two target files with the same `name` count as one store. The rows and crashes still count.",
   },
   "outside-profile": {
     shown: "a result outside the store's profile",

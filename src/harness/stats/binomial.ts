@@ -27,6 +27,21 @@ export function cleanRunsNeeded({ failed, runs }: Rate, error: number): number |
   return null;
 }
 
+/** The one-sided Fisher's exact test: how often chance alone gives `worse` at least its share of all failures. */
+export function chanceOfSplit(worse: Rate, better: Rate): number {
+  const failed = worse.failed + better.failed;
+  let splits = 0;
+  for (let own = worse.failed; own <= Math.min(failed, worse.runs); own++)
+    splits += combinations(worse.runs, own) * combinations(better.runs, failed - own);
+  return splits / combinations(worse.runs + better.runs, failed);
+}
+
+function combinations(all: number, chosen: number): number {
+  let count = 1;
+  for (let i = 1; i <= chosen; i++) count *= (all - chosen + i) / i;
+  return count;
+}
+
 /** How many runs reproduce a failure of this rate at least once, with probability 1 - `error`. */
 export function runsToReproduce({ failed, runs }: Rate, error: number): number {
   assert(failed > 0 && failed <= runs, "some runs failed", { failed, runs });

@@ -30,6 +30,7 @@ const OWN_GO_CODE = /^go\.etcd\.io\/(?:etcd|raft)\b(?!.*(?:Logger\)|\/verify\.(?
 const OWN_NODE_FRAME = /^\s+at (?:async )?(\S+) \((?!node:|<anonymous>).*\)/;
 /** One frame is often a helper that many bugs pass through, and a third would split one bug by its callers. */
 const FRAMES_MAX = 2;
+const STACK_LINES_MAX = 20;
 /** How Go's runtime reports a fatal signal that it cannot turn into a panic: "SIGSEGV: segmentation violation". */
 const GO_SIGNAL = /^SIG[A-Z]+: [a-z]/;
 /** In a log of an unknown format, the message of an exit is among this many last lines, not counting stack frames. */
@@ -136,6 +137,14 @@ export function crashFrames(log: string): readonly string[] {
   const frames = panickingFrames(lastCrashIn(log)?.stack ?? []).map(withoutMajorVersion);
   const names = frames.flatMap((line) => (OWN_GO_CODE.test(line) ? GO_FRAME : OWN_NODE_FRAME).exec(line)?.[1] ?? []);
   return [...new Set(names)].slice(0, FRAMES_MAX);
+}
+
+/** The first lines of the stack trace of the crash that `crashSignature` names. */
+export function crashStack(log: string): readonly string[] {
+  const lines = (lastCrashIn(log)?.stack ?? []).filter((line) => line.trim() !== "" && !isLogEntry(line));
+  // In Go etcd, the frames of the logger come first.
+  const firstOwn = lines.findIndex((line) => OWN_GO_CODE.test(line));
+  return lines.slice(Math.max(firstOwn, 0)).slice(0, STACK_LINES_MAX).map(shortLine);
 }
 
 function lastCrashIn(log: string): Required<Fatal> | null {

@@ -69,7 +69,7 @@ export async function throwIfCrashed(error: unknown, build: string, environment:
   });
 }
 
-function isOfTheHost(line: string): boolean {
+export function isOfTheHost(line: string): boolean {
   return SHORTAGE.test(line) || HOST_ERROR_TEXTS.some((text) => new RegExp(`\\b${text}\\b`, "i").test(line));
 }
 

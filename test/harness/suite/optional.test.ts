@@ -54,10 +54,10 @@ async function release(t: TestContext, minutes: number, circumstances: Circumsta
   return { outcome, plans, skipped, tookMs, warnings: budgetWarnings(suite) };
 }
 
-slowTest("a slow runner that must measure the longest plan again skips only the costs", async (t) => {
+slowTest("a slow runner that must measure the longest plan again skips only the costs and the hunt", async (t) => {
   const { outcome, plans, skipped, warnings } = await release(t, 60, { unlucky: "failover" });
   assert.equal(plans.filter((plan) => plan === "failover").length, 4);
-  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", ["compare costs"], []]);
+  assert.deepEqual([outcome.status, skipped, warnings], ["PASS", ["compare costs", "hunt"], []]);
 });
 
 slowTest("on a usual runner, the hour has time for every entry and most bug plans", async (t) => {
@@ -69,7 +69,7 @@ slowTest("on a usual runner, the hour has time for every entry and most bug plan
   assert.ok(tookMs <= 60 * MINUTE_MS);
 });
 
-for (const minutes of [28, 40, ...nightlyCases(20, 34, 45, 50, 55)])
+for (const minutes of [30, 40, ...nightlyCases(20, 34, 45, 50, 55)])
   slowTest(`in ${minutes} minutes a good build passes, and the start names all that is left out`, async (t) => {
     for (const runnerMs of [USUAL_RUNNER_MS, SLOW_RUNNER_MS]) {
       const { outcome, plans, skipped, warnings } = await release(t, minutes, { runnerMs });
@@ -78,13 +78,13 @@ for (const minutes of [28, 40, ...nightlyCases(20, 34, 45, 50, 55)])
       assert.equal(warnings.length, 1);
       const named = warnings[0].split("unless time remains: ")[1].split(", ");
       for (const name of skipped) assert.ok(named.includes(name), name);
-      if (minutes >= 28) assert.ok(plans.includes("compare steady"));
+      if (minutes >= 30) assert.ok(plans.includes("compare steady"));
     }
   });
 
 test("40 minutes require the comparison, and leave out what the guide says", () => {
   const beyond = withBudget(RELEASE, 40 * MINUTE_MS).entries.filter(({ isBeyondBudget }) => isBeyondBudget);
-  const plans = ["locks", "lease-churn", "bugs/etcd-15247", "restore"];
+  const plans = ["kubernetes", "api", "lease-churn", "bugs/etcd-15247", "restore"];
   assert.deepEqual(namesOf(beyond), [...plans, "soak", "compare costs", "hunt"]);
 });
 

@@ -59,7 +59,7 @@ async function isSame(go: Build, seed: number, context: SeriesContext): Promise<
   const ignores: Tolerance["ignores"] = (_step, change) =>
     isDocumented(change) || (hasTinyKnobs && ["chunks", "watchers.fragment"].includes(change.field));
   const result = await testDifferential(go, ours, { seed, only, ignores, shrinkMs: 60_000 }, context);
-  const evidence = evidenceOfDifferential(ours.name, { ...result, isSameStore: true, lostMetrics: [] });
+  const evidence = evidenceOfDifferential(ours.name, { ...result, isSameStore: true, noise: [], lostMetrics: [] });
   for (const { summary, details = [] } of evidence) console.log([`seed ${seed}: ${summary}`, ...details].join("\n  "));
   return evidence.every(({ kind }) => kind === "pass");
 }

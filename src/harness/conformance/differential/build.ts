@@ -2,11 +2,11 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
 import type { BenchTarget } from "../../bench/target.ts";
-import { LaunchError, type LaunchedCluster, type MemberExit } from "../../cluster/cluster.ts";
-import { exitText } from "../../cluster/ready.ts";
+import { LaunchError, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { isExternal, isFileTarget } from "../../model/plan.ts";
@@ -15,10 +15,13 @@ import { unlessInterrupted } from "../../run/hooks.ts";
 import { runtimeOfPlan } from "../../run/launch/prepare.ts";
 import { withManagedCluster } from "../../run/managed-cluster.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
+import { RUN_FILES } from "../../stored/run-files.ts";
+import { CrashReasons } from "../../targets/crash-signature.ts";
 import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
-import type { ServerCapability } from "../../targets/target.ts";
+import type { ServerBuild, ServerCapability } from "../../targets/target.ts";
 import { isEtcd } from "../observe.ts";
-import type { Tolerance, Transcript } from "./compare.ts";
+import type { Ending, Tolerance, Transcript } from "./compare.ts";
+import { CrashLogs, endingOfExit, type UnplannedExit } from "./exit.ts";
 import { Player } from "./player.ts";
 import { NoResponse } from "./reply.ts";
 import { type Scenario, SPARE_URLS } from "./step.ts";
@@ -41,6 +44,8 @@ interface BuildOptions {
   readonly reportsDir: string;
   /** How long to wait for each response. */
   readonly timeoutMs: number;
+  /** Returns where to keep the logs of crashes. Default: they are not kept. */
+  readonly logsFolder?: (() => string) | undefined;
 }
 
 /** A scenario takes seconds. This also ends it before its shortest lasting lease could expire. */
@@ -51,7 +56,7 @@ const EXIT_DELAY_MS = 300;
 /** Finds or builds the target's program. Rejects as `runtimeOfPlan` does. */
 export async function buildOf(
   { name, plan, registry }: Omit<BenchTarget, "access">,
-  { reportsDir, timeoutMs }: BuildOptions,
+  { reportsDir, timeoutMs, logsFolder }: BuildOptions,
   { environment, interruption, progress }: SeriesContext,
 ): Promise<Build> {
   const { target } = plan;
@@ -61,21 +66,30 @@ export async function buildOf(
   const finding = runtimeOfPlan({ ...common, plan, target, signal, log: (text) => progress.log(text) });
   const { builds, identity } = await unlessInterrupted(finding, interruption, "the cluster was up");
   const { dataFormat, version, capabilities } = builds.initial;
+  const crashLogs = logsFolder && new CrashLogs(logsFolder);
+  const withLogs = (played: Transcript, logs: string): Transcript =>
+    played.ending && crashLogs ? { ...played, ending: crashLogs.keep(played.ending, logs) } : played;
   const play: Build["play"] = async (scenario, skips) => {
     const { members = plan.members, flags } = scenario;
     const fitted = { ...plan, faults: [], members, ...(flags && { flags: { ...plan.flags, ...flags } }) };
     let folder: string | undefined;
     try {
       const launch = { ...common, plan: fitted, interruption, injectsFaults: false, log: () => undefined };
-      return await withManagedCluster(launch, (managed) => {
+      return await withManagedCluster(launch, async (managed) => {
         folder = managed.folder;
-        return withSpareUrls((spareUrls) => playOn(managed.cluster, scenario, { skips, spareUrls, timeoutMs, signal }));
+        const played = await withSpareUrls((spareUrls) =>
+          playOn(managed.cluster, scenario, { skips, spareUrls, timeoutMs, signal }),
+        );
+        return withLogs(played, join(folder, RUN_FILES.logs));
       });
     } catch (error) {
       if (!(error instanceof LaunchError)) throw error;
-      return { entries: [], ending: { field: "crash", reason: error.message }, metrics: new Map() };
+      const failed = { entries: [], ending: endingOfLaunch(error, builds.initial), metrics: new Map() };
+      if (error.crash === undefined) return failed;
+      const logs = dirname(error.crash.logFile);
+      folder = dirname(logs);
+      return withLogs(failed, logs);
     } finally {
-      // Every replay of a crash would leave its logs.
       if (folder !== undefined) rmSync(folder, { recursive: true, force: true });
     }
   };
@@ -94,6 +108,12 @@ export async function buildOf(
   };
 }
 
+function endingOfLaunch({ crash, message }: LaunchError, build: ServerBuild): Ending {
+  if (crash === undefined) return { field: "failure", reason: message };
+  const log = readLogEnd(crash.logFile);
+  return endingOfExit({ exit: crash.exit, log, signature: build.crashSignature(log) }, undefined);
+}
+
 interface PlayOptions extends Pick<Tolerance, "skips">, Pick<BuildOptions, "timeoutMs"> {
   readonly spareUrls: readonly string[];
   readonly signal: AbortSignal;
@@ -101,8 +121,13 @@ interface PlayOptions extends Pick<Tolerance, "skips">, Pick<BuildOptions, "time
 
 async function playOn(cluster: LaunchedCluster, { steps }: Scenario, options: PlayOptions): Promise<Transcript> {
   const exited = new AbortController();
+  const logs = new CrashReasons();
   cluster.onExit((exit) => {
-    if (!exit.planned) exited.abort(exit);
+    // An earlier process may have logged a fatal message on purpose, to refuse its flags.
+    const log = logs.takeLog(cluster.logFile(exit.member));
+    // A terminal's signal may reach the members too.
+    if (exit.planned || options.signal.aborted) return;
+    exited.abort({ exit, log, signature: cluster.builds.initial.crashSignature(log) } satisfies UnplannedExit);
   });
   const signal = AbortSignal.any([options.signal, exited.signal]);
   const player = new Player(cluster, options.spareUrls, options.timeoutMs, signal);
@@ -111,6 +136,7 @@ async function playOn(cluster: LaunchedCluster, { steps }: Scenario, options: Pl
   const entries: Transcript["entries"][number][] = [];
   const deadlineMs = performance.now() + PLAY_TIMEOUT_MS;
   const lastStop = steps.findLastIndex(({ kind }) => kind === "stop");
+  let ending: Ending | undefined;
   try {
     await player.begin();
     for (const [at, step] of steps.entries()) {
@@ -119,19 +145,18 @@ async function playOn(cluster: LaunchedCluster, { steps }: Scenario, options: Pl
       if (signal.aborted || performance.now() > deadlineMs) throw new NoResponse("the scenario did not end in time");
       entries.push(reply && { reply, revision: state.newest });
     }
-    return { entries, metrics };
   } catch (error) {
     if (!(error instanceof NoResponse)) throw error;
     if (!signal.aborted) await delay(EXIT_DELAY_MS);
-    if (!exited.signal.aborted) return { entries, metrics, ending: { field: "hang", reason: error.message } };
-    const exit = exited.signal.reason as MemberExit;
-    const signature = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(exit.member)));
-    return { entries, metrics, ending: { field: "crash", reason: signature ?? `${exit.member} ${exitText(exit)}` } };
+    ending = { field: "hang", reason: error.message };
   } finally {
     player.close();
     // A graceful stop would first hand over the leadership.
     await Promise.all(cluster.members.map(({ name }) => cluster.kill(name)));
   }
+  // On a busy host, a crash may be reported only now.
+  if (exited.signal.aborted) ending = endingOfExit(exited.signal.reason as UnplannedExit, steps[entries.length]);
+  return { entries, metrics, ...(ending && { ending }) };
 }
 
 /** Runs `body` with a URL for each of `SPARE_URLS`, whose listener drops every connection. */

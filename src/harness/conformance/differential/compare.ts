@@ -5,12 +5,27 @@ import { isObject, type Reply } from "./reply.ts";
 import type { StoreState } from "./state.ts";
 import { callName, isCallOf, isRead, type Step } from "./step.ts";
 
+export interface Crash {
+  readonly signature: string | null;
+  /** The first lines of its stack trace. */
+  readonly stack: readonly string[];
+  /** The folder with the members' logs, if they are kept. */
+  readonly logs?: string | undefined;
+}
+
+export interface Ending {
+  /** `failure` is a start that was refused, or a launch that took too long. */
+  readonly field: "crash" | "hang" | "failure";
+  readonly reason: string;
+  readonly crash?: Crash;
+}
+
 /** What one new cluster replied to a sequence of steps. */
 export interface Transcript {
   /** Each step's reply, and the store's revision after it. Null for a step that was skipped. */
   readonly entries: readonly ({ readonly reply: Reply; readonly revision: number } | null)[];
   /** Why the step after the last entry has no reply. */
-  readonly ending?: { readonly field: "crash" | "hang"; readonly reason: string };
+  readonly ending?: Ending;
   /** The names of its metrics, and whether each has been above zero. */
   readonly metrics: ReadonlyMap<string, boolean>;
 }
@@ -26,6 +41,7 @@ export interface Change {
   readonly previous: Json;
   readonly actual: Json;
   readonly replies: readonly Reply[];
+  readonly crash?: Crash;
 }
 
 export interface Tolerance {
@@ -34,7 +50,7 @@ export interface Tolerance {
   readonly ignores: (step: Step, change: Change) => boolean;
 }
 
-interface Comparison {
+export interface Comparison {
   /** The changes up to and including the step `divergedAt`. */
   readonly changes: readonly Change[];
   /** The step after which the states differ or are unknown, so that later differences prove nothing. */
@@ -65,10 +81,8 @@ export function compare(
   for (const [at, step] of steps.entries()) {
     const [before, now] = [previous.entries[at], actual.entries[at]];
     const call = callName(step);
-    if (before !== undefined && now === undefined && actual.ending !== undefined) {
-      const { field, reason } = actual.ending;
-      changes.push({ at, call, field, previous: null, actual: reason, replies: [] });
-    }
+    if (before !== undefined && now === undefined && actual.ending !== undefined)
+      changes.push(changeOfEnding(steps, at, actual.ending));
     if (before === undefined || now === undefined) return { changes, divergedAt: at };
     if (before === null || now === null) continue;
     const replies = [before.reply, now.reply];
@@ -84,6 +98,14 @@ export function compare(
     if (hasOtherEffect || before.revision !== now.revision) return { changes, divergedAt: at };
   }
   return { changes, divergedAt: null };
+}
+
+export function changeOfEnding(steps: readonly Step[], at: number, { reason, ...ending }: Ending): Change {
+  return { ...ending, at, call: callName(steps[at] as Step), previous: null, actual: reason, replies: [] };
+}
+
+export function isEnding({ replies }: Change): boolean {
+  return replies.length === 0;
 }
 
 function* changedReply(previous: Reply, actual: Reply): Generator<FieldChange> {

@@ -1,18 +1,24 @@
 /** The differential test: sends the same random requests to two builds, and reports what differs. */
+
+import { methodAt } from "../../../proto/gateway-paths.ts";
 import type { BuildIdentity } from "../../model/build.ts";
 import { clip } from "../../model/format.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { redact } from "../../secrets/known.ts";
+import { methodName } from "../exchange.ts";
 import type { Json } from "../result.ts";
 import type { Build } from "./build.ts";
-import { type Change, isFixedDefect, ruleOf, type Tolerance } from "./compare.ts";
+import { classesOf } from "./classes.ts";
+import { type Crash, isFixedDefect, ruleOf, type Tolerance } from "./compare.ts";
+import type { Finding } from "./findings.ts";
 import { toleranceBetween } from "./go-releases.ts";
 import { isToleratedMetric, type LostMetric, lostMetrics } from "./metrics.ts";
 import { scenariosFor } from "./scenarios/catalogue.ts";
-import { DifferenceSearch, type Finding, type ScenarioResult } from "./search.ts";
+import { DifferenceSearch, isUnimplemented, type ScenarioResult } from "./search.ts";
 import { SHRINK_PASSES } from "./shrink.ts";
-import { formatStep, type Scenario } from "./step.ts";
+import { formatStep, type Scenario, type Step } from "./step.ts";
+import type { Replays } from "./trial.ts";
 
 export interface ChangedField {
   /** The call and the field, as a `known` entry names them. */
@@ -22,9 +28,20 @@ export interface ChangedField {
   /** The field's values in one example, as text. */
   readonly previous: string;
   readonly actual: string;
+  /** Absent for a crash, which needs none. */
+  readonly replays?: Replays | undefined;
 }
 
 export interface BuildDifference extends ChangedField {
+  /** `rule`, and the other fields of the same error that have changed. */
+  readonly rules: readonly string[];
+  /** The `class` of each `known` entry that is needed to accept it. Empty for a crash. */
+  readonly classes: readonly string[];
+  /** The requests that differ, up to a limit. */
+  readonly requests: readonly string[];
+  readonly crash?: Crash | undefined;
+  /** The method whose path the gateway has lost. */
+  readonly missingInGateway?: string | undefined;
   /** The new cluster on which `steps` lead to the difference. */
   readonly scenario: Omit<Scenario, "steps">;
   readonly steps: readonly string[];
@@ -47,7 +64,7 @@ export interface DifferentialResult {
   readonly differences: readonly BuildDifference[];
   /** The rules in which two runs of the previous build differ. */
   readonly noise: readonly string[];
-  /** The changes that a replay did not repeat. */
+  /** The other changes that their replays did not confirm. */
   readonly unrepeated: readonly ChangedField[];
   readonly lostMetrics: readonly LostMetric[];
   readonly durationMs: number;
@@ -68,6 +85,7 @@ const LANES = 4;
 const SEARCH_TIMEOUT_MS = 8 * 60_000;
 const SHRINK_MS = 60_000;
 const SHOWN_STEPS_MAX = 20;
+const SHOWN_REQUESTS_MAX = 50;
 const VALUE_MAX_CHARACTERS = 300;
 
 export async function testDifferential(
@@ -90,14 +108,12 @@ export async function testDifferential(
     return search.run(scenario);
   });
 
-  const shortestFirst = (): readonly Finding[] =>
-    [...search.findings.values()].sort((a, b) => a.change.at - b.change.at);
+  const { findings } = search;
   const deadlineMs = performance.now() + shrinkMs;
   const hasTime = (): boolean => performance.now() < deadlineMs;
-  if (search.findings.size > 0 && hasTime()) progress.status(`${actual.name}: shrinking the differences`);
+  if (findings.confirmed().length > 0 && hasTime()) progress.status(`${actual.name}: shrinking the differences`);
   for (const pass of SHRINK_PASSES)
-    await inLanes(shortestFirst(), ({ change }) => search.shrink(ruleOf(change), pass, hasTime));
-  const isUnexplained = (rule: string): boolean => !search.findings.has(rule) && !search.noise.has(rule);
+    await inLanes(findings.confirmed(), (finding) => search.shrink(finding, pass, hasTime));
   return {
     against: previous.name,
     builds: [previous.identity, actual.identity],
@@ -106,9 +122,12 @@ export async function testDifferential(
     scenarios,
     unoffered,
     unimplemented: [...search.implemented].flatMap(([call, isImplemented]) => (isImplemented ? [] : call)).sort(),
-    differences: shortestFirst().map(differenceOf),
+    differences: findings.confirmed().map(differenceOf),
     noise: [...search.noise].sort(),
-    unrepeated: [...search.unrepeated.values()].map(changedField).filter(({ rule }) => isUnexplained(rule)),
+    unrepeated: findings
+      .unconfirmed()
+      .map(changedField)
+      .filter(({ rule }) => !search.noise.has(rule)),
     lostMetrics: lostMetrics(search.metrics.previous, search.metrics.actual),
     durationMs: Math.round(performance.now() - startedMs),
   };
@@ -127,9 +146,9 @@ async function inLanes<Item, Result>(
   return results;
 }
 
-function changedField(change: Change): ChangedField {
+function changedField({ change, replays }: Finding): ChangedField {
   const { call, field, previous, actual } = change;
-  return { rule: ruleOf(change), call, field, previous: valueText(previous), actual: valueText(actual) };
+  return { rule: ruleOf(change), call, field, previous: valueText(previous), actual: valueText(actual), replays };
 }
 
 function valueText(value: Json): string {
@@ -138,7 +157,28 @@ function valueText(value: Json): string {
   return Array.isArray(value) ? `a list of ${value.length}: ${text}` : text;
 }
 
-function differenceOf({ change, scenario: { steps, ...scenario } }: Finding): BuildDifference {
+function differenceOf(finding: Finding): BuildDifference {
+  const { steps, ...scenario } = finding.scenario;
+  const { crash } = finding.change;
+  const occurrences = [...finding.occurrences.values()];
   const shown = steps.slice(-SHOWN_STEPS_MAX).map(formatStep);
-  return { ...changedField(change), scenario, steps: shown, omittedSteps: steps.length - shown.length };
+  return {
+    ...changedField(finding),
+    rules: [...new Set(occurrences.map(({ rule }) => rule))].sort(),
+    classes: crash === undefined ? classesOf(finding.kind, occurrences, finding.variations) : [],
+    requests: [...new Set(occurrences.map(({ request }) => request))].slice(0, SHOWN_REQUESTS_MAX),
+    crash: redact(crash),
+    missingInGateway: missingInGateway(finding),
+    scenario,
+    steps: shown,
+    omittedSteps: steps.length - shown.length,
+  };
+}
+
+function missingInGateway({ change, scenario }: Finding): string | undefined {
+  const step = scenario.steps[change.at] as Step;
+  if (!isUnimplemented(step, change.replies[1] ?? {})) return undefined;
+  if (step.kind === "call" && step.isGateway) return methodName(step.method);
+  const method = step.kind === "http" ? methodAt(step.path) : null;
+  return method === null ? undefined : methodName(method);
 }

@@ -1,22 +1,29 @@
 /**
- * Finds the differences between two builds. A change counts only if every replay of the new build has it at the same
- * step, and the replays of the previous build agree on that field of that call throughout.
+ * Finds the differences between two builds. A crash of the new build counts at once, and any other change if its
+ * replays confirm it (trial.ts).
  */
 import { groupBy } from "../../../base/group-by.ts";
 import { StatusCode } from "../../../grpc/status.ts";
 import { UNSUPPORTED_TEXT } from "../../model/etcd-errors.ts";
+import { siteOf } from "../../model/failure.ts";
 import { allEnded } from "../../run/launch/with-cluster.ts";
 import type { Build } from "./build.ts";
-import { type Change, compare, ruleOf, type Tolerance, type Transcript } from "./compare.ts";
+import { kindOf, occurrenceOf, topicOf, wordsOf } from "./classes.ts";
+import {
+  type Change,
+  type Comparison,
+  changeOfEnding,
+  compare,
+  isEnding,
+  ruleOf,
+  type Tolerance,
+  type Transcript,
+} from "./compare.ts";
+import { exampleOf, type Finding, Findings } from "./findings.ts";
 import { isObject, type Reply } from "./reply.ts";
 import type { ShrinkPass } from "./shrink.ts";
 import { callName, type Scenario, type Step } from "./step.ts";
-
-export interface Finding {
-  readonly change: Change;
-  /** Its last step has the change. */
-  readonly scenario: Scenario;
-}
+import { NEW_TRIAL, type Trial, type TrialVerdict, verdictOfTrial, withReplay } from "./trial.ts";
 
 export interface ScenarioResult {
   readonly name: string;
@@ -31,22 +38,28 @@ export interface ScenarioResult {
   readonly isUndecided?: true;
 }
 
+/** Both builds, each compared with the first play of the previous one. */
+interface Replay extends Readonly<Record<"previous" | "actual", Comparison>> {
+  readonly steps: readonly Step[];
+}
+
 type Playable = Pick<Build, "play">;
 
-/** Even a race that goes either way half of the time passes for a difference in less than 1 % of the tests. */
-const REPLAYS = 3;
 /** How often a scenario is played, each time without the steps at which the builds have diverged. */
-const ROUNDS_MAX = 4;
+const ROUNDS_MAX = 12;
+/** How many of those may end at anything but a confirmed difference. */
+const SETBACKS_MAX = 5;
+/** After this many differences of one call have ended a round, the scenario goes on without that call. */
+const DIVERGENCES_MAX = 4;
 /** A replay ends after this many occurrences of each change. */
 const OCCURRENCES = 3;
+/** The replays in which a change must come back. A busy host causes timeouts, but no wrong responses. */
+const PATIENCE = { ending: 2, response: 5 } as const;
 
 export class DifferenceSearch {
-  /** The confirmed differences, by their rules. */
-  readonly findings: Map<string, Finding> = new Map();
+  readonly findings: Findings = new Findings();
   /** The rules in which runs of the previous build differ from each other. */
   readonly noise: Set<string> = new Set();
-  /** The other changes that a replay did not repeat. */
-  readonly unrepeated: Map<string, Change> = new Map();
   /** For each call, whether the previous build has implemented any of its requests. */
   readonly implemented: Map<string, boolean> = new Map();
   readonly metrics: Record<"previous" | "actual", Transcript["metrics"][]> = { previous: [], actual: [] };
@@ -71,19 +84,26 @@ export class DifferenceSearch {
       isUndecided: true,
       reason: this.#isStopped() ? "it was stopped, or its time was up" : "its replays were disturbed",
     });
-    for (let round = 0; round < ROUNDS_MAX; round++) {
+    // A change that comes back in a later round continues its trial. A new one would give chance another attempt.
+    const trials = new Map<Finding, Trial>();
+    const setbacks: Step[] = [];
+    const divergences: string[] = [];
+    const givenUp: Step[] = [];
+    for (let round = 0; round < ROUNDS_MAX && setbacks.length < SETBACKS_MAX; round++) {
       if (this.#isStopped()) return undecided();
       const { steps, previous } = await this.#playOffered({ ...scenario, steps: remaining });
       const answered = { ...scenario, steps: steps.slice(0, previous.entries.length) };
       const actual = await this.#actual.play(answered, () => false);
+      this.#recordCrash({ ...scenario, steps }, actual);
       const { changes, divergedAt } = compare(steps, previous, actual, this.#tolerance);
-      if (!(await this.#confirm(answered, previous, changes))) return undecided();
+      if (!(await this.#confirm(answered, previous, changes, trials))) return undecided();
       if (divergedAt === null) {
         this.metrics.previous.push(previous.metrics);
         this.metrics.actual.push(actual.metrics);
-        return { name, compared: steps.length, uncompared: 0 };
+        return { name, compared: steps.length, ...leftOut(givenUp) };
       }
-      const call = callName(steps[divergedAt] as Step);
+      const step = steps[divergedAt] as Step;
+      const call = callName(step);
       const ending = divergedAt === previous.entries.length ? previous.ending : undefined;
       const reason = ending
         ? `the previous build failed at ${call}: ${ending.reason}`
@@ -92,36 +112,71 @@ export class DifferenceSearch {
         result = {
           name,
           compared: divergedAt,
-          uncompared: steps.length - divergedAt,
+          uncompared: steps.length - divergedAt + givenUp.length,
           reason,
           ...(ending && { hasPreviousFailed: true }),
         };
-      const isConfirmed = changes.some((change) => change.at === divergedAt && this.findings.has(ruleOf(change)));
-      // A step that a stalled host has disturbed gets a second chance.
-      if (!isConfirmed && round === 0) continue;
+      const isConfirmed = changes.some((change) => change.at === divergedAt && this.findings.of(change)?.isConfirmed);
+      if (isConfirmed) divergences.push(call);
+      else {
+        // A stalled host may have disturbed the step. Dropping it would alter the later responses, and their classes.
+        const getsSecondChance = !setbacks.includes(step) && (setbacks.length === 0 || ending?.crash === undefined);
+        setbacks.push(step);
+        if (getsSecondChance) continue;
+      }
       // Without a start, the later steps would be skipped and the scenario would look complete.
       if (call === "start") break;
-      remaining = withoutDivergence(steps, divergedAt, [previous, actual]);
+      const alike = refusedAlike(steps, divergedAt, [previous, actual]);
+      if (isConfirmed) for (const at of alike) this.#recordRefusal(answered, at, previous, actual);
+      const later = steps.filter((_, at) => at > divergedAt && !alike.includes(at));
+      const isHopeless = divergences.filter((other) => other === call).length >= DIVERGENCES_MAX;
+      const isGivenUp = (other: Step): boolean => isHopeless && callName(other) === call;
+      givenUp.push(...later.filter(isGivenUp));
+      remaining = [...steps.slice(0, divergedAt), ...later.filter((other) => !isGivenUp(other))];
     }
     return result;
   }
 
-  /** Applies one pass of shrinking to the finding of `rule`, for as long as `mayContinue` allows. */
-  async shrink(rule: string, pass: ShrinkPass, mayContinue: () => boolean): Promise<void> {
-    const candidates = pass((this.findings.get(rule) as Finding).scenario);
+  /** Applies one pass of shrinking to the finding's example, for as long as `mayContinue` allows. */
+  async shrink(finding: Finding, pass: ShrinkPass, mayContinue: () => boolean): Promise<void> {
+    const kind = kindOf(finding.change);
+    const candidates = pass(finding.scenario);
     for (let next = candidates.next(); !next.done && mayContinue() && !this.#isStopped(); ) {
       const scenario = next.value;
       const [previous, actual] = await this.#playBoth(scenario, this.#tolerance.skips);
+      // A candidate may make any build exit, as by removing a running member.
+      if (previous.ending === undefined && this.#hasNewSignature(actual)) this.#recordCrash(scenario, actual);
       const { changes } = compare(scenario.steps, previous, actual, this.#tolerance);
+      const own = changes.find((change) => kindOf(change) === kind && change.field === finding.change.field);
       // One cause often changes several fields, so a candidate may shorten other findings too.
       for (const change of changes) {
-        const best = this.findings.get(ruleOf(change))?.change.at ?? -1;
-        if (change.at < best || (change.at === best && ruleOf(change) === rule))
-          this.findings.set(ruleOf(change), findingOf(scenario, change));
+        const best = this.findings.of(change);
+        if (best?.change.field !== change.field) continue;
+        if (change.at < best.change.at || (change.at === best.change.at && change === own))
+          Object.assign(best, exampleOf(scenario, change));
       }
-      const own = changes.find((change) => ruleOf(change) === rule);
       next = candidates.next(own === undefined ? null : scenario.steps.slice(0, own.at + 1));
     }
+  }
+
+  /** A crash counts wherever it happens, also after the builds have diverged. */
+  #recordCrash(scenario: Scenario, { entries, ending }: Transcript): void {
+    if (ending?.crash === undefined) return;
+    const { steps } = scenario;
+    this.findings.record(scenario, changeOfEnding(steps, Math.min(entries.length, steps.length - 1), ending));
+  }
+
+  #hasNewSignature({ ending }: Transcript): boolean {
+    const signature = ending?.crash?.signature;
+    if (!signature) return false;
+    return !this.findings.confirmed().some(({ change }) => siteOf(change.crash?.signature ?? "") === siteOf(signature));
+  }
+
+  /** A step that is dropped along with a difference belongs to it, and must be accepted with it. */
+  #recordRefusal(scenario: Scenario, at: number, previous: Transcript, actual: Transcript): void {
+    const alone = (whole: Transcript): Transcript => ({ ...whole, entries: whole.entries.slice(at, at + 1) });
+    const { changes } = compare(scenario.steps.slice(at, at + 1), alone(previous), alone(actual), this.#tolerance);
+    for (const change of changes) this.findings.record(scenario, { ...change, at });
   }
 
   /** Plays the previous build, and drops the steps that it has skipped or does not implement. */
@@ -138,41 +193,64 @@ export class DifferenceSearch {
     return { steps: scenario.steps.filter((_, at) => isKept[at]), previous: { ...whole, entries } };
   }
 
-  /** Sorts new changes into findings, noise and unrepeated ones. Resolves with false if some remain undecided. */
-  async #confirm(scenario: Scenario, first: Transcript, changes: readonly Change[]): Promise<boolean> {
-    let open = [...groupBy(changes, ruleOf).values()].flatMap((group) => group.slice(0, OCCURRENCES));
-    const repeats = new Map<Change, number>();
-    // A replay that is disturbed before a change says nothing about it, so there are spare ones.
-    for (let replay = 0; replay < 2 * REPLAYS; replay++) {
-      open = open.filter((change) => !this.findings.has(ruleOf(change)));
-      if (open.length === 0) break;
-      // A crash in the background does not come at the same step every time.
-      const length = open.some(isEnding) ? undefined : Math.max(...open.map(({ at }) => at)) + 1;
-      const steps = scenario.steps.slice(0, length);
-      const [previous, actual] = await this.#playBoth({ ...scenario, steps }, () => false);
+  /** Records the changes, and replays those of a new kind. Resolves with false if some remain undecided. */
+  async #confirm(
+    scenario: Scenario,
+    first: Transcript,
+    changes: readonly Change[],
+    trials: Map<Finding, Trial>,
+  ): Promise<boolean> {
+    const recorded = (found: readonly Change[]) => groupBy(found, (change) => this.findings.record(scenario, change));
+    // A play that was stopped ends like one that hangs.
+    if (this.#isStopped()) return changes.length === 0;
+    const open = new Map([...recorded(changes)].filter(([{ isConfirmed }]) => !isConfirmed));
+    let isDecided = true;
+    while (open.size > 0) {
+      const replay = await this.#replay(scenario, first, [...open.values()]);
       if (this.#isStopped()) return false;
-      const control = compare(steps, first, previous, this.#tolerance);
-      const again = compare(steps, first, actual, this.#tolerance);
-      const noise = new Set(control.changes.map(ruleOf));
-      const reached = Math.min(control.divergedAt ?? Infinity, again.divergedAt ?? Infinity);
-      open = open.filter((change) => {
-        const rule = ruleOf(change);
-        if (noise.has(rule)) {
-          this.noise.add(rule);
-          return false;
-        }
-        if (isEnding(change) ? previous.ending !== undefined : change.at > reached) return true;
-        const isRepeated = isEnding(change)
-          ? actual.ending !== undefined
-          : again.changes.some((other) => other.at === change.at && other.field === change.field);
-        if (!isRepeated) this.unrepeated.set(rule, change);
-        else repeats.set(change, (repeats.get(change) ?? 0) + 1);
-        if (repeats.get(change) === REPLAYS && !this.findings.has(rule))
-          this.findings.set(rule, findingOf(scenario, change));
-        return isRepeated;
-      });
+      for (const [finding, seen] of open) {
+        const verdict = this.#count(finding, seen, replay, trials);
+        if (verdict !== "open") open.delete(finding);
+        if (verdict === "undecided") isDecided = false;
+      }
+      // An intermittent change may show at further requests, or for the first time.
+      const noisy = new Set(replay.previous.changes.map(topicOf));
+      const further = replay.actual.changes.filter((change) => !isEnding(change) && !noisy.has(topicOf(change)));
+      const tried = new Set([...trials.keys()].map(({ change }) => topicOf(change)));
+      for (const [finding, seen] of recorded(further))
+        if (!finding.isConfirmed && !tried.has(topicOf(finding.change))) open.set(finding, seen);
     }
-    return open.every((change) => this.findings.has(ruleOf(change)));
+    return isDecided;
+  }
+
+  async #replay(scenario: Scenario, first: Transcript, kinds: readonly (readonly Change[])[]): Promise<Replay> {
+    const awaited = kinds.flatMap((seen) => seen.slice(0, OCCURRENCES));
+    // A hang in the background does not come at the same step every time. A failed launch does.
+    const mayMove = awaited.some((change) => isEnding(change) && change.at > 0);
+    const steps = scenario.steps.slice(0, mayMove ? undefined : Math.max(...awaited.map(({ at }) => at)) + 1);
+    const [previous, actual] = await this.#playBoth({ ...scenario, steps }, () => false);
+    this.#recordCrash({ ...scenario, steps }, actual);
+    return {
+      steps,
+      previous: compare(steps, first, previous, this.#tolerance),
+      actual: compare(steps, first, actual, this.#tolerance),
+    };
+  }
+
+  /** Adds the replay to the finding's trial. `seen` are the changes that have led to it. */
+  #count(finding: Finding, seen: readonly Change[], replay: Replay, trials: Map<Finding, Trial>): TrialVerdict {
+    const change = seen[0] as Change;
+    const trial = withReplay(trials.get(finding) ?? NEW_TRIAL, whoDiffers(change, replay));
+    trials.set(finding, trial);
+    noteVariations(finding, seen, replay);
+    // Another scenario may have been faster.
+    if (finding.isConfirmed) return "confirmed";
+    const { disturbed: _, ...replays } = trial;
+    const verdict = verdictOfTrial(trial, isEnding(change) ? PATIENCE.ending : PATIENCE.response);
+    finding.replays = replays;
+    finding.isConfirmed = verdict === "confirmed";
+    if (verdict === "unproven" && trial.previous > 0) this.noise.add(ruleOf(change));
+    return verdict;
   }
 
   /** Side by side, so that a busy host disturbs both alike. */
@@ -182,15 +260,40 @@ export class DifferenceSearch {
   }
 }
 
-function findingOf(scenario: Scenario, change: Change): Finding {
-  return { change, scenario: { ...scenario, steps: scenario.steps.slice(0, change.at + 1) } };
+/** Null if a build has not come as far as the change. */
+function whoDiffers(change: Change, replay: Replay): Record<"previous" | "actual", boolean> | null {
+  const isAlike = (other: Change): boolean =>
+    isEnding(change) ? other.field === change.field : topicOf(other) === topicOf(change);
+  const isRepeat = (other: Change): boolean =>
+    isAlike(other) && (isEnding(change) || other.at === change.at || kindOf(other) === kindOf(change));
+  const hasReached = ({ divergedAt, changes }: Comparison): boolean =>
+    divergedAt === null || divergedAt > change.at || (divergedAt === change.at && !changes.some(isEnding));
+  const previous = replay.previous.changes.some(isAlike);
+  const actual = replay.actual.changes.some(isRepeat);
+  const isComplete = (previous || hasReached(replay.previous)) && (actual || hasReached(replay.actual));
+  return isComplete ? { previous, actual } : null;
 }
 
-function isEnding({ replies }: Change): boolean {
-  return replies.length === 0;
+function noteVariations({ kind, variations }: Finding, seen: readonly Change[], { steps, actual }: Replay): void {
+  const again = actual.changes.filter((change) => kindOf(change) === kind);
+  for (const change of seen) {
+    const repeat = again.find(({ at, field }) => at === change.at && field === change.field);
+    if (repeat === undefined) {
+      if (change.at < (actual.divergedAt ?? steps.length)) variations.add("requests");
+    } else if (occurrenceOf(steps, repeat).digest !== occurrenceOf(steps, change).digest) variations.add("values");
+  }
 }
 
-function isUnimplemented(step: Step, { error }: Reply): boolean {
+function leftOut(steps: readonly Step[]): Pick<ScenarioResult, "uncompared" | "reason"> {
+  if (steps.length === 0) return { uncompared: 0 };
+  const calls = [...new Set(steps.map(callName))].join(" and ");
+  return {
+    uncompared: steps.length,
+    reason: `the builds kept diverging at ${calls}, whose later requests were left out`,
+  };
+}
+
+export function isUnimplemented(step: Step, { error }: Reply): boolean {
   if (!isObject(error)) return false;
   // An endpoint that exists explains its 404 in JSON. The gateway has one message for paths that it does not know.
   if (error["status"] === 404)
@@ -198,10 +301,11 @@ function isUnimplemented(step: Step, { error }: Reply): boolean {
   return error["code"] === StatusCode.UNIMPLEMENTED || UNSUPPORTED_TEXT.test(String(error["message"]));
 }
 
-/** Removes the step `at`, and the later steps of its call that only one build has refused in the same words. */
-function withoutDivergence(steps: readonly Step[], at: number, transcripts: readonly Transcript[]): readonly Step[] {
+/** If only one build has refused the step `at`: the later steps of its call that it alone refuses in the same words. */
+function refusedAlike(steps: readonly Step[], at: number, transcripts: readonly Transcript[]): readonly number[] {
   const errorsAt = (i: number) => transcripts.map(({ entries }) => entries[i]?.reply["error"]);
-  const signatureAt = (i: number): string => JSON.stringify([callName(steps[i] as Step), errorsAt(i)]);
-  const isRefusal = errorsAt(at).some((error) => error !== undefined);
-  return steps.filter((_, i) => i !== at && !(isRefusal && i > at && signatureAt(i) === signatureAt(at)));
+  const signatureAt = (i: number): string => JSON.stringify([callName(steps[i] as Step), errorsAt(i).map(wordsOf)]);
+  const isAnswered = (i: number): boolean => transcripts.every(({ entries }) => entries[i]);
+  if (errorsAt(at).filter((error) => error !== undefined).length !== 1) return [];
+  return [...steps.keys()].filter((i) => i > at && isAnswered(i) && signatureAt(i) === signatureAt(at));
 }

@@ -42,12 +42,22 @@ export function differentialSections(result: DifferentialResult, target: string)
   return [
     ...differences.map(
       (difference, i): ResultSection => ({
-        title: `Changed on ${target}: ${difference.rule}`,
+        title: `${difference.crash ? "Crashed" : "Changed"} on ${target}: ${difference.rule}`,
         folded: true,
         ...((i >= EXPANDED_MAX || difference.steps.length > EXPANDED_STEPS_MAX || !isSameStore) && { verbose: true }),
         blocks: reproduction(difference),
       }),
     ),
+    ...differences
+      .filter(({ requests }) => requests.length > 1)
+      .map(
+        ({ rule, requests }): ResultSection => ({
+          title: `Requests that differ on ${target}: ${rule}`,
+          only: ["page"],
+          folded: true,
+          blocks: [{ text: requests.join("\n"), style: "code" }],
+        }),
+      ),
     { only: ["terminal", "markdown"], blocks: [differenceTable(result, target)] },
     { title: `Differential test of ${target}`, verbose: true, blocks: [`${differentialText(result)}.`, { facts }] },
   ];
@@ -58,6 +68,7 @@ function reproduction(difference: BuildDifference): readonly TextBlock[] {
     scenario: { members, flags },
     previous,
     actual,
+    crash,
   } = difference;
   const size = members === undefined ? "" : ` of ${plural(members, "member")}`;
   return [
@@ -69,5 +80,6 @@ function reproduction(difference: BuildDifference): readonly TextBlock[] {
         ["now", { text: actual, style: "bad" }],
       ],
     },
+    ...(crash?.stack.length ? [{ text: crash.stack.join("\n"), style: "code" } as const] : []),
   ];
 }

@@ -6,7 +6,7 @@ export function isActionable({ kind, waived, isRemark }: Evidence): boolean {
   if (kind !== "warning" || isRemark) return false;
   if (waived === undefined) return true;
   // Every result counts its waivers. These also leave something to do: investigate, or run what was skipped.
-  const isOtherViolation = waived.by === "unrelated-result" && waived.kind === "violation";
+  const isOtherViolation = ["unrelated-result", "drawn-seed"].includes(waived.by) && waived.kind === "violation";
   const isSkipped = waived.by === "optional-entry" || waived.by === "unfit-entry";
   return waived.kind === "regression" || isOtherViolation || isSkipped;
 }

@@ -264,7 +264,7 @@ const known = z.strictObject({
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
     .describe(
-      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. Default: all.",
+      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. For a difference: as the suite prints it. Default: all.",
     )
     .optional(),
   stuck: z
@@ -335,6 +335,10 @@ const conformance = z.strictObject({
   differential: z
     .boolean()
     .describe("With `against`, also sends the same random requests to both builds, and compares the responses.")
+    .default(false),
+  drawnSeed: z
+    .boolean()
+    .describe("With `differential`, repeats that test with other requests in each suite run.")
     .default(false),
 });
 

@@ -3,6 +3,7 @@ import { basename, dirname } from "node:path";
 import { ROWS_WITH_GATEWAY } from "../../conformance/catalogue.ts";
 import { differentialText } from "../../conformance/differential/evidence.ts";
 import { countsText } from "../../conformance/matrix.ts";
+import { withMissingPathsMerged } from "../../conformance/missing-paths.ts";
 import { CONFORMANCE_CHECKS, ROW_CHECK, ROW_CLASSES, shapeInRowClass } from "../../model/failure.ts";
 import { headlineOf } from "../../model/outcome.ts";
 import { isExternal, loadDurationMs } from "../../model/plan.ts";
@@ -10,7 +11,7 @@ import type { ValidationError } from "../../plan/text.ts";
 import type { Attempt } from "../attempt.ts";
 import type { ConformanceSettings, ConformanceSpec } from "../entry.ts";
 import { notOneOf } from "../file/known-errors.ts";
-import { withKnownRows } from "../result/known.ts";
+import { withKnownDifferences } from "../result/known-differences.ts";
 import type { ConformanceReport } from "../run/child.ts";
 import type { KnownFailure } from "../suite.ts";
 import { runtimeArguments } from "./arguments.ts";
@@ -24,7 +25,7 @@ const DEFAULT_LOAD_MS = 3000;
 const GATEWAY_MS = 10_000;
 /** If the builds do not differ. */
 const DIFFERENTIAL_MS = 65_000;
-/** Other requests would show an accepted change in further calls and fields, and fail the gate at random. */
+/** A `known` entry names the requests that differ, so these must be the same in every run. */
 const DIFFERENTIAL_SEED = 1;
 
 export const CONFORMANCE: EntryKind<ConformanceSpec> = {
@@ -60,12 +61,13 @@ export const CONFORMANCE: EntryKind<ConformanceSpec> = {
     ...(conformance?.gateway ? ["--gateway"] : []),
     ...(conformance?.duration === undefined ? [] : ["--duration", `${conformance.duration / 1000}s`]),
     ...(conformance?.differential ? ["--differential", "--seed", String(DIFFERENTIAL_SEED)] : []),
+    ...(conformance?.differential && conformance.drawnSeed ? ["--extra-seed", String(run.seed)] : []),
     ...runtimeArguments(run),
     // It reads no plan, so there is nothing to trust.
     ...run.pluginArguments.filter((word) => word !== "--trust"),
   ],
   read: (report, attempt) => ("targets" in report ? { ...attempt, ...rowsOf(report) } : attempt),
-  withKnown: withKnownRows,
+  withKnown: (attempt, known, registry) => withMissingPathsMerged(withKnownDifferences(attempt, known, registry)),
   keepsFolder: () => true,
 };
 
@@ -73,13 +75,19 @@ export const CONFORMANCE: EntryKind<ConformanceSpec> = {
 export function conformanceMs({
   gateway,
   differential,
+  drawnSeed,
   duration = DEFAULT_LOAD_MS,
 }: Partial<ConformanceSettings> = {}): number {
-  return FIXED_MS + ROWS_UNDER_LOAD * duration + (gateway ? GATEWAY_MS : 0) + (differential ? DIFFERENTIAL_MS : 0);
+  const seeds = drawnSeed ? 2 : 1;
+  return (
+    FIXED_MS + ROWS_UNDER_LOAD * duration + (gateway ? GATEWAY_MS : 0) + (differential ? seeds * DIFFERENTIAL_MS : 0)
+  );
 }
 
 function rowsOf({ outcome, report, targets }: ConformanceReport): Partial<Attempt> {
-  const compared = targets.flatMap(({ differential }) => (differential ? differentialText(differential) : []));
+  const compared = targets
+    .flatMap(({ differential, extraDifferential }) => [differential ?? [], extraDifferential ?? []].flat())
+    .map(differentialText);
   const bothBuilds = targets[0]?.differential?.builds;
   return {
     ...(bothBuilds && { bothBuilds }),

@@ -1,5 +1,6 @@
 /** Runs one plan on one target in a child process, and turns the result, whatever it is, into an `Attempt`. */
 
+import { lastDetails } from "../../conformance/differential/evidence.ts";
 import { SIGNAL_EXITS } from "../../model/exit.ts";
 import { formatDuration } from "../../model/format.ts";
 import {
@@ -43,7 +44,7 @@ interface Launcher {
 
 /** The child's timeout is its budget or expected duration plus this margin. Building a Go etcd takes minutes. */
 const TIMEOUT_MARGIN_MS = 15 * 60_000;
-/** The maximum number of details that the history keeps for each piece of evidence. The run's report has the rest. */
+/** The maximum number of details that the history keeps for most evidence. The run's report has the rest. */
 const DETAILS_MAX = 3;
 
 /** Runs the plan in a child process. Resolves even if the run crashes, hangs or prints no result. */
@@ -97,7 +98,9 @@ export function evidenceOfChild({ exitCode, report, error }: ChildEnd): readonly
   const evidence = (outcome === undefined ? [] : evidenceOf(outcome))
     .filter(isNotable)
     .map(({ durationMs: _, ...kept }) =>
-      amended(kept, ({ details = [] }) => ({ details: details.slice(0, DETAILS_MAX) })),
+      amended(kept, ({ details = [] }) => ({
+        details: kept.difference ? lastDetails(details) : details.slice(0, DETAILS_MAX),
+      })),
     );
   if (outcome?.exitCode === exitCode) return evidence;
   // Without an outcome, exit code 0 proves nothing, and 1 is an uncaught error in Node rather than a missed threshold.

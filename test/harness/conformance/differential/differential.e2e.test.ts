@@ -12,15 +12,25 @@ const place = new Workspace();
 after(() => place.remove());
 
 const SERVER = fileURLToPath(new URL("../../../../src/etcd/main.js", import.meta.url));
+const MUTANTS = fileURLToPath(new URL("../../../../src/mutants/main.js", import.meta.url));
 
 /** With the profile `kubernetes`, a store gets only one short scenario. */
 function store(file: string, flags: readonly string[] = [], name = "store"): string {
+  return targetFile(file, [SERVER, ...flags], { name, profile: "kubernetes" });
+}
+
+/** In a target file, different mutants can be builds of one target, as `known` entries need. */
+function mutant(name: string, file = name): string {
+  return targetFile(file, [MUTANTS, name, "--bcrypt-cost=4"], { name: "store", profile: "etcd" });
+}
+
+function targetFile(file: string, program: readonly string[], settings: object): string {
   const path = join(place.folder, `${file}.yaml`);
   const command = [
-    ...[process.execPath, SERVER, "--data-dir={data}", "--listen-peer-urls=http://{peer}", ...flags],
+    ...[process.execPath, ...program, "--data-dir={data}", "--listen-peer-urls=http://{peer}"],
     ...["--listen-client-urls=http://{client}", "--advertise-client-urls=http://{client}"],
   ];
-  writeFileSync(path, JSON.stringify({ name, profile: "kubernetes", roles: [{ name: "server", count: 1, command }] }));
+  writeFileSync(path, JSON.stringify({ ...settings, roles: [{ name: "server", count: 1, command }] }));
   return path;
 }
 
@@ -61,4 +71,52 @@ nightlyTest("target files with different names are different stores, whose diffe
   );
   deepEqual([code, differences?.map(({ rule }) => rule)], [0, ["KV.Txn error"]]);
   match(readFileSync(report, "utf8"), /another store, so differences only warn/);
+});
+
+test("--extra-seed runs the test a second time", async () => {
+  const args = ["--target", store("new"), "--against", store("old"), "--only", "range.missing", "--out", place.reports];
+  const { code, stdout } = await faultline(
+    "conformance",
+    ...args,
+    "--differential",
+    "--seed=1",
+    "--extra-seed=7",
+    "--json",
+  );
+  const { targets, command } = JSON.parse(stdout);
+  deepEqual([code, targets[0].differential.seed, targets[0].extraDifferential.seed], [0, 1, 7]);
+  match(command, /--extra-seed 7/);
+});
+
+nightlyTest("an intermittent crash fails with its signature and stack, and its log is kept", async () => {
+  const { code, outcome, differences } = await differential(mutant("long-key-crash"), mutant("healthy"));
+  deepEqual([code, outcome.reasons[0].kind], [1, "crash"]);
+  match(outcome.reasons[0].summary, /crashed during KV.Put .*the key does not fit its buffer/);
+  const [{ crash }] = differences;
+  match(crash.stack[0], /overflowKeyBuffer/);
+  match(readFileSync(join(crash.logs, "n1.log"), "utf8"), /the key does not fit its buffer/);
+});
+
+nightlyTest("the line that accepts a limit of 64 KiB for keys does not accept one of 255 bytes", async () => {
+  const [suite, known] = ["suite.yaml", "known.yaml"].map((name) => join(place.folder, name));
+  writeFileSync(
+    suite,
+    "{ name: s, budget: 30m, mustFail: null, conformance: { differential: true, duration: 200ms } }",
+  );
+  const gate = (name: string, lines: readonly string[]) => {
+    writeFileSync(known, lines.join("\n"));
+    const builds = ["--target", mutant(name, "next"), "--against", mutant("healthy")];
+    return faultline("suite", suite, ...builds, "--known", known, "--out", place.reports);
+  };
+  const linesIn = ({ stdout }: { stdout: string }) => stdout.match(/- \{ target: .*check: differential.*/g) ?? [];
+  const first = await gate("key-limit-64k", []);
+  deepEqual([first.code, linesIn(first).length], [2, 1], first.stdout);
+  const accepted = await gate("key-limit-64k", linesIn(first));
+  equal(accepted.code, 0, accepted.stdout);
+  const stricter = await gate("key-limit-255", linesIn(first));
+  equal(stricter.code, 2, stricter.stdout);
+  deepEqual(
+    linesIn(stricter).map((line) => /(\d+) bytes/.exec(line)?.[1]),
+    ["256", "512", "2000"],
+  );
 });

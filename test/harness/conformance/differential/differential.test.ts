@@ -1,53 +1,20 @@
 /** The differential test's verdicts, on builds whose replies are a function of the step. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { getOrAdd } from "../../../../src/base/get-or-add.ts";
 import type { Build } from "../../../../src/harness/conformance/differential/build.ts";
-import { testDifferential } from "../../../../src/harness/conformance/differential/differential.ts";
 import { evidenceOfDifferential } from "../../../../src/harness/conformance/differential/evidence.ts";
+import { endingOfExit } from "../../../../src/harness/conformance/differential/exit.ts";
 import type { Reply } from "../../../../src/harness/conformance/differential/reply.ts";
-import { callName } from "../../../../src/harness/conformance/differential/step.ts";
+import {
+  NEW_TRIAL,
+  type Trial,
+  verdictOfTrial,
+  withReplay,
+} from "../../../../src/harness/conformance/differential/trial.ts";
+import { conformanceHead } from "../../../../src/harness/conformance/head.ts";
 import { decideOutcome } from "../../../../src/harness/model/outcome.ts";
-import { DEFAULT_TRAITS } from "../../../../src/harness/model/store-traits.ts";
-import type { SeriesContext } from "../../../../src/harness/run/series/series.ts";
-
-/** `launch` counts the build's clusters from 0, and `earlier` has the calls that this one has had. */
-type Behaviour = (launch: number, earlier: readonly string[]) => Reply | "hang" | "crash";
-
-function build(
-  calls: Readonly<Record<string, Behaviour>> = {},
-  counting: Readonly<Record<string, boolean>> = {},
-): Build {
-  let launches = 0;
-  const metrics = new Map(Object.entries(counting));
-  const play: Build["play"] = async ({ steps }) => {
-    const launch = launches++;
-    const names = steps.map(callName);
-    const entries = [];
-    for (const [at, name] of names.entries()) {
-      const reply = calls[name]?.(launch, names.slice(0, at)) ?? {};
-      if (typeof reply === "string") return { entries, metrics, ending: { field: reply, reason: "why" } };
-      entries.push({ reply, revision: 1 });
-    }
-    return { entries, metrics };
-  };
-  return {
-    name: "b",
-    store: "s",
-    isEtcd: true,
-    goEtcdVersion: undefined,
-    capabilities: [],
-    traits: DEFAULT_TRAITS,
-    play,
-  };
-}
-
-async function compared(previous: Build, actual: Build, signal = new AbortController().signal) {
-  const context = { progress: { status: () => undefined }, interruption: { signal } } as unknown as SeriesContext;
-  const result = await testDifferential(previous, actual, { seed: 1, only: ["coordination"] }, context);
-  const { status, notes } = decideOutcome(["differential test of b"], evidenceOfDifferential("b", result));
-  const warnings = notes.filter(({ kind }) => kind === "warning").length;
-  return { result, verdict: [status, result.differences.map(({ rule }) => rule).sort(), warnings] };
-}
+import { type Behaviour, build, compared } from "./scripted-build.ts";
 
 const ranging = (behaviour: Behaviour): Build => build({ "KV.Range": behaviour });
 
@@ -63,7 +30,7 @@ test("a previous build that does not start is named, and nothing counts against 
   const play = async () => ({
     entries: [],
     metrics: new Map(),
-    ending: { field: "crash", reason: "n1 did not start" },
+    ending: { field: "failure", reason: "n1 did not start" },
   });
   const { result } = await compared({ ...build(), name: "last", play }, build());
   const [warning, doubt, ...others] = evidenceOfDifferential("b", result);
@@ -74,15 +41,15 @@ test("a previous build that does not start is named, and nothing counts against 
 test("what differs between runs of the previous build is noise, and hides no other field", async () => {
   const noisy = (more: Reply) => ranging((launch) => ({ count: launch, ...more }));
   const { result, verdict } = await compared(noisy({}), noisy({ count: -1, more: true }));
-  assert.deepEqual(verdict, ["FAIL", ["KV.Range more"], 0]);
+  assert.deepEqual(verdict, ["FAIL", ["KV.Range more"], 1]);
   assert.deepEqual(result.noise, ["KV.Range count"]);
 });
 
-test("a change, a hang or a crash fails if it repeats, and warns if it does not", async () => {
+test("a change, a hang or a refused start fails if it repeats, and warns if it does not", async () => {
   for (const [reply, field] of [
     [{ count: 1 }, "count"],
     ["hang", "hang"],
-    ["crash", "crash"],
+    ["failure", "failure"],
   ] as const) {
     const always = await compared(
       build(),
@@ -163,11 +130,80 @@ test("a new metric passes, and one that has vanished or stopped counting warns",
 test("nothing passes if the previous build does not start or respond, or the test is stopped", async () => {
   for (const previous of [build({ start: () => "crash" }), ranging(() => "hang")])
     assert.equal((await compared(previous, build())).verdict[0], "INCONCLUSIVE");
-  assert.equal((await compared(build(), build(), AbortSignal.abort())).verdict[0], "INCONCLUSIVE");
+  assert.equal((await compared(build(), build(), { signal: AbortSignal.abort() })).verdict[0], "INCONCLUSIVE");
 });
 
 test("waiver different-stores stops at two builds of one store", async () => {
   const actual = ranging(() => ({ count: 1 }));
   assert.deepEqual((await compared({ ...build(), store: "other" }, actual)).verdict, ["PASS", ["KV.Range count"], 1]);
   assert.deepEqual((await compared(build(), actual)).verdict, ["FAIL", ["KV.Range count"], 0]);
+});
+
+function headOf(result: object) {
+  const outcome = decideOutcome(["differential test of b"], evidenceOfDifferential("b", result));
+  return conformanceHead({ outcome, targets: [{ target: "b", rows: [], verdicts: [], differential: result }] });
+}
+
+test("one crash fails and leads the result, in the first play, in a replay or while shrinking", async () => {
+  for (const crashing of [0, 2, 6]) {
+    const { result } = await compared(
+      build(),
+      ranging((launch) => (launch === crashing ? "crash" : { count: 1 })),
+    );
+    const { headline, proof } = headOf(result);
+    assert.match(headline, /crashed during KV.Range .*: no slot 17 \(and 1 more\)/);
+    assert.match(proof[0].text, /KV.Range .*\nat put\nlogs: kept$/);
+  }
+});
+
+test("an exit is a crash, unless a starting member refuses its flags or its host", () => {
+  const fieldOf = (log: string, step: object) =>
+    endingOfExit({ exit: { member: "n1", code: 1, signal: null }, log, signature: null }, step).field;
+  const withFlags = { kind: "start", flags: { quota: -1 } };
+  assert.equal(fieldOf("the quota is negative", withFlags), "failure");
+  assert.equal(fieldOf("panic: the quota is negative", withFlags), "crash");
+  assert.equal(fieldOf("bind: address already in use", { kind: "start" }), "failure");
+  assert.equal(fieldOf("the log is damaged", { kind: "start" }), "crash");
+  assert.equal(fieldOf("", { kind: "call" }), "crash");
+});
+
+test("a change in three of four launches fails, and only warns if both builds have it", async () => {
+  const racing = (spared: number) => ranging((launch) => (launch % 4 === spared ? {} : { count: 1 }));
+  assert.deepEqual((await compared(build(), racing(1))).verdict, ["FAIL", ["KV.Range count"], 0]);
+  const { verdict, result } = await compared(racing(0), racing(1));
+  assert.deepEqual(verdict, ["PASS", [], 1]);
+  assert.match(headOf(result).evidence[0].summary, /KV.Range count also varies/);
+});
+
+test("a single timeout costs two replays and one more play", async () => {
+  let launches = 0;
+  const { verdict } = await compared(build(), build({ start: () => (launches++ === 0 ? "failure" : {}) }));
+  assert.deepEqual([verdict, launches], [["PASS", [], 1], 4]);
+});
+
+/** The exact probability that a trial confirms a change, if each build differs at its rate. */
+function chanceToConfirm(previousRate: number, actualRate: number, isGivenUp: (trial: Trial) => boolean): number {
+  const chances = new Map<string, number>();
+  const from = (trial: Trial): number =>
+    getOrAdd(chances, JSON.stringify(trial), () => {
+      if (verdictOfTrial(trial, 5) === "confirmed") return 1;
+      if (isGivenUp(trial)) return 0;
+      let sum = 0;
+      for (const previous of [true, false])
+        for (const actual of [true, false]) {
+          const weight = (previous ? previousRate : 1 - previousRate) * (actual ? actualRate : 1 - actualRate);
+          sum += weight * from(withReplay(trial, { previous, actual }));
+        }
+      return sum;
+    });
+  return from(NEW_TRIAL);
+}
+
+test("a shared race is confirmed less than once in 1,000 at any rate, even if its trial is never given up", () => {
+  for (let rate = 0.05; rate < 1; rate += 0.05) {
+    // The first plays must differ, and the previous build's decides which response counts as the change.
+    const [one, other] = [rate, 1 - rate].map((own) => chanceToConfirm(own, own, ({ total }) => total === 20));
+    assert.ok(rate * (1 - rate) * (one + other) < 1 / 1000, `at ${rate}`);
+  }
+  assert.ok(chanceToConfirm(0, 0.75, (trial) => verdictOfTrial(trial, 5) !== "open") > 0.99);
 });

@@ -52,6 +52,12 @@ test("the differential test has the same seed in every suite run, and takes no t
   assert.equal(conformanceMs(alone.entries[0].conformance), conformanceMs());
 });
 
+test("release adds the seed of its run to the differential test", async () => {
+  const suite = await loadSuite("release", { registry: BUILT_IN, against: "ts=last" });
+  const entry = suite.entries.find(({ part }) => part === "conformance");
+  assert.match(argumentsOf({ entry, target: "ts" }, suite, 5).join(" "), /--differential --seed 1 --extra-seed 5$/);
+});
+
 function suiteKnowing(keys: string) {
   const text = SUITE.replace(" }", `, known: [{ target: ts, plan: conformance, ${keys} }] }`);
   return loadSuite("-", { registry: BUILT_IN }, text);

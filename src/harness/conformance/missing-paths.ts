@@ -1,0 +1,19 @@
+/** A path that the gateway lacks fails each row and each call of the differential test that uses it. */
+import { groupBy } from "../../base/group-by.ts";
+import { byHarm } from "../model/harm.ts";
+import { type Evidence, failuresIn, harmOf, isFailure } from "../model/outcome.ts";
+import { amended } from "../model/wording.ts";
+
+/** The evidence of one target, with one failure for each missing path. It carries the identities of all. */
+export function withMissingPathsMerged(evidence: readonly Evidence[]): readonly Evidence[] {
+  const groups = groupBy(evidence, (one) => (isFailure(one.kind) && one.missingInGateway) || one);
+  return [...groups.values()].map((alike) => {
+    const [worst, ...others] = byHarm(alike, harmOf) as [Evidence, ...Evidence[]];
+    if (others.length === 0) return worst;
+    const subjects = [...new Set(alike.map(({ subject }) => subject))].join(", ");
+    return amended({ ...worst, failures: failuresIn(alike) }, ({ summary, details = [] }) => ({
+      summary: `The gateway does not serve ${worst.missingInGateway}`,
+      details: [`fails: ${subjects}`, summary, ...details],
+    }));
+  });
+}
