@@ -37,6 +37,12 @@ nightlyTest("invalid flags are refused, and the flags of one start take effect a
   match(lines, /other\.example.*"status":421/);
   match(lines, /--quota-backend-bytes=1: .*\nKV\.Put .*space exceeded/);
   match(lines, /GET \/metrics: \{"values"/);
+  const forced = [
+    ...lines.matchAll(/MemberAdd .*"isLearner".*"members".*\n.*\n.*\n.*SIGKILL.*\n.*--force-new-cluster/g),
+  ];
+  equal(forced.length, 2);
+  for (const { index } of forced)
+    match(lines.slice(index).split("Cluster.MemberList")[1], /^(?!.*isLearner).*"members"/);
 });
 
 nightlyTest("an outage has a refused removal, a running learner, and a member without a leader", async () => {

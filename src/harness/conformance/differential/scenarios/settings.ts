@@ -1,6 +1,6 @@
 /** The scenarios for flags: invalid ones, those that change at a restart, and those that must change no response. */
 import type { Prng } from "../../../../base/prng.ts";
-import { Auth, Cluster, KV } from "../../../../proto/gen/rpc.ts";
+import { Auth, Cluster, KV, Maintenance } from "../../../../proto/gen/rpc.ts";
 import { PRIVATE_PASSWORD, PRIVATE_VALUE } from "../log.ts";
 import { call, type Flags, get, near, restart, SPARE_URLS, type Step } from "../step.ts";
 import { ENABLE_AUTH } from "./auth.ts";
@@ -60,6 +60,25 @@ export function flagSteps(prng: Prng): readonly Step[] {
     // The store is over its quota, and then the operator lifts that.
     [restart("SIGTERM", { "quota-backend-bytes": 1 }), call(KV.Put, { key: "a" }), observe()],
     [restart("SIGTERM", { "quota-backend-bytes": -1 }), observe(), DISARM, observe()],
+    forcedAfterKills(observe),
+  ].flat(2);
+}
+
+/**
+ * Forces a learner out after a SIGKILL. Go etcd's WAL then lacks the commit of its last entry, which survives only if
+ * the backend has it. So that no reply depends on timing, that entry is either in the backend or changes nothing.
+ */
+function forcedAfterKills(observe: () => readonly Step[]): readonly Step[] {
+  // A snapshot would bring both the WAL and the backend up to date.
+  const noSnapshots: Flags = { "snapshot-count": 10_000 };
+  const forced = restart("SIGKILL", { ...noSnapshots, "force-new-cluster": true });
+  const put = call(KV.Put, { key: "a", value: "before the kill" });
+  const commitBackend = call(Maintenance.Hash, {});
+  const changeNothing = call(KV.DeleteRange, { key: "never written" });
+  return [
+    restart("SIGTERM", noSnapshots),
+    [addLearner(SPARE_URLS[1]), put, commitBackend, forced, observe()],
+    [addLearner(SPARE_URLS[2]), put, changeNothing, forced, observe()],
   ].flat(2);
 }
 
