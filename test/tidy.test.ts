@@ -732,6 +732,7 @@ const MAY_MATCH_ERRORS = [
   // These match the same words in members' logs, other tools' histories, the model's errors, Docker and Kubernetes.
   "diagnosis/timeline.ts",
   "report/run/member-log.ts",
+  "report/run/notable-lines.ts",
   "stored/import/",
   "checks/search/oracle.ts",
   "runtimes/",

@@ -40,6 +40,9 @@ test("a pack parses as the same plan and contains each finding with its operatio
       msg: `line ${i}`,
     }));
     writeFileSync(join(folder, "logs", "n2.log"), lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+    // Another member has applied a snapshot, and then reconnected to its peers.
+    const chatter = lines.map(({ ts }, i) => ({ ts, msg: i === 0 ? "applied snapshot" : "stopped remote peer" }));
+    writeFileSync(join(folder, "logs", "n3.log"), chatter.map((line) => `${JSON.stringify(line)}\n`).join(""));
     const out = join(folder, "packed.yaml");
     const written = await new Faultline(["pack", folder, "--out", out]).ended;
     assert.equal(written.code, 0);
@@ -57,6 +60,10 @@ test("a pack parses as the same plan and contains each finding with its operatio
       new RegExp(`client ${put.client} at ${put.member}: put ${put.request.key} = `),
     );
     assert.ok(evidence.logs["n2"]?.some((line) => line.includes('"line 200"')));
+    assert.deepEqual(
+      evidence.logs["n3"]?.map((line) => JSON.parse(line).msg),
+      ["applied snapshot", "stopped remote peer"],
+    );
     assert.ok((evidence.logs["n1"] ?? []).length > 0);
     assert.ok(text.length < 64 * 1024);
   } finally {

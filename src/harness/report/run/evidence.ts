@@ -17,6 +17,7 @@ import { logOf, readEvents, readSamples, readVerdict } from "../../stored/run-fi
 import { eventText } from "../text/event.ts";
 import { goroutineExcerpt } from "./goroutines.ts";
 import { linesOf, readLastLines, readMemberLog } from "./member-log.ts";
+import { notableLines } from "./notable-lines.ts";
 import { readStorageLogs, type StorageLogs, withSnapshots } from "./storage-log.ts";
 
 /** The evidence section of a pack, which also holds the plan. The field names are part of the pack format. */
@@ -86,7 +87,7 @@ export async function readEvidence(folder: string, crashTexts: readonly string[]
     const file = logOf(folder, member);
     const isNear = (lineNs: number): boolean => Math.abs(lineNs - atNs) <= AROUND_NS;
     const { lines } = await readMemberLog(file, Date.parse(samples.startedAt), /./, isNear);
-    if (lines.length > 0) logs[member] = nearest(lines, atNs, LINES_MAX).map(({ text }) => text);
+    if (lines.length > 0) logs[member] = notableLines(lines, atNs, LINES_MAX).map(({ text }) => text);
     else if (outages.length > 0) {
       // A member that hangs logs nothing, so its last lines say how far it got.
       const last = beforeDump(await readLastLines(file, Date.parse(samples.startedAt), atNs)).slice(-LINES_MAX);

@@ -3,15 +3,13 @@
 import { groupBy } from "../../../../base/group-by.ts";
 import type { AppRecord } from "../../../apps/model/checks.ts";
 import { logOf } from "../../../stored/run-files.ts";
-import { shapeOf } from "../../document/text-shape.ts";
-import { DEBUG_LINE, type LogLine, readableLine, timedLines } from "../member-log.ts";
+import { type LogLine, readableLine, timedLines } from "../member-log.ts";
+import { isRoutine, withoutRepeats } from "../notable-lines.ts";
 import { Nearest } from "./nearest.ts";
 
 export const LOG_REACH_NS = 5e9;
 const CANDIDATES_MAX = 300;
 const LINES_PER_MEMBER = 6;
-/** Of lines that differ only in numbers, this many are shown, so that a flood does not hide an election. */
-const SIMILAR_MAX = 2;
 
 type MemberLine = LogLine & { readonly member: string };
 
@@ -38,16 +36,18 @@ export async function readExcerpts(
   const excerpts = momentsNs.map(() => ({ members: logged, lines: [] as MemberLine[], startUp: [] as MemberLine[] }));
   for (const member of logged) {
     const nearest = (): Nearest<LogLine> => new Nearest(CANDIDATES_MAX, LOG_REACH_NS);
-    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), debug: nearest(), early: nearest() }));
-    for await (const line of timedLines(logOf(folder, member), startedMs))
-      for (const { atNs, plain, debug, early } of near) {
+    const near = momentsNs.map((atNs) => ({ atNs, plain: nearest(), routine: nearest(), early: nearest() }));
+    for await (const line of timedLines(logOf(folder, member), startedMs)) {
+      const isRoutineLine = isRoutine(line.text);
+      for (const { atNs, plain, routine, early } of near) {
         if (line.atNs >= shutdownNs && atNs < shutdownNs) continue;
         const isStartUp = line.atNs < loadNs && atNs > loadNs;
-        (isStartUp ? early : DEBUG_LINE.test(line.text) ? debug : plain).add(Math.abs(line.atNs - atNs), line);
+        (isStartUp ? early : isRoutineLine ? routine : plain).add(Math.abs(line.atNs - atNs), line);
       }
-    for (const [i, { plain, debug, early }] of near.entries()) {
-      // A debug log has lines for every request, so they are shown only if there are no others.
-      const [items = []] = [plain.take().items, debug.take().items].filter(({ length }) => length > 0);
+    }
+    for (const [i, { plain, routine, early }] of near.entries()) {
+      // Routine lines would crowd out the rest, so they are shown only if there are no others.
+      const [items = []] = [plain.take().items, routine.take().items].filter(({ length }) => length > 0);
       excerpts[i]?.lines.push(...varied(items).map((line) => ({ ...line, member })));
       excerpts[i]?.startUp.push(...varied(early.take().items).map((line) => ({ ...line, member })));
     }
@@ -72,14 +72,7 @@ export function outputExcerpt(records: readonly AppRecord[], atNs: number): LogE
 }
 
 function varied(nearestFirst: readonly LogLine[]): readonly LogLine[] {
-  const seen = new Map<string, number>();
-  const lines = nearestFirst.map(({ atNs, text }) => ({ atNs, text: readableLine(text) }));
-  return lines
-    .filter(({ text }) => {
-      const shape = shapeOf(text);
-      const count = (seen.get(shape) ?? 0) + 1;
-      seen.set(shape, count);
-      return count <= SIMILAR_MAX;
-    })
-    .slice(0, LINES_PER_MEMBER);
+  return withoutRepeats(nearestFirst)
+    .slice(0, LINES_PER_MEMBER)
+    .map(({ atNs, text }) => ({ atNs, text: readableLine(text) }));
 }
