@@ -4,7 +4,7 @@ import { Histogram } from "../../base/histogram.ts";
 import type { Operations } from "../history/operations.ts";
 import { isTimeout } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
-import { FINAL_PHASE } from "../model/history.ts";
+import { CANCELLED_REASON, FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
 import { latencyStartNs } from "./latency-start.ts";
 import { classesOf } from "./tally.ts";
@@ -28,7 +28,7 @@ export interface LiveRequests {
 export class LiveMeter {
   /** The faults that have been injected and not yet healed. */
   readonly faults: Set<string> = new Set();
-  /** The requests that did not succeed, and those of them that timed out. */
+  /** The requests that neither succeeded nor were cancelled by `clients.cancel`, and those of them that timed out. */
   errors = 0;
   timeouts = 0;
   phase: string | null = null;
@@ -87,7 +87,7 @@ export class LiveMeter {
     const outcome = operations.outcome(row);
     requests.outcomes[outcome]++;
     if (outcome !== "ok") {
-      this.errors++;
+      if (operations.reason(row) !== CANCELLED_REASON) this.errors++;
       if (isTimeout(operations.reason(row))) this.timeouts++;
       return;
     }

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { readListenAddress } from "../../../src/commands/run/metrics-server.ts";
 import { Operations } from "../../../src/harness/history/operations.ts";
 import { LiveMeter } from "../../../src/harness/metrics/live.ts";
-import { DEADLINE_REASON } from "../../../src/harness/model/history.ts";
+import { CANCELLED_REASON, DEADLINE_REASON } from "../../../src/harness/model/history.ts";
 import { OPERATIONS } from "../../../src/harness/model/operations.ts";
 import { prometheusText } from "../../../src/harness/report/prometheus.ts";
 import { errorsText } from "../../../src/harness/report/text/requests.ts";
@@ -32,6 +32,13 @@ test("a request that was sent on time counts from its sending", () => {
   operations.complete(put(0), 4e6, 2);
   meter.update(operations, 1e9);
   assert.equal(meter.recent.p50Ns, 3e6);
+});
+
+test("the progress line does not count a cancelled request as an error", () => {
+  const { operations, meter, put } = liveLoad();
+  for (const reason of [CANCELLED_REASON, DEADLINE_REASON]) operations.fail(put(0), 4e6, "unknown", reason);
+  meter.update(operations, 1e9);
+  assert.deepEqual([meter.errors, meter.timeouts], [1, 1]);
 });
 
 test("each request counts once, when it ends, and a late one from its scheduled start", () => {
