@@ -22,7 +22,12 @@ plans:
     skipIfUnsupported: true
     # In containers, faultline cannot see when a defragmentation has begun.
     optionalSettings: [faults.1.defragment.interrupt]
-    set: { leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s } }
+    set:
+      leases: { count: 8, ttl: 30s, keepAliveEvery: 1s, replaceEvery: 3s }
+      # Each compaction then takes Go etcd several seconds, so a restarted member is still compacting at its snapshot.
+      compactions: { every: 300ms }
+      flags.compaction-batch-limit: 1
+      clients.cancel: { percent: 10, within: 5ms }
   # Too short to measure growth, but it reaches compactions, snapshots and a restart from them.
   - plan: soak
     name: short soak
@@ -39,6 +44,7 @@ plans:
       # Among thousands of new watches, one would meet the open bug of `bugs/etcd-prev-kv`.
       clients.watchPrevKv: false
       phases.steady.mix.connect: 0.2
+      clients.cancel: { percent: 10, within: 5ms }
       clients.users: 2
       clients.tokens: jwt
       flags.snapshot-count: 1000

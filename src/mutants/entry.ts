@@ -27,6 +27,7 @@ import { membershipMutantOf } from "./membership.ts";
 import { METADATA_MUTANTS } from "./metadata.ts";
 import { restoreMutantOf } from "./restores.ts";
 import { slower } from "./slower.ts";
+import { snapshotDeadlock } from "./snapshot-deadlock.ts";
 import { unavailableOf } from "./unavailable.ts";
 
 const EXIT_USAGE = 64;
@@ -49,6 +50,7 @@ function hooksOf(name: string): MutationHooks | string {
   if (name === "healthy") return {};
   if (name === "slower") return slower(cpuMicros, nowMicros);
   if (name === "costly-keepalive") return costlyKeepAlive(nodeClock);
+  if (name === "snapshot-deadlock") return snapshotDeadlock(flags);
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
   return (
     unavailableOf(name, nodeClock) ??

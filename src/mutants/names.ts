@@ -66,6 +66,7 @@ export const MUTANT_NAMES = [
   "failing-puts",
   "hanging-puts",
   "hang",
+  "snapshot-deadlock",
   "slow-failover",
   "large-quorum",
   "reads-need-leader",

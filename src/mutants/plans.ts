@@ -72,6 +72,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "failing-puts": null,
   "hanging-puts": null,
   hang: null,
+  // The entry `interruptions` of the suite pull-request fails this mutant for liveness, with exit code 1.
+  "snapshot-deadlock": null,
   // Any plan fails this mutant for liveness, with exit code 1.
   "false-unhealthy": null,
   // The plan five-members fails this mutant for liveness, with exit code 1.

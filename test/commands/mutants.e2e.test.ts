@@ -41,6 +41,7 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     ...Object.keys(DELAYED),
     ...Object.keys(AGING),
     ...Object.keys(RESTORE_MUTANTS),
+    "snapshot-deadlock",
     "slower",
     "costly-keepalive",
     "tiny-knobs",
