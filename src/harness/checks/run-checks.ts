@@ -294,15 +294,16 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
   const { fault } = event;
   const text = `fault ${fault} could not be verified`;
   const stalls = liveness && stallsOf(liveness);
-  return stalls?.explainsUnverified(event, events)
-    ? [
-        {
-          cause: "host-stall",
-          fault,
-          ...worded((wording) => ({ text: `${text}. ${inWording(stalls.excuse, wording).fact}` })),
-        },
-      ]
-    : [{ cause: "fault-unverified", fault, text, details: [whyUnverified(event)] }];
+  const symptom = whyUnverified(event);
+  if (!stalls?.explainsUnverified(event, events))
+    return [{ cause: "fault-unverified", fault, text, details: [symptom] }];
+  const texts = worded((wording) => {
+    const { fact } = inWording(stalls.excuse, wording);
+    return {
+      text: wording === "shown" ? `${symptom}. ${fact}, so the fault could not be verified` : `${text}. ${fact}`,
+    };
+  });
+  return [{ cause: "host-stall", fault, ...texts }];
 }
 
 /** `lags` has each serializable read's distance from the newest acknowledged revision. */

@@ -363,11 +363,21 @@ export function interruptEvidence(subject: string | Topic, signal: StopSignal | 
   return signal === null ? [] : [{ ...topic, kind: signal, summary: `Interrupted by ${signal}` }];
 }
 
-/** A one-line summary of an outcome: its first reason and the number of further ones, or `ifPassed` for a pass. */
-export function headlineOf({ reasons: [first, ...rest] }: Outcome, ifPassed: string, wording: Wording): string {
+/** The reason that people read first. A failure that a stall left undecided precedes the doubts that it may cause. */
+export function leadingReason({ reasons }: Outcome): Evidence | undefined {
+  const [first] = reasons;
+  if (first?.kind !== "inconclusive") return first;
+  const symptoms = reasons.filter(({ cause, waived }) => cause === "host-stall" && waived?.kind !== "inconclusive");
+  return symptoms.find(({ waived }) => waived?.kind === "liveness") ?? symptoms[0] ?? first;
+}
+
+/** A one-line summary of an outcome: one reason and the number of further ones, or `ifPassed` for a pass. */
+export function headlineOf(outcome: Outcome, ifPassed: string, wording: Wording): string {
+  const { reasons } = outcome;
+  const first = wording === "shown" ? leadingReason(outcome) : reasons[0];
   if (first === undefined) return ifPassed;
   const { summary } = inWording(first, wording);
-  return rest.length === 0 ? summary : `${summary} (and ${rest.length} more)`;
+  return reasons.length === 1 ? summary : `${summary} (and ${reasons.length - 1} more)`;
 }
 
 /**

@@ -1,8 +1,11 @@
 /** The verdict on administrative requests, from the events and the account of a run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { combine } from "../../../src/harness/checks/verdict.ts";
 import { ADMIN_CLIENT } from "../../../src/harness/model/account.ts";
 import type { RunEvent } from "../../../src/harness/model/events.ts";
+import { decideOutcome, evidenceOfPart } from "../../../src/harness/model/outcome.ts";
+import { suiteHeadline } from "../../../src/harness/suite/result/outcome.ts";
 import { checkOne } from "./check-one.ts";
 import { evidenceOf, fault, INTERNAL, kindOf, S, starved } from "./liveness/scenario.ts";
 
@@ -23,6 +26,19 @@ test("a scan of the store is excused only by a fault or a stall at the same time
   assert.equal(kindOf({ events: [scan, ...fault(1, 5)], starvation: starved(1, 5) }), "liveness");
   assert.equal(kindOf({ events: [scan, ...fault(1, 35)] }), "pass,warning");
   assert.equal(kindOf({ events: [scan], starvation: starved(1, 35) }), "inconclusive");
+});
+
+test("a failure that a stall leaves undecided leads the shown headlines with its symptom", () => {
+  const liveness = evidenceOf({ events: [unserved("Defragment")], starvation: starved(1, 35) });
+  const doubts = [{ cause: "fault-unverified", text: "fault admin could not be verified" }];
+  const input = { planned: [], checks: [], crashed: [], interruptedBy: null, doubts, liveness };
+  const { headline, shown, outcome } = combine(input);
+  assert.match(shown.headline, /^[^.]*Defragment failed .*\. The host stalled .*inconclusive \(and 1 more\)$/);
+  assert.equal(headline, "Inconclusive: fault admin could not be verified (and 1 more)");
+  assert.match(outcome.reasons[1].summary, /^The host starved the run .*, so liveness is inconclusive: /);
+  const ofSuite = decideOutcome([], evidenceOfPart({ subject: "admin on ts", summary: "" }, outcome));
+  assert.ok(suiteHeadline([], ofSuite, 0, "shown").startsWith(`admin on ts: ${shown.headline}`));
+  assert.equal(combine({ ...input, crashed: ["n1"] }).shown, undefined);
 });
 
 test("an error of a scan is excused by no delay, but by another fault on its member", () => {

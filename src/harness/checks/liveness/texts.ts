@@ -27,10 +27,12 @@ export interface Excuse {
   readonly shown?: { readonly fact?: string };
 }
 
+/** People read the symptom first, since it may be a real failure. */
 export function excusedSummary(excuse: Excuse, symptom: string): Pick<Evidence, "summary" | "shown"> {
-  return worded((wording) => ({
-    summary: `${inWording(excuse, wording).fact}, so liveness is inconclusive: ${symptom}`,
-  }));
+  return worded((wording) => {
+    const doubted = `${inWording(excuse, wording).fact}, so liveness is inconclusive`;
+    return { summary: wording === "shown" ? `${symptom}. ${doubted}` : `${doubted}: ${symptom}` };
+  });
 }
 
 /** Something that was stuck. By default, it has the text and the end of the main symptom. */

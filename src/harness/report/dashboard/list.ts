@@ -1,5 +1,5 @@
 /** The dashboard's list of all suite runs. */
-import { headlineOf } from "../../model/outcome.ts";
+import { headlineOf, leadingReason } from "../../model/outcome.ts";
 import { qualifiedText } from "../../model/released.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { asShown } from "../../model/wording.ts";
@@ -37,7 +37,7 @@ function suiteRunItem(suiteRun: SuiteRun, failed: readonly SuiteEntry[], hidden:
   const headline =
     outcome === undefined
       ? suiteRun.headline
-      : qualifiedText(headlineOf(outcome, "", "shown"), outcome.reasons[0]?.qualifiers);
+      : qualifiedText(headlineOf(outcome, "", "shown"), leadingReason(outcome)?.qualifiers);
   const isRepeatedBelow = failed.some((run) => `${runSubject(run)}: ${shownHeadline(run, run.evidence)}` === headline);
   const noise = noiseOf(suiteRun);
   return html`<li>${suiteRunBadge(suiteRun)} <b>${labelledTimeOf(suiteRun)}</b> <span class="soft">${suiteRun.suite}, ${durationOf(suiteRun)}: ${countsOf(suiteRun)}${noise === "" ? "" : `; ${noise}`}</span>

@@ -4,7 +4,7 @@ import { divergenceLines } from "../../model/divergence.ts";
 import { failureText } from "../../model/failure.ts";
 import { clip, plural } from "../../model/format.ts";
 import { issueUrl, type KnownBug, matchText } from "../../model/known-bug.ts";
-import { type Evidence, failuresIn, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
+import { type Evidence, failuresIn, isFailure, isOfLogs, leadingReason, sourceName } from "../../model/outcome.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { CheckResult, Verdict } from "../../model/verdict.ts";
 import { asShown } from "../../model/wording.ts";
@@ -66,10 +66,10 @@ function proofOf(verdict: Verdict, more: string): readonly string[] {
   const hasOnlyDoubts = verdict.outcome.reasons.every(({ kind }) => kind === "inconclusive");
   const { divergence } = verdict;
   const proofs: (readonly string[])[] = divergence === undefined ? [] : [divergenceLines(divergence).map(fitted)];
-  const firstStall = reasons.find(({ cause }) => cause === "host-stall");
-  const proven = reasons
+  const leading = leadingReason(verdict.outcome);
+  const proven = [...reasons.filter((reason) => reason === leading), ...reasons.filter((reason) => reason !== leading)]
     // Each outage that a stall excused would describe that stall again.
-    .filter((reason) => reason.waived?.by !== "stalled-host" || reason === firstStall)
+    .filter((reason) => reason.waived?.by !== "stalled-host" || reason === leading)
     .filter(({ kind }) => hasOnlyDoubts || isFailure(kind))
     // Once members have diverged, the other checks may blame the responses of a healthy one.
     .filter(({ kind }) => divergence === undefined || kind !== "violation");

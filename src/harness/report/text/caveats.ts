@@ -1,7 +1,7 @@
 /** Puts all caveats of a result on one line, and lists their details. */
 import { groupBy } from "../../../base/group-by.ts";
 import { type Caveat, caveatNameOf, caveatOf } from "../../model/caveats.ts";
-import { decideOutcome, type Evidence } from "../../model/outcome.ts";
+import { decideOutcome, type Evidence, leadingReason } from "../../model/outcome.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import { qualifiedText, shownQualifierText } from "../../model/released.ts";
 import { asShown, type Worded } from "../../model/wording.ts";
@@ -55,5 +55,5 @@ export function shownHeadline(
   result: Worded<{ readonly headline: string }>,
   evidence: readonly Evidence[] = [],
 ): string {
-  return qualifiedText(asShown(result).headline, decideOutcome([], evidence).reasons[0]?.qualifiers);
+  return qualifiedText(asShown(result).headline, leadingReason(decideOutcome([], evidence))?.qualifiers);
 }

@@ -8,7 +8,7 @@ import { buildText } from "../../model/build.ts";
 import { COST_CASES, COST_MEASURE_NAMES, costMetricName } from "../../model/costs.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatDuration } from "../../model/format.ts";
-import { type Evidence, evidenceOf, failuresIn } from "../../model/outcome.ts";
+import { type Evidence, evidenceOf, failuresIn, leadingReason } from "../../model/outcome.ts";
 import { type PairedChange, runSubject, type SuiteRun } from "../../model/suite-run.ts";
 import { DASHBOARD_FILE } from "../../report/dashboard/write.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
@@ -129,7 +129,7 @@ function stepsAfter(
   openLimits: readonly OpenLimit[],
   reportsDir: string,
 ): readonly NextStep[] {
-  const subject = outcome.reasons[0]?.subject;
+  const subject = leadingReason(outcome)?.subject;
   const regression = standings.find(({ series }) => seriesSubject(series) === subject)?.regression;
   if (regression) return [{ text: regressionAdvice(regression) }];
   if (openLimits.some((limit) => openLimitSubject(limit) === subject))

@@ -456,6 +456,7 @@ test("a fault that timed out shows a stuck cluster, unless the host stalled mean
     const isStuck = failuresOf(verdict, [unverified]).some(({ kind }) => kind === "liveness");
     const [doubt] = verdict.outcome.reasons;
     if (doubt.cause === "fault-unverified") assert.deepEqual(doubt.details, ["Fault cut: n1 lived"]);
+    else assert.match(verdict.shown.headline, /^Fault cut: n1 lived\. The host stalled /);
     return [doubt.cause, isStuck];
   };
   assert.deepEqual(resultOf("restart-timeout", stalled("freeze", 10, 30)), ["host-stall", false]);
