@@ -1,6 +1,10 @@
 /** Mutants that get members, alarms, leases, users or roles wrong. The simulator does not compare those lists. */
 
+import { withMethods } from "../base/with-methods.ts";
 import type { Bucket } from "../etcd/backend/backend.ts";
+import { isEtcdError } from "../etcd/errors.ts";
+import type { MemberStorage } from "../etcd/member/storage.ts";
+import type { KvService } from "../etcd/service/kv.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
 import { User } from "../proto/gen/authpb.ts";
 import { AlarmAction, AuthUserChangePasswordRequest } from "../proto/gen/etcdserverpb.ts";
@@ -42,7 +46,63 @@ export const METADATA_MUTANTS: ReadonlyMap<string, MutationHooks> = new Map([
   ["unsaved-promotion", unsaved("members", isPromotion)],
   ["unsaved-password", unsaved("auth", isNewPassword)],
   ["unsaved-compaction", unsaved("meta", ({ key }) => Buffer.from(key).includes("Compact"))],
+  // Lists an updated learner as a voter (etcd issue 21736), and lets a deleted user log in again.
+  ["update-and-login", updateAndLogin()],
 ]);
+
+type Store = MemberStorage["buffer"];
+
+/** Has two bugs, so that a suite which accepts the first must still find the second. */
+function updateAndLogin(): MutationHooks {
+  let store: Store;
+  return {
+    member(options) {
+      store = options.storage.buffer;
+      markUpdatedMembers(store);
+      return withCommandMutation(options, keepLogin(store));
+    },
+    // The server passes its whole service, which also lists the members.
+    requests: (requests) => withUpdatedAsVoters(requests as KvService, store),
+  };
+}
+
+function withUpdatedAsVoters(service: KvService, store: Store): KvService {
+  return withMethods(service, {
+    async members(options) {
+      const members = await service.members(options);
+      if (isEtcdError(members)) return members;
+      return members.map((each) => (store.get("meta", updateMark(each.id)) ? { ...each, isLearner: false } : each));
+    },
+  });
+}
+
+/** The marks are stored, so that they survive a restart. */
+function markUpdatedMembers(store: Store): void {
+  const put = store.put.bind(store);
+  const urlsOf = (record: Uint8Array) => Member.decode(record).raftAttributes?.peerUrls.join();
+  store.put = (bucket, key, value) => {
+    const previous = bucket === "members" && value.length > 0 ? store.get(bucket, key) : null;
+    if (previous && urlsOf(previous) !== urlsOf(value)) put("meta", updateMark(Member.decode(value).id), Buffer.of(1));
+    put(bucket, key, value);
+  };
+}
+
+function updateMark(member: bigint): Uint8Array {
+  return Buffer.from(`updated/${member}`);
+}
+
+/** Instead of deleting a user, sets its password again. */
+function keepLogin(store: Store): CommandMutation {
+  return (command) => {
+    if (command.authUserDelete === null) return command;
+    const { name } = command.authUserDelete;
+    const record = store.get("auth", Buffer.from(`authUsers/${name}`));
+    if (!record) return command;
+    const hashedPassword = Buffer.from(User.decode(record).password).toString("base64");
+    const authUserChangePassword = AuthUserChangePasswordRequest.create({ name, hashedPassword });
+    return { ...command, authUserDelete: null, authUserChangePassword };
+  };
+}
 
 function driftingBy(mutate: CommandMutation): MutationHooks {
   return { member: (options) => withCommandMutation(options, onOneMember(options, mutate)) };

@@ -40,6 +40,7 @@ export const MUTANT_NAMES = [
   "unsaved-promotion",
   "unsaved-password",
   "unsaved-compaction",
+  "update-and-login",
   "auth-nested",
   "auth-denied-put",
   "auth-kept-rights",

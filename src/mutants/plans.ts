@@ -43,6 +43,7 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "revive-members": "durability",
   "unsaved-promotion": "durability",
   "unsaved-password": "durability",
+  "update-and-login": "durability",
   "unsaved-compaction": "durability",
   "auth-nested": "permissions",
   "auth-denied-put": "permissions",

@@ -60,9 +60,13 @@ export class Findings {
   }
 
   /** Records that a violation of this rule and class occurred, even if another finding stands for it. */
-  addKind({ rule, class: name }: FindingKind): void {
-    if (this.#kinds.some((kind) => kind.rule === rule && kind.class === name)) return;
-    this.#kinds.push({ ...(rule === undefined ? {} : { rule }), ...(name === undefined ? {} : { class: name }) });
+  addKind({ rule, class: name, variant }: FindingKind): void {
+    if (this.#kinds.some((kind) => kind.rule === rule && kind.class === name && kind.variant === variant)) return;
+    this.#kinds.push({
+      ...(rule === undefined ? {} : { rule }),
+      ...(name === undefined ? {} : { class: name }),
+      ...(variant === undefined ? {} : { variant }),
+    });
   }
 
   /** The findings to show, in the order of `foremostOf`. */
@@ -84,7 +88,12 @@ export class Findings {
     const findings = this.foremost();
     const unlisted = this.#kinds.filter(
       (kind) =>
-        !findings.some((listed) => listed.class === kind.class && (rules.length === 0 || listed.rule === kind.rule)),
+        !findings.some(
+          (listed) =>
+            listed.class === kind.class &&
+            listed.variant === kind.variant &&
+            (rules.length === 0 || listed.rule === kind.rule),
+        ),
     );
     return {
       check: check.name,
@@ -137,8 +146,8 @@ export function foremostOf(findings: readonly Finding[]): Finding[] {
 }
 
 /** Anomalies with the same key become one finding. What a deviation covers must not hide the rest of its class. */
-export function mergeKey(anomaly: { readonly class?: string; readonly deviation?: Deviation | undefined }): string {
-  return `${anomaly.class}/${anomaly.deviation}`;
+export function mergeKey(anomaly: FindingKind & { readonly deviation?: Deviation | undefined }): string {
+  return `${anomaly.class}/${anomaly.variant}/${anomaly.deviation}`;
 }
 
 /** Counts anomalies by member and by fault. */

@@ -5,9 +5,11 @@ import type { RunHistory } from "../history/run-history.ts";
 import {
   type ComparedSection,
   isDivergence,
+  kindOfEntry,
   type MetadataMismatch,
   mismatchText,
   PEER_URLS_PREFIX,
+  type RecordedComparison,
   type RestartAfterChange,
 } from "../model/metadata.ts";
 import type { Finding } from "../model/verdict.ts";
@@ -41,12 +43,16 @@ interface MetadataResult {
 /** The runs of releases up to 0.3.0, and those on external clusters, have no comparison and need none. */
 export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
   const comparisons = run.events.filter((event) => event.kind === "metadata-compared");
+  const afterRestarts = comparisons.filter(({ restart }) => restart !== undefined);
   const findings = comparisons
     .filter(({ atNs }) => settlesIn(epoch, atNs))
     .flatMap(({ mismatches, atNs, restart }) =>
       mismatches
         .filter((mismatch) => !mayHaveExpired(mismatch, run, atNs))
-        .map((mismatch) => mismatchFinding(mismatch, atNs, restart)),
+        .map((mismatch) => ({
+          ...mismatchFinding(mismatch, atNs, restart),
+          ...(afterRestarts.length > 0 && { variant: variantOf(mismatch, restart, afterRestarts) }),
+        })),
     );
   // A fault may begin during an audit, so only the final comparison must be complete.
   const { sections = [], unread = [], skipped = [] } = comparisons.findLast(({ isFinal }) => isFinal) ?? {};
@@ -60,6 +66,17 @@ export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
         `The comparison of members skipped ${own.map(({ section }) => section).join(", ")}: ${reason}.`,
     ),
   };
+}
+
+/** Names the entry and the change that left it wrong. An audit or the final comparison may only repeat a mismatch. */
+function variantOf(
+  { entry }: MetadataMismatch,
+  restart: RestartAfterChange | undefined,
+  afterRestarts: readonly RecordedComparison[],
+): string {
+  const origin =
+    restart ?? afterRestarts.find(({ mismatches }) => mismatches.some((one) => one.entry === entry))?.restart;
+  return `${kindOfEntry(entry)} after ${origin?.change ?? origin?.method ?? "the load"}`;
 }
 
 /** Whether a lease that no member lists may have expired by a clock whose rate a fault had changed. */

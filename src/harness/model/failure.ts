@@ -12,6 +12,8 @@ export interface Violation {
   readonly class?: string | undefined;
   /** The kind of response that is wrong, such as "txn". Absent if the finding names none. */
   readonly shape?: string | undefined;
+  /** Tells apart the bugs of one class: "peer URLs of member after MemberUpdate". Absent up to 0.6.0. */
+  readonly variant?: string | undefined;
 }
 
 /** The `check` of a conformance row that fails. Its `rule` is the row's ID, and its `class` one of `ROW_CLASSES`. */
@@ -25,8 +27,15 @@ export function shapeInRowClass(name: string): string | undefined {
   return /^wrong ([\w.]+)$/.exec(name)?.[1];
 }
 
+/** A `known` entry narrows a class by its variant: "wrong member list (member after MemberUpdate)". */
+export function splitClass(written: string): { readonly class: string; readonly variant: string | undefined } {
+  const [, name = written, variant] = /^([^(]+) \((.+)\)$/.exec(written) ?? [];
+  return { class: name, variant };
+}
+
 /** The narrowest `class` with which a `known` entry can name the violation. */
-export function narrowestClass({ check, class: name, shape }: Violation): string | undefined {
+export function narrowestClass({ check, class: name, shape, variant }: Violation): string | undefined {
+  if (variant !== undefined) return `${name} (${variant})`;
   return check === ROW_CHECK && shape !== undefined ? `${name} ${shape}` : name;
 }
 
@@ -119,7 +128,8 @@ export function failureName(failure: Failure): string {
 export function failureKey(failure: Failure): string {
   const name = failureName(failure);
   if (failure.kind === "liveness" && failure.stuck !== undefined) return `${name}/${failure.stuck}`;
-  return failure.kind === "violation" ? [name, failure.class ?? "", failure.shape ?? ""].join("/") : name;
+  if (failure.kind !== "violation") return name;
+  return [name, failure.class ?? "", failure.shape ?? "", failure.variant ?? []].flat().join("/");
 }
 
 /** The name as it is shown to the user, with a violation's class and shape, or with what is stuck. */

@@ -52,6 +52,8 @@ export interface MetadataComparison {
 export interface RestartAfterChange {
   /** The name of the gRPC method: "MemberPromote". */
   readonly method: string;
+  /** Unlike `method`, it occurs once in the fault: "MemberRemove of a voter". Absent up to 0.6.0. */
+  readonly change?: string;
   readonly killed: string;
   readonly stopped: string;
 }
@@ -60,6 +62,11 @@ export interface RecordedComparison extends MetadataComparison {
   readonly sections: readonly ComparedSection[];
   /** Set by the fault `change-and-restart`. */
   readonly restart?: RestartAfterChange;
+}
+
+/** An entry without its IDs, names and keys, which differ from run to run: "peer URLs of member". */
+export function kindOfEntry(entry: string): string {
+  return entry.replaceAll(/ (?:"(?:[^"\\]|\\.)*"|[0-9a-f]+\b|on .*)/g, "");
 }
 
 /** Whether the members differ from each other, and not only from what was acknowledged. */

@@ -51,6 +51,7 @@ export type WaiverName =
   | "known-failure"
   | "known-bug"
   | "after-known-crash"
+  | "after-known-failure"
   | "after-known-row"
   | "unlucky-seeds"
   | "generated-plans"

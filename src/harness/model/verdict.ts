@@ -67,6 +67,8 @@ export interface Finding {
   readonly class?: string;
   /** The kind of response that is wrong, such as "range" or "progress notification", or an administrative request. */
   readonly shape?: string;
+  /** Tells apart the bugs of one class, which then have a finding each. Absent up to 0.6.0. */
+  readonly variant?: string;
   /** Set if a member list is wrong in this field of a member. */
   readonly field?: "peerURLs";
   /** The deviation that would cover every anomaly that this finding counts. Absent up to 0.5.0. */
@@ -106,7 +108,7 @@ export interface Situation {
 }
 
 /** What tells one check's violations apart. */
-export type FindingKind = Pick<Finding, "rule" | "class">;
+export type FindingKind = Pick<Finding, "rule" | "class" | "variant">;
 
 export interface CheckResult {
   readonly check: CheckName;

@@ -4,7 +4,7 @@ import { type Evidence, type Outcome, sourceName } from "../model/outcome.ts";
 import type { CheckResult, Finding, Verdict } from "../model/verdict.ts";
 
 type FailureFacts = Pick<Verdict, "checks" | "crashed" | "crashReasons">;
-type FindingKind = Pick<Finding, "rule" | "class" | "shape">;
+type FindingKind = Pick<Finding, "rule" | "class" | "shape" | "variant">;
 
 /** The checks whose findings named their rules before their results did. */
 const UNLISTED_RULES: readonly string[] = ["lease", "lock"];
@@ -69,6 +69,7 @@ export function violationOf({ check, rules }: Pick<CheckResult, "check" | "rules
     ...(rules !== undefined && finding.rule !== undefined && { rule: finding.rule }),
     ...(finding.class !== undefined && { class: finding.class }),
     ...(finding.shape !== undefined && { shape: finding.shape }),
+    ...(finding.variant !== undefined && { variant: finding.variant }),
   };
 }
 

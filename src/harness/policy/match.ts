@@ -11,6 +11,7 @@ export interface FailurePattern {
   readonly rule?: string | undefined;
   readonly class?: string | null | undefined;
   readonly shape?: string | undefined;
+  readonly variant?: string | undefined;
   readonly site?: string | null;
   readonly cause?: LivenessCause;
   readonly stuck?: string | undefined;
@@ -20,7 +21,7 @@ export interface FailurePattern {
   readonly prefix?: string;
 }
 
-const EXACT_FIELDS = ["kind", "check", "rule", "class", "shape", "site", "cause", "stuck"] as const;
+const EXACT_FIELDS = ["kind", "check", "rule", "class", "shape", "variant", "site", "cause", "stuck"] as const;
 
 export function matches(failure: Failure, pattern: FailurePattern): boolean {
   const fields: FailurePattern = failure;
@@ -50,11 +51,13 @@ export function includesFailure(failures: readonly Failure[], wanted: Failure): 
 
 /**
  * Whether one of `failures` is `wanted`. A violation without a rule or a class stands for any, and so does a
- * liveness failure without `stuck`. The shapes of violations are not compared, because a simpler plan may expose the
+ * liveness failure without `stuck`. Shapes and variants are not compared, because a simpler plan may expose the
  * same bug through another request.
  */
 export function surelyIncludesFailure(failures: readonly Failure[], wanted: Failure): boolean {
-  return candidatesFor(wanted, failures).some((failure) => matches(failure, { ...wanted, shape: undefined }));
+  return candidatesFor(wanted, failures).some((failure) =>
+    matches(failure, { ...wanted, shape: undefined, variant: undefined }),
+  );
 }
 
 /** A member that has only logged the signature of a crash does not reproduce it. */

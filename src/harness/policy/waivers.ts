@@ -250,6 +250,16 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     limit:
       "Every crash of the run must be known. A doubt that the crash cannot explain still counts: a fault that was unverified before the first crash, a load that had ended by then with nothing to check, or data missing from another member although the cluster had a quorum.",
   },
+  "after-known-failure": {
+    shown: "what a known failure cut short",
+    scope: "known",
+    covers: ["ended-early", "nothing-to-check", "missing-data", "too-few-samples", "fault-unverified"],
+    becomes: "warning",
+    needs:
+      "`stopEarly` ended the run at a known failure. Or a fault gave up after one that it had found itself: an unserved request, or a mismatch that lasted to the end of the run. A warning names what did not run.",
+    limit:
+      "The end of a run explains no unverified fault, and the end of a fault explains nothing else. A member that does not come back from a restart still counts.",
+  },
   "drawn-seed": {
     shown: "a further difference in a field that is known to have changed",
     scope: "known",

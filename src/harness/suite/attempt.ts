@@ -12,6 +12,16 @@ import type { BisectEnds } from "../targets/bisect-ends.ts";
 import type { Part } from "./entry.ts";
 import type { ServiceLevel } from "./previous/service-levels.ts";
 
+/** A failure has ended a run, or one of its faults, before its time. */
+export interface EarlyEnding {
+  /** A pattern for that failure. */
+  readonly failure: { readonly kind: Failure["kind"]; readonly check?: string; readonly stuck?: string };
+  /** Absent if the whole run ended. */
+  readonly fault?: string;
+  /** What did not run, for display. */
+  readonly untested: string;
+}
+
 /** The result of one run. It is stored in the suite run's journal, so the field names are part of that format. */
 export interface Attempt {
   readonly part: Part;
@@ -48,6 +58,8 @@ export interface Attempt {
   readonly crashes: readonly (string | null)[];
   /** The causes of doubt that the crashes do not explain. Absent without a crash, and in earlier releases. */
   readonly doubtsBesideCrashes?: readonly DoubtCause[];
+  /** Absent if the run and its faults came to their ends, and up to 0.6.0. */
+  readonly earlyEnds?: readonly EarlyEnding[];
   /** For other readers of the journal: the `failures` of a hunt's evidence, by subject. One each up to 4da1c54c. */
   readonly causes?: Readonly<Record<string, TrialProblem | readonly TrialProblem[]>>;
   /** Missed thresholds, as they were written. */

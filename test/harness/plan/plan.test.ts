@@ -141,6 +141,7 @@ test("`slices` and `untilSteady` are refused where they would have no effect or 
     ["2s\n    slices", "790ms\n    slices", /phases\.1\.slices: 40 slices of at least 20ms need a duration of 800ms/],
     ["duration: 26s", "duration: 26s\n    slices: 40", /phases\.3\.slices: requires a measured closed loop/],
     ["    measured: false\n", "", /phases\.0\.untilSteady: requires a closed loop with `measured: false`/],
+    ["slices: 40", "slices: 40\n    untilFaultsEnd: true", /phases\.1\.untilFaultsEnd: cannot be combined/],
     ["untilSteady: 6s", "untilSteady: 1s", /phases\.0\.untilSteady: must be longer than `duration`/],
     [
       "steady\n    at: 11s\n    duration: 5s",

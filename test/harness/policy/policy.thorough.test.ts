@@ -72,6 +72,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "known-bug": { from: ["violation", "crash", "liveness"], to: "known" },
   "known-failure": { from: ["violation", "crash", "liveness", "threshold", "regression"], to: "known" },
   "after-known-crash": { from: LACKED_DATA, to: "warning" },
+  "after-known-failure": { from: [...LACKED_DATA, "ended-early", "too-few-samples"], to: "warning" },
   "after-known-row": { from: ["no-result"], to: "warning" },
   "unlucky-seeds": { from: UNLUCKY, to: "warning" },
   "generated-plans": { from: UNTUNED, to: "warning" },

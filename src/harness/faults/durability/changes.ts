@@ -8,7 +8,7 @@ import type { ApiRow } from "../../model/api-rows.ts";
 import { UNUSED_KEY } from "../admin/sender.ts";
 import { Membership } from "../members/membership.ts";
 import { waitUntilServing } from "../members/rolling.ts";
-import type { ChangeSession } from "./session.ts";
+import type { ChangeSequence, ChangeSession } from "./session.ts";
 
 export const CHANGE_GROUPS = ["members", "alarms", "leases", "compaction", "auth"] as const;
 export type ChangeGroup = (typeof CHANGE_GROUPS)[number];
@@ -25,22 +25,53 @@ export const GROUP_ROWS: Readonly<Record<ChangeGroup, readonly ApiRow[]>> = {
 /** The lease must outlive the fault. */
 const TTL_SECONDS = 3600;
 
-/** Makes the changes of these groups. The session verifies each before the next, which could store the same record. */
-export async function makeChanges(groups: readonly ChangeGroup[], session: ChangeSession): Promise<void> {
-  const switchesAuth = groups.includes("auth") && session.context.cluster.logins !== undefined;
-  // The learner joins while authentication is off, because Go etcd can crash on an authenticated request while it
-  // applies a snapshot: see the plan bugs/etcd-auth-snapshot.
-  if (switchesAuth) {
+const SEQUENCES: Readonly<Record<ChangeGroup, ChangeSequence>> = {
+  members: {
+    changes: ["MemberAdd", "MemberUpdate", "MemberRemove of a learner", "MemberPromote", "MemberRemove of a voter"],
+    async make(session) {
+      await changeUnstartedLearner(session);
+      await promoteAndRemove(session);
+    },
+  },
+  alarms: { changes: ["Alarm ACTIVATE", "Alarm DEACTIVATE"], make: raiseAndDisarm },
+  leases: { changes: ["LeaseGrant", "LeaseRevoke"], make: grantAndRevoke },
+  compaction: { changes: ["Compact"], make: compact },
+  auth: {
+    changes: [
+      "RoleAdd",
+      "RoleGrantPermission",
+      "UserAdd",
+      "UserGrantRole",
+      "UserChangePassword",
+      "RoleRevokePermission",
+      "UserRevokeRole",
+      "RoleDelete",
+      "UserDelete",
+    ],
+    make: changeUserAndRole,
+  },
+};
+
+const DISABLE_AUTH: ChangeSequence = {
+  changes: ["AuthDisable"],
+  async make(session) {
     session.undoWith(({ auth }, options) => auth.enable(options));
     await session.change("AuthDisable", ({ auth }, options) => auth.disable(options));
-  }
-  if (groups.includes("members")) await changeUnstartedLearner(session);
-  if (groups.includes("members")) await promoteAndRemove(session);
-  if (groups.includes("alarms")) await raiseAndDisarm(session);
-  if (groups.includes("leases")) await grantAndRevoke(session);
-  if (groups.includes("compaction")) await compact(session);
-  if (switchesAuth) await session.change("AuthEnable", ({ auth }, options) => auth.enable(options));
-  if (groups.includes("auth")) await changeUserAndRole(session);
+  },
+};
+
+const ENABLE_AUTH: ChangeSequence = {
+  changes: ["AuthEnable"],
+  make: (session) => session.change("AuthEnable", ({ auth }, options) => auth.enable(options)),
+};
+
+/** The changes of these groups. The session verifies each before the next, which could store the same record. */
+export function sequencesOf(groups: readonly ChangeGroup[], hasUsers: boolean): readonly ChangeSequence[] {
+  const chosen = CHANGE_GROUPS.filter((group) => groups.includes(group)).map((group) => SEQUENCES[group]);
+  if (!groups.includes("auth") || !hasUsers) return chosen;
+  // The learner joins while authentication is off, because Go etcd can crash on an authenticated request while it
+  // applies a snapshot: see the plan bugs/etcd-auth-snapshot.
+  return [DISABLE_AUTH, ...chosen.filter((sequence) => sequence !== SEQUENCES.auth), ENABLE_AUTH, SEQUENCES.auth];
 }
 
 /** A member that starts publishes its name, which stores it again. So this one never does. */
@@ -52,9 +83,16 @@ async function changeUnstartedLearner(session: ChangeSession): Promise<void> {
   );
   const id = added.member?.id ?? 0n;
   session.undoWith(({ cluster }, options) => cluster.memberRemove(id, options));
-  await session.verify("MemberAdd");
-  await session.change("MemberUpdate", ({ cluster }, options) => cluster.memberUpdate(id, [second.peerUrl], options));
-  await session.change("MemberRemove", ({ cluster }, options) => cluster.memberRemove(id, options));
+  await session.verifyThen(
+    async () => {
+      await session.verify("MemberAdd");
+      await session.change("MemberUpdate", ({ cluster }, options) =>
+        cluster.memberUpdate(id, [second.peerUrl], options),
+      );
+    },
+    () => session.send("MemberRemove", ({ cluster }, options) => cluster.memberRemove(id, options)),
+  );
+  await session.verify("MemberRemove", "MemberRemove of a learner");
 }
 
 async function promoteAndRemove(session: ChangeSession): Promise<void> {
@@ -70,15 +108,16 @@ async function promoteAndRemove(session: ChangeSession): Promise<void> {
   for (const voter of lastingMemberNames(cluster)) await membership.awaitAgreement(voter, spare.name);
   await membership.promote(spare.name);
   await waitUntilServing(spare.name, context);
-  try {
-    await session.verify("MemberPromote");
-  } finally {
-    // A Status request can crash a Go member that is removed while it runs (etcd issue 21966).
+  // A Status request can crash a Go member that is removed while it runs (etcd issue 21966).
+  const stopSpare = async (): Promise<void> => {
     context.recordStanding(spare.name, "changing");
     await cluster.terminate(spare.name);
-  }
-  await membership.removeSpares();
-  await session.verify("MemberRemove");
+  };
+  await session.verifyThen(
+    () => session.verify("MemberPromote").finally(stopSpare),
+    () => membership.removeSpares(),
+  );
+  await session.verify("MemberRemove", "MemberRemove of a voter");
 }
 
 async function raiseAndDisarm(session: ChangeSession): Promise<void> {
@@ -86,8 +125,12 @@ async function raiseAndDisarm(session: ChangeSession): Promise<void> {
   const raise = { action: AlarmAction.ACTIVATE, memberId: header?.memberId ?? 0n, alarm: AlarmType.NOSPACE };
   const disarm = { ...raise, action: AlarmAction.DEACTIVATE };
   session.undoWith(({ maintenance }, options) => maintenance.alarm(disarm, options));
-  await session.change("Alarm", ({ maintenance }, options) => maintenance.alarm(raise, options));
-  await session.change("Alarm", ({ maintenance }, options) => maintenance.alarm(disarm, options));
+  await session.send("Alarm", ({ maintenance }, options) => maintenance.alarm(raise, options));
+  await session.verifyThen(
+    () => session.verify("Alarm", "Alarm ACTIVATE"),
+    () => session.send("Alarm", ({ maintenance }, options) => maintenance.alarm(disarm, options)),
+  );
+  await session.verify("Alarm", "Alarm DEACTIVATE");
 }
 
 async function grantAndRevoke(session: ChangeSession): Promise<void> {

@@ -27,7 +27,13 @@ import { ExpectedState } from "./state.ts";
 export const SNAPSHOT_COUNT = 100;
 const STEP_TIMEOUT_MS = 30_000;
 
-/** Ends the changes at the first mismatch, which every later comparison would only repeat. */
+/** Changes that build on each other. Each is named by its gRPC method, and by more words if that occurs twice. */
+export interface ChangeSequence {
+  readonly changes: readonly string[];
+  make(session: ChangeSession): Promise<void>;
+}
+
+/** Ends a sequence, whose later changes would build on a wrong state. */
 class StateMismatch extends Error {}
 
 export class ChangeSession {
@@ -36,6 +42,10 @@ export class ChangeSession {
   readonly #operator: Operator;
   readonly #sender: AdminSender;
   readonly #maintenance: Maintenance;
+  /** The changes whose comparison was complete or found a mismatch. */
+  readonly #tested = new Set<string>();
+  /** The sections that some comparison has left out after a mismatch. */
+  #uncompared: readonly string[] = [];
   #verified = 0;
   #isComplete = false;
 
@@ -47,15 +57,49 @@ export class ChangeSession {
     this.state = new ExpectedState(context, this.#operator);
   }
 
-  /** Resolves when the changes are complete, or when one of them has left a mismatch. */
-  async run(makeChanges: () => Promise<void>): Promise<void> {
+  /** After a mismatch, goes on with the next sequence. However it ends, it warns of what it has not tested. */
+  async run(sequences: readonly ChangeSequence[]): Promise<void> {
     try {
-      await makeChanges();
+      for (const sequence of sequences) await this.#runSequence(sequence);
       this.#isComplete = true;
+    } finally {
+      const warning = this.#untestedText(sequences.flatMap(({ changes }) => changes));
+      this.context.metric({
+        name: "changes verified",
+        value: this.#verified,
+        unit: "count",
+        ...(warning !== "" && { warning }),
+      });
+    }
+  }
+
+  async #runSequence({ make }: ChangeSequence): Promise<void> {
+    try {
+      await make(this);
     } catch (error) {
       if (!(error instanceof StateMismatch)) throw error;
-      this.context.log("after this mismatch, any remaining changes are not tested");
+      this.context.log(`after this mismatch, the next group goes on without ${this.state.mismatched.join(", ")}`);
     }
+  }
+
+  #untestedText(planned: readonly string[]): string {
+    const left = planned.filter((change) => !this.#tested.has(change));
+    const parts: string[] = [];
+    if (left.length > 0) parts.push(`${left.length} of ${planned.length} changes were not tested (${left.join(", ")})`);
+    if (this.#uncompared.length > 0)
+      parts.push(`after a mismatch, the comparisons left out ${this.#uncompared.join(", ")}`);
+    return parts.join("; ");
+  }
+
+  /** Runs `verify`, and then `takeBack` even after a mismatch, so that the change cannot hinder the next sequence. */
+  async verifyThen(verify: () => Promise<void>, takeBack: () => Promise<unknown>): Promise<void> {
+    try {
+      await verify();
+    } catch (error) {
+      if (error instanceof StateMismatch) await takeBack();
+      throw error;
+    }
+    await takeBack();
   }
 
   /** Registers a request for the case that the changes end early. The store may refuse it as unnecessary. */
@@ -111,7 +155,7 @@ export class ChangeSession {
   }
 
   /** Restarts two followers after a call of `method`, and records the comparison. Rejects unless that is complete. */
-  async verify(method: string): Promise<void> {
+  async verify(method: string, change: string = method): Promise<void> {
     const { context } = this;
     const { cluster, prng, interrupted } = context;
     const leader = await this.#operator.leader();
@@ -128,15 +172,18 @@ export class ChangeSession {
     // Only a leader answers for leases, and acts on its Raft configuration.
     await this.#makeLeader(stopped);
 
+    this.#uncompared = this.state.mismatched;
     const comparison = await this.state.compare();
     interrupted.throwIfAborted();
-    context.recordComparison({ ...comparison, sections: this.state.sections, restart: { method, killed, stopped } });
-    if (comparison.mismatches.length > 0) throw new StateMismatch();
+    context.recordComparison({ ...comparison, restart: { method, change, killed, stopped } });
+    const hasMismatch = comparison.mismatches.length > 0;
     const [missing] = [...comparison.unread, ...comparison.skipped];
-    if (missing !== undefined)
+    if (missing !== undefined && !hasMismatch)
       throw new Error(`after ${method}, a member did not report its ${missing.section}: ${missing.reason}`);
     await compareHashes(context);
-    context.metric({ name: "changes verified", value: ++this.#verified, unit: "count" });
+    this.#tested.add(change);
+    if (hasMismatch) throw new StateMismatch();
+    this.#verified++;
   }
 
   /** Resolves when the member has applied this many new entries. Unlike `appendEntries`, it works under an alarm. */

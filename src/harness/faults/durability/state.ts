@@ -17,6 +17,7 @@ import {
   type ComparedSection,
   type Expected,
   type MetadataComparison,
+  type RecordedComparison,
 } from "../../model/metadata.ts";
 import type { FaultContext } from "../fault.ts";
 import { votersOf } from "../members/learners.ts";
@@ -33,6 +34,8 @@ export class ExpectedState {
   readonly #context: FaultContext;
   readonly #operator: Operator;
   readonly #probes = new Map<ComparedSection, Probe>();
+  /** The sections that are no longer compared, because each comparison would only repeat their mismatch. */
+  readonly #mismatched = new Set<ComparedSection>();
 
   constructor(context: FaultContext, operator: Operator) {
     this.#context = context;
@@ -92,12 +95,21 @@ export class ExpectedState {
     });
   }
 
-  get sections(): readonly ComparedSection[] {
-    return COMPARED_SECTIONS.filter((section) => section !== "auth status" || !lacksAuthStatus(this.#context.cluster));
+  get #sections(): readonly ComparedSection[] {
+    return COMPARED_SECTIONS.filter(
+      (section) => section !== "auth status" || !lacksAuthStatus(this.#context.cluster),
+    ).filter((section) => !this.#mismatched.has(section));
   }
 
-  async compare(): Promise<MetadataComparison> {
-    return mergeComparisons(await Promise.all(this.sections.map((section) => this.#compareSection(section))));
+  get mismatched(): readonly ComparedSection[] {
+    return [...this.#mismatched];
+  }
+
+  async compare(): Promise<RecordedComparison> {
+    const sections = this.#sections;
+    const comparison = mergeComparisons(await Promise.all(sections.map((section) => this.#compareSection(section))));
+    for (const { section } of comparison.mismatches) this.#mismatched.add(section);
+    return { ...comparison, sections };
   }
 
   #compareSection(section: ComparedSection): Promise<MetadataComparison> {

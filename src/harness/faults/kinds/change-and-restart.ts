@@ -4,7 +4,7 @@ import { z } from "zod";
 import { lastingMemberNames, whyNoMembershipChange } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
-import { CHANGE_GROUPS, type ChangeGroup, GROUP_ROWS, makeChanges } from "../durability/changes.ts";
+import { CHANGE_GROUPS, type ChangeGroup, GROUP_ROWS, sequencesOf } from "../durability/changes.ts";
 import { ChangeSession, SNAPSHOT_COUNT } from "../durability/session.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
@@ -50,7 +50,7 @@ export const CHANGE_AND_RESTART: BuiltInFault<ChangeAndRestart> = {
       members: lastingMemberNames(context.cluster),
       description: `two followers restart after each change of ${changes.join(", ")}`,
       consequence: { demands: "floor", errors: ["no-space", "expired-login"] },
-      sustain: () => session.run(() => makeChanges(changes, session)),
+      sustain: () => session.run(sequencesOf(changes, context.cluster.logins !== undefined)),
     };
   },
 };

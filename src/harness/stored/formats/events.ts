@@ -136,7 +136,7 @@ export const EVENT: Format<StoredEvent> = format(
       kind: z.literal("metadata-compared"),
       isFinal: z.boolean(),
       sections: z.array(ofSection.shape.section),
-      restart: z.object({ method: text, killed: text, stopped: text }).optional(),
+      restart: z.object({ method: text, change: text.optional(), killed: text, stopped: text }).optional(),
       mismatches: z.array(
         ofSection.extend({ entry: text, values: z.record(text, text), expected: expected.optional() }),
       ),

@@ -47,6 +47,7 @@ export const FAILURE: Format<Failure> = format(
       rule: text.optional(),
       class: text.optional(),
       shape: text.optional(),
+      variant: text.optional(),
     }),
     z.object({ kind: z.literal("crash"), site: text.nullable(), isLogged: z.literal(true).optional() }),
     z.object({ kind: z.literal("liveness"), cause: z.enum(LIVENESS_CAUSES), stuck: text.optional() }),

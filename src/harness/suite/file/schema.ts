@@ -264,7 +264,7 @@ const known = z.strictObject({
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
     .describe(
-      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. For a difference: as the suite prints it. Default: all.",
+      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. For a difference, or a mismatch after a restart: as the suite prints it. Default: all.",
     )
     .optional(),
   stuck: z

@@ -4,6 +4,7 @@ import { withDefaultCostLimits } from "../../bench/costs/limits.ts";
 import { STORE_CHECKS } from "../../checks/catalogue.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { canReplace } from "../../metrics/trends/successions.ts";
+import { splitClass } from "../../model/failure.ts";
 import type { Plan } from "../../model/plan.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { ANOMALY_CLASSES } from "../../policy/anomaly-classes.ts";
@@ -201,7 +202,7 @@ export function unknownClassWarnings(known: ListedSuite["known"], planName: stri
     .filter(({ plan, check }) => plan === planName && STORE_CHECKS.some(({ name }) => name === check))
     .flatMap((entry) => entry.class ?? [])
     .filter((name) => name !== "")
-    .flatMap((name) => notOneOf([], "class of anomaly", name, ANOMALY_CLASSES))
+    .flatMap((name) => notOneOf([], "class of anomaly", splitClass(name).class, ANOMALY_CLASSES))
     .map(({ message }) => `known: ${message}`);
 }
 

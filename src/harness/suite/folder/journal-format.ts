@@ -51,6 +51,16 @@ const serviceLevel = z.object({
   isStalled: z.literal(true).optional(),
 });
 
+const earlyEnd = z.object({
+  failure: z.object({
+    kind: z.enum(["violation", "crash", "liveness"]),
+    check: text.optional(),
+    stuck: text.optional(),
+  }),
+  fault: text.optional(),
+  untested: text,
+});
+
 const attempt = z.object({
   part: z.enum(PARTS),
   plan: text,
@@ -72,6 +82,7 @@ const attempt = z.object({
   knownBugs: z.array(z.object({ bug: text, symptoms: z.array(FAILURE) })).optional(),
   crashes: z.array(text.nullable()).optional(),
   doubtsBesideCrashes: z.array(z.enum(DOUBT_CAUSES)).optional(),
+  earlyEnds: z.array(earlyEnd).optional(),
   causes: z.record(text, z.union([cause, z.array(cause)])).optional(),
   missed: texts,
   missedBeyondTiming: texts.optional(),

@@ -9,6 +9,7 @@ import type { Attempt } from "../attempt.ts";
 import { comparesPrevious } from "../entry.ts";
 import { withFailoverRequired } from "../fit/failover.ts";
 import { serviceLevelsOf } from "../previous/service-levels.ts";
+import { earlyEndsOf } from "../result/early-ends.ts";
 import { trackedValues } from "../result/tracked.ts";
 import type { ChildReport, RunReport } from "../run/child.ts";
 import { doubtsBesideCrashes } from "./crash-doubts.ts";
@@ -42,6 +43,9 @@ function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: En
   const { target, build = null, buildName = target } = samples.environment;
   const violated = verdict.checks.filter((one) => one.verdict === "invalid");
   const beyondTiming = (verdict.thresholds ?? []).flatMap((one) => (one.beyondTiming ? [one.text] : []));
+  const { status, reasons } = verdict.outcome;
+  const isCutShort =
+    status === "FAIL" && reasons.some(({ cause }) => cause === "ended-early" || cause === "fault-unverified");
   return {
     headline: verdict.headline,
     ...(verdict.shown && { shown: verdict.shown }),
@@ -52,6 +56,7 @@ function factsOf({ samples, verdict, figures }: RunReport, { entry, folder }: En
     rules: Object.fromEntries(violated.flatMap(({ check, rules }) => (rules === undefined ? [] : [[check, rules]]))),
     failures: failuresOf(verdict),
     ...((verdict.crashed ?? []).length === 0 ? {} : crashesIn(join(folder, verdict.run))),
+    ...(isCutShort && { earlyEnds: earlyEndsOf(readEvents(join(folder, verdict.run)), entry.plan) }),
     missed: (verdict.thresholds ?? []).flatMap((one) => (one.verdict === "missed" ? [one.text] : [])),
     ...(beyondTiming.length === 0 ? {} : { missedBeyondTiming: beyondTiming }),
     figures: trackedValues(entry, { figures, samples }),

@@ -5,11 +5,13 @@ import {
   CONFORMANCE_CHECKS,
   type Failure,
   failureText,
+  narrowestClass,
   ODD_ERROR_SHAPE,
   ROW_CHECK,
   severestKind,
   shapeInRowClass,
   siteOf,
+  splitClass,
   stuckOfLabel,
   unavailable,
   type Violation,
@@ -24,6 +26,7 @@ import { waive } from "../../policy/waivers.ts";
 import type { Registry } from "../../registry.ts";
 import type { Attempt } from "../attempt.ts";
 import type { KnownFailure } from "../suite.ts";
+import { afterKnownEnds } from "./early-ends.ts";
 
 /**
  * The watch rules whose violation means lost events. A `known` entry must name them explicitly, because it may have
@@ -87,7 +90,7 @@ export function withKnownOfRun(
   registry: Registry,
 ): readonly Evidence[] {
   const ofCrashes = knownCrashes(attempt, entries);
-  return attempt.evidence.flatMap((evidence) => {
+  const matched = attempt.evidence.flatMap((evidence) => {
     if (evidence.kind === "violation") return matchViolation(evidence, attempt, entries, registry);
     if (isOfLogs(evidence)) return matchFinding(evidence, entries, registry);
     if (evidence.kind === "crash") return asKnown(evidence, ofCrashes);
@@ -97,6 +100,7 @@ export function withKnownOfRun(
     }
     return ofCrashes.length > 0 ? afterKnownCrashes(evidence, attempt) : evidence;
   });
+  return afterKnownEnds(matched, attempt);
 }
 
 /** Waives a doubt that the run's crashes explain. All of them must be known. */
@@ -145,6 +149,7 @@ function patternsOf(entry: KnownFailure, registry: Registry): readonly FailurePa
     classes.map((name) => {
       const shape = check === ROW_CHECK ? shapeInRowClass(name ?? "") : undefined;
       if (shape !== undefined) return { check, rule, class: "wrong", shape };
+      if (check === "converged" && name) return { check, rule, ...splitClass(name) };
       return { check, rule, class: name === "" ? null : name };
     }),
   );
@@ -186,8 +191,8 @@ function matchViolation(
   const unlisted = found.filter((failure) => !entries.some((entry) => coversFailure(entry, failure, registry)));
   if (unlisted.length > 0) {
     const isByClass = entries.some((entry) => entry.class !== undefined);
-    const names = unlisted.map(({ rule, class: name = "no class" }) =>
-      [rule ?? [], isByClass ? name : []].flat().join(", "),
+    const names = unlisted.map((failure) =>
+      [failure.rule ?? [], isByClass ? (narrowestClass(failure) ?? "no class") : []].flat().join(", "),
     );
     const summary = `Consistency violation (${check}: ${[...new Set(names)].join("; ")}), which is not listed as known`;
     // A known lost write must not put a mere difference before the failures of other entries.

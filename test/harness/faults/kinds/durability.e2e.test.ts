@@ -61,7 +61,8 @@ test("a warm-up that falls short of its requests ends the run before the upgrade
 });
 
 nightlyTest("a correct store keeps every change", async (t) => {
-  const { folder } = await run(t, "durability", 0);
+  const { folder, output } = await run(t, "durability", 0);
+  assert.doesNotMatch(output, /changes were not tested/);
   const comparisons = readEvents(folder).filter((event) => event.kind === "metadata-compared");
   assert.equal(comparisons.filter(({ restart }) => restart !== undefined).length, 21);
 });
