@@ -27,11 +27,12 @@ export interface Excuse {
   readonly shown?: { readonly fact?: string };
 }
 
-/** People read the symptom first, since it may be a real failure. */
+/** People read the symptom before a stall, which may only have coincided with a real failure. */
 export function excusedSummary(excuse: Excuse, symptom: string): Pick<Evidence, "summary" | "shown"> {
   return worded((wording) => {
     const doubted = `${inWording(excuse, wording).fact}, so liveness is inconclusive`;
-    return { summary: wording === "shown" ? `${symptom}. ${doubted}` : `${doubted}: ${symptom}` };
+    const isSymptomFirst = wording === "shown" && excuse.waiver === "stalled-host";
+    return { summary: isSymptomFirst ? `${symptom}. ${doubted}` : `${doubted}: ${symptom}` };
   });
 }
 

@@ -17,6 +17,9 @@ const TERMS: readonly Phrase[] = [
 /** "Inconclusive: " or "Inconclusive (CHECK): ", at the start or after a subject. */
 const OWN_STATUS = /(?<=^|: )Inconclusive(?: \(([^)]+)\))?: /g;
 
+/** Those releases put a stall before its symptom. */
+const STALL_FIRST = /(The host starved the run .*?, so liveness is inconclusive): (.*)$/;
+
 export function withShownTarget(environment: Environment): Environment {
   if (environment.shown !== undefined) return environment;
   return amended(environment, ({ target }, wording) => ({
@@ -59,8 +62,13 @@ function textIn(wording: Wording, text: string, quoted: readonly Evidence[]): st
   const longestFirst = quoted.flatMap(({ caveats = [] }) => caveats).sort((a, b) => b.length - a.length);
   const bare = longestFirst.reduce((result, caveat) => result.replaceAll(`; ${caveat}`, ""), text);
   const reworded = quoted
-    .flatMap(({ rewording }) => rewording ?? [])
+    .flatMap(({ rewording, summary }) => rewording ?? symptomFirst(summary))
     .reduce((result, { stored, shown }) => result.replace(stored, () => shown), bare)
     .replaceAll(OWN_STATUS, (_, check?: string) => doubtPrefix(wording, check));
   return TERMS.reduce((result, { stored, shown }) => result.replaceAll(stored, shown), reworded);
+}
+
+function symptomFirst(summary: string): readonly Phrase[] {
+  const [stored, stall, symptom] = STALL_FIRST.exec(summary) ?? [];
+  return stored === undefined ? [] : [{ stored, shown: `${symptom}. ${stall}` }];
 }

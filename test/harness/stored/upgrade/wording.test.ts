@@ -31,7 +31,7 @@ const CASES = {
   "a stall": [
     STALLED,
     "The host starved the run (short of CPU for 3.0 s), so liveness is inconclusive: n1 served no reads",
-    "The host stalled (short of CPU for 3.0 s), so liveness is inconclusive: n1 served no reads",
+    "n1 served no reads. The host stalled (short of CPU for 3.0 s), so liveness is inconclusive",
   ],
   "a qualified value": [QUALIFIED, `${MISS}; a lower bound`, MISS],
   "a miss in stalls": [
@@ -70,7 +70,7 @@ test("both wordings reach the outcome of a suite run", () => {
   };
   const suiteRun = decideSuiteRun({ runs: [entry] }, [], []);
   const { reasons, notes } = suiteRun.outcome;
-  assert.match(asShown(reasons[0]).summary, /^steady on ts: The host stalled /);
+  assert.match(asShown(reasons[0]).summary, /^steady on ts: n1 served no reads\. The host stalled /);
   assert.equal(notes[0].summary, `steady on ts: ${MISS}; a lower bound (on a noisy node)`);
   assert.equal(asShown(notes[0]).summary, `steady on ts: ${MISS} (on a shared node)`);
   assert.deepEqual(typedSuiteRun(asReleased(suiteRun)), suiteRun);
