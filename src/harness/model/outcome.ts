@@ -368,7 +368,10 @@ export function interruptEvidence(subject: string | Topic, signal: StopSignal | 
 export function leadingReason({ reasons }: Outcome): Evidence | undefined {
   const [first] = reasons;
   if (first?.kind !== "inconclusive") return first;
-  const symptoms = reasons.filter(({ cause, waived }) => cause === "host-stall" && waived?.kind !== "inconclusive");
+  const symptoms = reasons
+    .filter(({ cause, waived }) => cause === "host-stall" && waived?.kind !== "inconclusive")
+    // A series, such as a hunt, leads with its own conclusion.
+    .filter(({ example }) => example === undefined);
   return symptoms.find(({ waived }) => waived?.kind === "liveness") ?? symptoms[0] ?? first;
 }
 

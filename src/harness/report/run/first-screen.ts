@@ -107,12 +107,12 @@ function headlineOf({ outcome, headline }: Verdict): string {
   return `Threshold missed: ${threshold}${others.length === 0 ? "" : ` (and ${others.length} more)`}`;
 }
 
-/** Why faults could not be verified, where the verdict does not say: after a stall, and up to 0.4.0. */
+/** Why faults could not be verified, where the verdict does not say: up to 0.4.0, or 0.6.0 after a stall. */
 function unverifiedTexts({ verdict, events }: HeadedRun): readonly string[] {
   if (verdict.outcome.reasons[0]?.kind !== "inconclusive") return [];
   const texts = events.flatMap((event) => (event.kind === "fault-unproven" ? whyUnverified(event) : []));
-  const said = verdict.outcome.reasons.flatMap(({ details = [] }) => details);
-  return texts.filter((text) => !said.includes(text)).slice(0, UNVERIFIED_MAX);
+  const said = verdict.outcome.reasons.map(asShown).flatMap(({ summary, details = [] }) => [summary, ...details]);
+  return texts.filter((text) => !said.some((line) => line.startsWith(text))).slice(0, UNVERIFIED_MAX);
 }
 
 function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly string[] {
