@@ -38,14 +38,12 @@ export function topicOf({ call, field }: Change): string {
   return ruleOf({ call, field: isOfError(field) ? "error" : field });
 }
 
-/** Changes of one kind are one difference: they have the same new error, or they lose, gain or alter the same field. */
+/** Changes of one kind are one difference: they have the same new error, or they are in the same other field. */
 export function kindOf(change: Change): string {
-  const { field, previous, actual, replies, crash } = change;
+  const { field, actual, replies, crash } = change;
   const topic = topicOf(change);
   if (crash !== undefined) return `${topic} ${siteOf(String(actual))}`;
-  if (isOfError(field)) return `${topic} ${wordsOf(replies[1]?.["error"])}`;
-  if (previous === null) return `${topic} gained`;
-  return `${topic} ${actual === null ? "lost" : "altered"}`;
+  return isOfError(field) ? `${topic} ${wordsOf(replies[1]?.["error"])}` : topic;
 }
 
 /** An error's message, without the numbers and the quotations that it may have taken from the request. */

@@ -51,7 +51,7 @@ const ROUNDS_MAX = 12;
 const SETBACKS_MAX = 5;
 /** After this many differences of one call have ended a round, the scenario goes on without that call. */
 const DIVERGENCES_MAX = 4;
-/** A replay ends after this many occurrences of each change. */
+/** A replay ends after this many occurrences of each change, or after the first while all have repeated. */
 const OCCURRENCES = 3;
 /** The replays in which a change must come back. A busy host causes timeouts, but no wrong responses. */
 const PATIENCE = { ending: 2, response: 5 } as const;
@@ -206,7 +206,11 @@ export class DifferenceSearch {
     const open = new Map([...recorded(changes)].filter(([{ isConfirmed }]) => !isConfirmed));
     let isDecided = true;
     while (open.size > 0) {
-      const replay = await this.#replay(scenario, first, [...open.values()]);
+      const awaited = [...open].flatMap(([finding, seen]) => {
+        const isSteady = (trials.get(finding)?.actual ?? 0) > 0 && finding.variations.size === 0;
+        return seen.slice(0, isSteady ? 1 : OCCURRENCES);
+      });
+      const replay = await this.#replay(scenario, first, awaited);
       if (this.#isStopped()) return false;
       for (const [finding, seen] of open) {
         const verdict = this.#count(finding, seen, replay, trials);
@@ -223,8 +227,7 @@ export class DifferenceSearch {
     return isDecided;
   }
 
-  async #replay(scenario: Scenario, first: Transcript, kinds: readonly (readonly Change[])[]): Promise<Replay> {
-    const awaited = kinds.flatMap((seen) => seen.slice(0, OCCURRENCES));
+  async #replay(scenario: Scenario, first: Transcript, awaited: readonly Change[]): Promise<Replay> {
     // A hang in the background does not come at the same step every time. A failed launch does.
     const mayMove = awaited.some((change) => isEnding(change) && change.at > 0);
     const steps = scenario.steps.slice(0, mayMove ? undefined : Math.max(...awaited.map(({ at }) => at)) + 1);

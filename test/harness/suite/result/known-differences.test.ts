@@ -75,6 +75,12 @@ test("a change of many requests needs one line, which survives shifted revisions
   assert.equal((await gate(await shifted(5, 256), lines)).status, "FAIL");
 });
 
+test("a field that some requests gain and others lose needs one line", async () => {
+  const having = (isLong: boolean) =>
+    build({ "KV.Put": (_, __, { request }) => (request.key.length > 255 === isLong ? { more: true } : {}) });
+  assert.equal((await gate(await found(having(true), { previous: having(false) }))).lines.length, 1);
+});
+
 test("a value that is new in every launch can be accepted", async () => {
   const stamping = build({ "KV.Put": (launch) => ({ stamp: launch + 1 }) });
   const { lines } = await gate(await found(stamping));
