@@ -66,7 +66,7 @@ export interface ConformanceSpec extends CommonSpec {
 export interface ConformanceSettings {
   readonly gateway: boolean;
   readonly differential: boolean;
-  readonly drawnSeed?: boolean;
+  readonly drawnSeed?: boolean | undefined;
   /** The milliseconds of load for each guarantee. Default: that of the command. */
   readonly duration?: number | undefined;
 }

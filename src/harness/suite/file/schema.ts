@@ -336,10 +336,11 @@ const conformance = z.strictObject({
     .boolean()
     .describe("With `against`, also sends the same random requests to both builds, and compares the responses.")
     .default(false),
+  // A default value would change the digest of every suite, so that the runs of 0.6.0 could not be resumed.
   drawnSeed: z
     .boolean()
-    .describe("With `differential`, repeats that test with other requests in each suite run.")
-    .default(false),
+    .describe("With `differential`, repeats that test with other requests in each suite run. Default: `false`.")
+    .optional(),
 });
 
 const folderCount = z.int().min(1).max(FOLDERS_MAX).optional();
