@@ -68,15 +68,18 @@ export function checkMetadata(run: RunHistory, epoch: Epoch): MetadataResult {
   };
 }
 
-/** Names the entry and the change that left it wrong. An audit or the final comparison may only repeat a mismatch. */
+/** Names the entry, its wrong values and their change. An audit or the final comparison may only repeat a mismatch. */
 function variantOf(
-  { entry }: MetadataMismatch,
+  { entry, values, expected }: MetadataMismatch,
   restart: RestartAfterChange | undefined,
   afterRestarts: readonly RecordedComparison[],
 ): string {
   const origin =
     restart ?? afterRestarts.find(({ mismatches }) => mismatches.some((one) => one.entry === entry))?.restart;
-  return `${kindOfEntry(entry)} after ${origin?.change ?? origin?.method ?? "the load"}`;
+  // Only plain words are the same in every run, unlike URLs and numbers.
+  const wrong = Object.values(values).filter((value) => /^[a-z ]+$/.test(value) && !expected?.values.includes(value));
+  const state = wrong.length === 0 ? "" : ` is ${[...new Set(wrong)].sort().join(" or ")}`;
+  return `${kindOfEntry(entry)}${state} after ${origin?.change ?? origin?.method ?? "the load"}`;
 }
 
 /** Whether a lease that no member lists may have expired by a clock whose rate a fault had changed. */

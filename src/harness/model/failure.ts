@@ -27,7 +27,7 @@ export function shapeInRowClass(name: string): string | undefined {
   return /^wrong ([\w.]+)$/.exec(name)?.[1];
 }
 
-/** A `known` entry narrows a class by its variant: "wrong member list (member after MemberUpdate)". */
+/** A `known` entry narrows a class by its variant: "wrong member list (member is voter after MemberUpdate)". */
 export function splitClass(written: string): { readonly class: string; readonly variant: string | undefined } {
   const [, name = written, variant] = /^([^(]+) \((.+)\)$/.exec(written) ?? [];
   return { class: name, variant };

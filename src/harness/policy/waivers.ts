@@ -256,7 +256,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["ended-early", "nothing-to-check", "missing-data", "too-few-samples", "fault-unverified"],
     becomes: "warning",
     needs:
-      "`stopEarly` ended the run at a known failure. Or a fault gave up after one that it had found itself: an unserved request, or a mismatch that lasted to the end of the run. A warning names what did not run.",
+      "`stopEarly` ended the run at a known failure. Or a fault gave up after one that it had found itself: an unserved request, or a wrong alarm or status of authentication that lasted to the end of the run. A warning names what did not run.",
     limit:
       "The end of a run explains no unverified fault, and the end of a fault explains nothing else. A member that does not come back from a restart still counts.",
   },

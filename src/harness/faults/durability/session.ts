@@ -19,7 +19,7 @@ import { type AdminCall, AdminSender, BRIEFLY, UNUSED_KEY } from "../admin/sende
 import type { FaultContext } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { compareHashes } from "../members/hashes.ts";
-import { isTaskFailure, Operator } from "../members/operator.ts";
+import { isTaskFailure, Operator, TaskError } from "../members/operator.ts";
 import { restartAfter } from "../members/rolling.ts";
 import { ExpectedState } from "./state.ts";
 
@@ -42,7 +42,7 @@ export class ChangeSession {
   readonly #operator: Operator;
   readonly #sender: AdminSender;
   readonly #maintenance: Maintenance;
-  /** The changes whose comparison was complete or found a mismatch. */
+  /** The changes whose comparison was complete, with or without a mismatch. */
   readonly #tested = new Set<string>();
   /** The sections that some comparison has left out after a mismatch. */
   #uncompared: readonly string[] = [];
@@ -96,7 +96,8 @@ export class ChangeSession {
     try {
       await verify();
     } catch (error) {
-      if (error instanceof StateMismatch) await takeBack();
+      // The store may refuse to take back a change that it has lost.
+      if (error instanceof StateMismatch) await takeBack().catch(nullIfTaskFailure);
       throw error;
     }
     await takeBack();
@@ -122,7 +123,7 @@ export class ChangeSession {
       const leader = await this.#operator.leader();
       return await this.#sender.send(leader, method, call).catch((error: Error) => {
         if (classifyError(error.message) === "unhealthy-cluster") return null;
-        throw new Error(`${method} failed: ${error.message}`);
+        throw new TaskError(`${method} failed: ${error.message}`);
       });
     });
   }
@@ -181,7 +182,7 @@ export class ChangeSession {
     if (missing !== undefined && !hasMismatch)
       throw new Error(`after ${method}, a member did not report its ${missing.section}: ${missing.reason}`);
     await compareHashes(context);
-    this.#tested.add(change);
+    if (missing === undefined) this.#tested.add(change);
     if (hasMismatch) throw new StateMismatch();
     this.#verified++;
   }

@@ -3,11 +3,15 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
+import type { ComparedSection } from "../../model/metadata.ts";
 import { type Evidence, failuresIn, isFailure } from "../../model/outcome.ts";
 import { loadDurationMs, type Plan } from "../../model/plan.ts";
 import { matches } from "../../policy/match.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Attempt, EarlyEnding } from "../attempt.ts";
+
+/** A wrong entry of these sections makes a store refuse the changes of other groups too. */
+const BLOCKING_SECTIONS: readonly ComparedSection[] = ["alarms", "auth status"];
 
 type Unverified = Extract<RunEvent, { kind: "fault-unproven" }>;
 
@@ -66,12 +70,15 @@ function whyGivenUp({ fault, atNs, cause }: Unverified, events: readonly RunEven
 }
 
 /**
- * Whether a mismatch after one of the fault's restarts was still there at the end of the run. One that was undone
- * cannot be why a later change failed, and no change depends on an earlier lease.
+ * Whether a blocking mismatch after one of the fault's restarts was still there at the end of the run. One that was
+ * undone cannot be why a later change failed.
  */
 function hasLastingDamage(duringFault: readonly RunEvent[], events: readonly RunEvent[]): boolean {
   const final = events.filter((event) => event.kind === "metadata-compared").findLast(({ isFinal }) => isFinal);
   return duringFault
     .flatMap((event) => (event.kind === "metadata-compared" && event.restart !== undefined ? event.mismatches : []))
-    .some(({ section, entry }) => section !== "leases" && final?.mismatches.some((last) => last.entry === entry));
+    .some(
+      ({ section, entry }) =>
+        BLOCKING_SECTIONS.includes(section) && final?.mismatches.some((last) => last.entry === entry),
+    );
 }

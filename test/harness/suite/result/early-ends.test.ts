@@ -27,7 +27,7 @@ const CONVERGED = { check: "converged" };
 
 /** A comparison after the restarts for `method`, or without one, the final comparison. */
 function compared(method: string | null, section: string, ...entries: string[]) {
-  const mismatches = entries.map((entry) => ({ section, entry, values: { n1: "x" }, expected: { values: ["y"] } }));
+  const mismatches = entries.map((entry) => ({ section, entry, values: { n1: "voter" }, expected: { values: ["y"] } }));
   const restart = method === null ? undefined : { method, killed: "n1", stopped: "n2" };
   return { atNs: 2, kind: "metadata-compared", isFinal: method === null, mismatches, restart };
 }
@@ -50,10 +50,10 @@ function doubtsIn(evidence): string[] {
 
 const UPDATE = compared("MemberUpdate", "membership", "member 8e9e05c52164694d");
 
-test("the line for one mismatch accepts it with any ID, but no other entry or change", () => {
+test("the line for one mismatch accepts it with any ID, but no other entry, value or change", () => {
   const printed = acceptingEntries({ ...RUN, evidence: [violationIn(UPDATE)] }, [], BUILT_IN);
   const line = { ...CONVERGED, plan: "p", class: printed.map((entry) => entry.class) };
-  assert.deepEqual(line.class, ["wrong member list (member after MemberUpdate)"]);
+  assert.deepEqual(line.class, ["wrong member list (member is voter after MemberUpdate)"]);
   assert.deepEqual(unknownClassWarnings([line], "p"), []);
   const kindWith = (other: object) => accept(line, [], violationIn(UPDATE, other))[0].kind;
   assert.equal(kindWith(compared("MemberUpdate", "membership", "member abc")), "known");
@@ -61,6 +61,8 @@ test("the line for one mismatch accepts it with any ID, but no other entry or ch
   assert.equal(kindWith(compared(null, "membership", "member abc")), "violation");
   assert.equal(kindWith(compared("MemberPromote", "membership", "member abc")), "violation");
   assert.equal(kindWith(compared("MemberUpdate", "membership", "peer URLs of member abc")), "violation");
+  const vanished = { ...UPDATE.mismatches[0], values: { n1: "absent" } };
+  assert.equal(kindWith({ ...UPDATE, mismatches: [vanished] }), "violation");
   assert.equal(accept({ ...CONVERGED, class: ["wrong member list"] }, [], violationIn(UPDATE))[0].kind, "known");
 });
 
@@ -85,10 +87,11 @@ test("a fault may give up after a known failure of its own request, which explai
   assert.deepEqual(left(request, { ...GAVE_UP, cause: "restart-timeout" }), ["first", "missing-data"]);
 });
 
-test("a known mismatch explains why a later change failed only if it has lasted, and is not of a lease", () => {
+test("a known mismatch explains why a later change failed only if it has lasted, and blocks other requests", () => {
   const left = (section: string, ...atEnd: string[]) => {
     const events = [compared("Any", section, "x"), GAVE_UP, compared(null, section, ...atEnd)];
     return doubtsIn(accept(CONVERGED, events, violationIn(...events), UNVERIFIED));
   };
   assert.deepEqual([left("alarms", "x"), left("alarms"), left("leases", "x")], [[], ["first"], ["first"]]);
+  assert.deepEqual(left("membership", "x"), ["first"]);
 });

@@ -122,6 +122,9 @@ export function writeFindings(file: string, findings: StoredFindings): void {
 
 /** The keys under which a file may have the problem. Releases up to 0.4.0 had one key for all outages. */
 function keysOf(problem: TrialProblem): readonly string[] {
+  // Up to 0.6.0, a key had no variant.
+  if (problem.kind === "violation" && problem.variant !== undefined)
+    return [problemKey(problem), problemKey({ ...problem, variant: undefined })];
   const isOutage = problem.kind === "liveness" && problem.cause === "unavailable";
   return isOutage ? [problemKey(problem), failureKey(ANY_OUTAGE)] : [problemKey(problem)];
 }
