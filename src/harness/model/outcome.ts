@@ -122,8 +122,8 @@ export type Evidence = Classification & {
   readonly declarable?: readonly { readonly finding: string; readonly deviation: string }[];
   /** For a wrong conformance row: it stopped at a difference. */
   readonly isCutShort?: true;
-  /** For a finding of the differential test: its calls and fields, and whether `--extra-seed` found it. */
-  readonly difference?: { readonly rules: readonly string[]; readonly isOfExtraSeed?: true };
+  /** For a finding of the differential test: see `BuildDifference`. It may be that of `--extra-seed`. */
+  readonly difference?: { readonly rules: readonly string[]; readonly isVarying?: true; readonly isOfExtraSeed?: true };
   /** For a conformance row or a difference: the method that the JSON gateway does not serve. */
   readonly missingInGateway?: string;
   /** For a run's liveness failure: everything that was stuck, the main symptom first. Absent up to 0.4.0. */

@@ -73,6 +73,7 @@ const LOWERS: Readonly<Record<WaiverName, { readonly from: readonly Label[]; rea
   "known-failure": { from: ["violation", "crash", "liveness", "threshold", "regression"], to: "known" },
   "after-known-crash": { from: LACKED_DATA, to: "warning" },
   "after-known-failure": { from: [...LACKED_DATA, "ended-early", "too-few-samples"], to: "warning" },
+  "drawn-seed": { from: ["violation"], to: "warning" },
   "after-known-row": { from: ["no-result"], to: "warning" },
   "unlucky-seeds": { from: UNLUCKY, to: "warning" },
   "generated-plans": { from: UNTUNED, to: "warning" },

@@ -10,7 +10,7 @@ import { redact } from "../../secrets/known.ts";
 import type { Json } from "../result.ts";
 import { type Change, isEnding, ruleOf } from "./compare.ts";
 import { isObject } from "./reply.ts";
-import { callName, formatStep, isCallOf, type Step } from "./step.ts";
+import { callName, formatStep, isCallOf, type Scenario, type Step } from "./step.ts";
 
 /** One request at which the builds differ. */
 export interface Occurrence {
@@ -46,15 +46,16 @@ export function kindOf(change: Change): string {
   return isOfError(field) ? `${topic} ${wordsOf(replies[1]?.["error"])}` : topic;
 }
 
-/** An error's message, without the numbers and the quotations that it may have taken from the request. */
+/** An error's code and message, without the numbers and the quotations that it may have taken from the request. */
 export function wordsOf(error: Json | undefined): string {
   if (!isObject(error)) return "none";
-  return String(error["message"] ?? error["body"]).replace(/"[^"]*"|\b[a-z]*\d\w*/gi, "_");
+  const words = String(error["message"] ?? error["body"]).replace(/"[^"]*"|\b[a-z]*\d\w*/gi, "_");
+  return `${error["code"] ?? error["status"]} ${words}`;
 }
 
-export function occurrenceOf(steps: readonly Step[], change: Change): Occurrence {
+export function occurrenceOf(scenario: Scenario, change: Change): Occurrence {
   const rule = ruleOf(change);
-  const request = requestText(steps, change.at);
+  const request = requestText(scenario, change.at);
   const values = lastingValues(change);
   const shown = values.map((value) => clip(unquoted(redact(value)), VALUE_MAX_CHARACTERS));
   return { rule, request, values: shown.join(" -> "), digest: digestOf([rule, request, ...values]) };
@@ -77,7 +78,10 @@ export function classesOf(
     return `${named}: ${first.values} #${digestOf(covered.map(({ digest }) => digest))}`;
   };
   if (byRequest.length <= CLASSES_MAX) return byRequest.map(classOf);
-  return [variations.has("requests") ? `varying requests #${digestOf([kind])}` : classOf(ordered)];
+  if (!variations.has("requests")) return [classOf(ordered)];
+  const [values, ...others] = new Set(ordered.map((occurrence) => occurrence.values));
+  const named = variations.has("values") || others.length > 0 ? "varying values" : (values as string);
+  return [`varying requests: ${named} #${digestOf([kind, named])}`];
 }
 
 /** The shortest request first. */
@@ -90,8 +94,13 @@ function isOfError(field: string): boolean {
 }
 
 /** A stream's responses are compared when it is closed, but its request is in the step that has opened it. */
-function requestText(steps: readonly Step[], at: number): string {
+function requestText({ name, steps }: Scenario, at: number): string {
   const step = steps[at] as Step;
+  if (step.kind === "start") {
+    // Most starts look alike, and differ only in the data that they find.
+    const earlier = steps.slice(0, at).filter(({ kind }) => kind === "start");
+    return `${formatStep(step)} (number ${earlier.length + 1} in ${name})`;
+  }
   const isOpening = (other: Step, i: number): boolean =>
     step.kind === "close" && i < at && other.kind === "open" && isCallOf(other, step.method);
   const text = formatStep(steps.findLast(isOpening) ?? step);

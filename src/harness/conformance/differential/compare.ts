@@ -65,11 +65,11 @@ export function ruleOf({ call, field }: Pick<Change, "call" | "field">): string 
 }
 
 /**
- * A build that no longer logs a secret, or no longer works while idle, passes. Accepting that change would also accept
- * its reversal.
+ * A build that no longer logs a secret, works while idle or panics over a flag passes. A `known` entry for that field
+ * could also accept its reversal.
  */
-export const isFixedDefect: Tolerance["ignores"] = ({ kind }, { previous, actual }) =>
-  (kind === "log" || kind === "idle") && previous === true && actual === false;
+export const isFixedDefect: Tolerance["ignores"] = ({ kind }, { field, previous, actual }) =>
+  (kind === "log" || kind === "idle" || field === "panicked") && previous === true && actual === false;
 
 export function compare(
   steps: readonly Step[],

@@ -37,6 +37,8 @@ export interface BuildDifference extends ChangedField {
   readonly rules: readonly string[];
   /** The `class` of each `known` entry that is needed to accept it. Empty for a crash. */
   readonly classes: readonly string[];
+  /** Whether its requests or values vary between replays, so that its classes may not name them. */
+  readonly isVarying: boolean;
   /** The requests that differ, up to a limit. */
   readonly requests: readonly string[];
   readonly crash?: Crash | undefined;
@@ -166,6 +168,7 @@ function differenceOf(finding: Finding): BuildDifference {
     ...changedField(finding),
     rules: [...new Set(occurrences.map(({ rule }) => rule))].sort(),
     classes: crash === undefined ? classesOf(finding.kind, occurrences, finding.variations) : [],
+    isVarying: finding.variations.size > 0,
     requests: [...new Set(occurrences.map(({ request }) => request))].slice(0, SHOWN_REQUESTS_MAX),
     crash: redact(crash),
     missingInGateway: missingInGateway(finding),

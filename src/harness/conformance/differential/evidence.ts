@@ -78,7 +78,7 @@ export function evidenceOfDifferential(
 }
 
 function evidenceOfChange(where: string, difference: BuildDifference): Evidence {
-  const { rule, rules, classes, missingInGateway } = difference;
+  const { rule, rules, classes, isVarying, missingInGateway } = difference;
   return {
     ...about("check", DIFFERENTIAL_CHECK),
     subject: `${rule} on ${where}`,
@@ -86,7 +86,7 @@ function evidenceOfChange(where: string, difference: BuildDifference): Evidence 
     summary: `Changed response: ${changeText(difference)}`,
     details: stepLines(difference),
     failures: classes.map((name) => ({ kind: "violation", check: DIFFERENTIAL_CHECK, rule, class: name })),
-    difference: { rules },
+    difference: { rules, ...(isVarying && { isVarying }) },
     ...(missingInGateway !== undefined && { missingInGateway }),
   };
 }
@@ -110,7 +110,7 @@ function evidenceOfCrash(where: string, calls: readonly BuildDifference[]): Evid
 }
 
 function ofExtraSeed(evidence: Evidence, seed: number): Evidence {
-  const difference = { rules: evidence.difference?.rules ?? [], isOfExtraSeed: true } as const;
+  const difference = { rules: [], ...evidence.difference, isOfExtraSeed: true } as const;
   return withDetails({ ...evidence, difference }, [`to send these requests again, use --differential --seed ${seed}`]);
 }
 

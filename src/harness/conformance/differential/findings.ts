@@ -34,7 +34,7 @@ export class Findings {
       occurrences: new Map(),
       variations: new Set<Variation>(),
     }));
-    const occurrence = occurrenceOf(scenario.steps, change);
+    const occurrence = occurrenceOf(scenario, change);
     finding.occurrences.set(occurrence.digest, occurrence);
     if (byExample(change, finding.change) < 0) Object.assign(finding, exampleOf(scenario, change));
     return finding;

@@ -10,6 +10,8 @@ import { toJson } from "../../../proto/json.ts";
 import type { MessageCodec } from "../../../proto/wire.ts";
 import type { ClusterMember, LaunchedCluster } from "../../cluster/cluster.ts";
 import { readLogEnd } from "../../host/managed-process.ts";
+import { CrashReasons } from "../../targets/crash-signature.ts";
+import { startCrashIn } from "../../targets/start-crash.ts";
 import { Connections, isIndefinite } from "./connections.ts";
 import { httpReply } from "./http.ts";
 import { Identities } from "./identities.ts";
@@ -212,6 +214,10 @@ export class Player {
     if (!this.#down.has(0)) return null;
     const { name } = this.#firstMember;
     const hasExited = (): boolean => this.#firstMember.pid === null;
+    const logs = new CrashReasons();
+    const takeLog = (): string => logs.takeLog(this.#cluster.logFile(name));
+    // What the earlier processes have logged must not count.
+    takeLog();
     this.#cluster.allowCrash(name, true);
     await this.#restart(name, flags);
     if (!(await this.#settle(async () => hasExited() || (await this.#serves(0)))))
@@ -219,7 +225,8 @@ export class Player {
     const refused = hasExited();
     await this.#cluster.kill(name);
     this.#cluster.allowCrash(name, false);
-    return { refused };
+    // Go etcd refuses some flags with a panic, so only a new one is a failure.
+    return { refused, panicked: startCrashIn(takeLog(), null) !== null };
   }
 
   async #awaitStepDown(): Promise<Reply | null> {

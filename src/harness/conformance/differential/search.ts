@@ -40,7 +40,7 @@ export interface ScenarioResult {
 
 /** Both builds, each compared with the first play of the previous one. */
 interface Replay extends Readonly<Record<"previous" | "actual", Comparison>> {
-  readonly steps: readonly Step[];
+  readonly scenario: Scenario;
 }
 
 type Playable = Pick<Build, "play">;
@@ -53,8 +53,8 @@ const SETBACKS_MAX = 5;
 const DIVERGENCES_MAX = 4;
 /** A replay ends after this many occurrences of each change, or after the first while all have repeated. */
 const OCCURRENCES = 3;
-/** The replays in which a change must come back. A busy host causes timeouts, but no wrong responses. */
-const PATIENCE = { ending: 2, response: 5 } as const;
+/** The replays in which a change must come back. A start gets fewer, because a busy host often delays one. */
+const PATIENCE = { start: 2, request: 5 } as const;
 
 export class DifferenceSearch {
   readonly findings: Findings = new Findings();
@@ -234,7 +234,7 @@ export class DifferenceSearch {
     const [previous, actual] = await this.#playBoth({ ...scenario, steps }, () => false);
     this.#recordCrash({ ...scenario, steps }, actual);
     return {
-      steps,
+      scenario: { ...scenario, steps },
       previous: compare(steps, first, previous, this.#tolerance),
       actual: compare(steps, first, actual, this.#tolerance),
     };
@@ -249,7 +249,7 @@ export class DifferenceSearch {
     // Another scenario may have been faster.
     if (finding.isConfirmed) return "confirmed";
     const { disturbed: _, ...replays } = trial;
-    const verdict = verdictOfTrial(trial, isEnding(change) ? PATIENCE.ending : PATIENCE.response);
+    const verdict = verdictOfTrial(trial, change.call === "start" ? PATIENCE.start : PATIENCE.request);
     finding.replays = replays;
     finding.isConfirmed = verdict === "confirmed";
     if (verdict === "unproven" && trial.previous > 0) this.noise.add(ruleOf(change));
@@ -277,13 +277,14 @@ function whoDiffers(change: Change, replay: Replay): Record<"previous" | "actual
   return isComplete ? { previous, actual } : null;
 }
 
-function noteVariations({ kind, variations }: Finding, seen: readonly Change[], { steps, actual }: Replay): void {
+function noteVariations({ kind, variations }: Finding, seen: readonly Change[], { scenario, actual }: Replay): void {
   const again = actual.changes.filter((change) => kindOf(change) === kind);
   for (const change of seen) {
     const repeat = again.find(({ at, field }) => at === change.at && field === change.field);
     if (repeat === undefined) {
-      if (change.at < (actual.divergedAt ?? steps.length)) variations.add("requests");
-    } else if (occurrenceOf(steps, repeat).digest !== occurrenceOf(steps, change).digest) variations.add("values");
+      if (change.at < (actual.divergedAt ?? scenario.steps.length)) variations.add("requests");
+    } else if (occurrenceOf(scenario, repeat).digest !== occurrenceOf(scenario, change).digest)
+      variations.add("values");
   }
 }
 

@@ -33,7 +33,7 @@ export function differentialSections(result: DifferentialResult, target: string)
       scenarios.map(({ name, compared }) => `${name} ${formatCount(compared)}`),
     ),
     ...listed("not offered by both", [...result.unoffered, ...result.unimplemented]),
-    ...listed("ignored as noise", result.noise),
+    ...listed("also varies in the previous build", result.noise),
     ...listed(
       "lost metrics",
       lostMetrics.map(({ name }) => name),

@@ -27,7 +27,7 @@ export type TrialVerdict = "open" | "confirmed" | "unproven" | "undecided";
 
 export const NEW_TRIAL: Trial = { total: 0, previous: 0, actual: 0, disturbed: 0 };
 
-/** `patience` is the number of replays after which a change that has not come back is given up. */
+/** `patience` is the number of replays after which a change is given up, unless the new build has had it more often. */
 export function verdictOfTrial(trial: Trial, patience: number): TrialVerdict {
   const { total, previous, actual, disturbed } = trial;
   const isStraight = actual === total && previous === 0;
@@ -35,7 +35,7 @@ export function verdictOfTrial(trial: Trial, patience: number): TrialVerdict {
   if ((isStraight && total >= STRAIGHT_REPLAYS) || isSignificant(actual, previous + left)) return "confirmed";
   if (disturbed > DISTURBED_MAX) return isStraight ? "undecided" : "unproven";
   // Giving up early can only miss a change, and keeps accidents from slowing down the test of a good build.
-  const lacksLead = actual <= previous && (previous > 0 || total >= patience);
+  const lacksLead = actual <= previous && total >= patience;
   return lacksLead || !isSignificant(actual + left, previous) ? "unproven" : "open";
 }
 

@@ -91,7 +91,9 @@ const evidence = z.object({
   harm: z.enum(HARMS).optional(),
   declarable: z.array(z.object({ finding: text, deviation: text })).optional(),
   isCutShort: z.literal(true).optional(),
-  difference: z.object({ rules: texts, isOfExtraSeed: z.literal(true).optional() }).optional(),
+  difference: z
+    .object({ rules: texts, isVarying: z.literal(true).optional(), isOfExtraSeed: z.literal(true).optional() })
+    .optional(),
   missingInGateway: text.optional(),
   outages: z.array(outage).optional(),
   fault: text.optional(),

@@ -25,8 +25,13 @@ export function withKnownDifferences(
     one.difference?.isOfExtraSeed && rulesOf(one).some((rule) => settled.has(rule)) ? waive("drawn-seed", one) : one,
   );
   const stale = own.filter((entry) => !isInUse(entry, attempt.evidence, registry));
+  const varying = failuresIn(attempt.evidence.filter(({ difference }) => difference?.isVarying));
   return [
     ...judged,
+    ...warningOf(
+      exact.filter((entry) => varying.some((failure) => coversFailure(entry, failure, registry))),
+      "Known differences vary from run to run, so they may hide another change of their call and field",
+    ),
     ...warningOf(
       broad.filter((entry) => !stale.includes(entry)),
       "Known differences without `class` accept every later change of their call and field. Remove them, and paste the lines that the suite then prints",

@@ -175,6 +175,26 @@ test("a change in three of four launches fails, and only warns if both builds ha
   assert.match(headOf(result).evidence[0].summary, /KV.Range count also varies/);
 });
 
+test("one flicker of the previous build does not hide a steady change", async () => {
+  const previous = ranging((launch) => (launch === 1 ? { count: 2 } : {}));
+  const actual = ranging(() => ({ count: 1 }));
+  assert.deepEqual((await compared(previous, actual)).verdict, ["FAIL", ["KV.Range count"], 0]);
+});
+
+test("a frequent hang fails, even if the first replays miss it", async () => {
+  const actual = ranging((launch) => ([1, 2, 3].includes(launch) ? {} : "hang"));
+  assert.deepEqual((await compared(build(), actual)).verdict.slice(0, 2), ["FAIL", ["KV.Range hang"]]);
+});
+
+test("a new panic over an invalid flag fails, and a fixed one passes", async () => {
+  const refusing = (panicked: boolean) => build({ "start with --election-timeout=49": () => ({ refused: true, panicked }) });
+  for (const [isNew, status] of [
+    [true, "FAIL"],
+    [false, "PASS"],
+  ])
+    assert.equal((await compared(refusing(!isNew), refusing(isNew), { scenario: "flags" })).verdict[0], status);
+});
+
 test("a single timeout costs two replays and one more play", async () => {
   let launches = 0;
   const { verdict } = await compared(build(), build({ start: () => (launches++ === 0 ? "failure" : {}) }));

@@ -33,7 +33,7 @@ test("a tuned member takes a second learner, and its log is read after requests 
 
 nightlyTest("invalid flags are refused, and the flags of one start take effect and end with it", async () => {
   const lines = await played("flags");
-  match(lines, /--election-timeout=49: \{"refused":true\}/);
+  match(lines, /--election-timeout=49: \{"refused":true,"panicked":false\}/);
   match(lines, /other\.example.*"status":421/);
   match(lines, /--quota-backend-bytes=1: .*\nKV\.Put .*space exceeded/);
   match(lines, /GET \/metrics: \{"values"/);

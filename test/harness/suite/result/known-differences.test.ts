@@ -84,7 +84,28 @@ test("a field that some requests gain and others lose needs one line", async () 
 test("a value that is new in every launch can be accepted", async () => {
   const stamping = build({ "KV.Put": (launch) => ({ stamp: launch + 1 }) });
   const { lines } = await gate(await found(stamping));
-  assert.equal((await gate(await found(stamping), lines)).status, "PASS");
+  const { status, warnings } = await gate(await found(stamping), lines);
+  assert.equal(status, "PASS");
+  assert.match(warnings, /vary from run to run/);
+});
+
+test("the line for a varying difference still names what is steady: an error's code, or the values", async () => {
+  const refusing = (code: number) =>
+    build({ "KV.DeleteRange": (launch) => ({ error: { code, message: `refused at ${launch}` } }) });
+  const flickering = (count: number) => build({ "KV.Put": (launch) => (launch % 4 === 1 ? {} : { count }) });
+  for (const changed of [refusing, flickering]) {
+    const { lines } = await gate(await found(changed(3)));
+    assert.equal((await gate(await found(changed(3)), lines)).status, "PASS");
+    assert.equal((await gate(await found(changed(13)), lines)).status, "FAIL");
+  }
+});
+
+test("the line for a failed restart does not accept a failed launch", async () => {
+  const failing = (isLaunch: boolean) =>
+    build({ start: (_, earlier) => ((earlier.length === 0) === isLaunch ? "failure" : {}) });
+  const { lines } = await gate(await found(failing(false)));
+  assert.equal(lines.length, 1);
+  assert.equal((await gate(await found(failing(true)), lines)).status, "FAIL");
 });
 
 test("the search goes on without a call at which the builds keep diverging, and says so", async () => {
