@@ -83,7 +83,11 @@ export async function buildOf(
         return withLogs(played, join(folder, RUN_FILES.logs));
       });
     } catch (error) {
-      if (!(error instanceof LaunchError)) throw error;
+      if (!(error instanceof LaunchError)) {
+        if (interruption.by === null) throw error;
+        // A launch that a signal has ended must not lose what the other plays have found.
+        return { entries: [], ending: { field: "failure", reason: "it was interrupted" }, metrics: new Map() };
+      }
       const failed = { entries: [], ending: endingOfLaunch(error, builds.initial), metrics: new Map() };
       if (error.crash === undefined) return failed;
       const logs = dirname(error.crash.logFile);

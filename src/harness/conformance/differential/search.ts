@@ -92,6 +92,7 @@ export class DifferenceSearch {
     for (let round = 0; round < ROUNDS_MAX && setbacks.length < SETBACKS_MAX; round++) {
       if (this.#isStopped()) return undecided();
       const { steps, previous } = await this.#playOffered({ ...scenario, steps: remaining });
+      if (this.#isStopped()) return undecided();
       const answered = { ...scenario, steps: steps.slice(0, previous.entries.length) };
       const actual = await this.#actual.play(answered, () => false);
       this.#recordCrash({ ...scenario, steps }, actual);

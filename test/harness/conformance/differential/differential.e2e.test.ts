@@ -1,11 +1,12 @@
 /** `faultline conformance --differential` on real servers. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { ConformanceResult } from "../../../../src/harness/conformance/conformance.ts";
-import { faultline, Workspace } from "../../../support/faultline.ts";
+import { eventually } from "../../../support/etcd-server.ts";
+import { Faultline, faultline, Workspace } from "../../../support/faultline.ts";
 import { nightlyTest } from "../../../support/nightly.ts";
 
 const place = new Workspace();
@@ -95,6 +96,19 @@ nightlyTest("an intermittent crash fails with its signature and stack, and its l
   const [{ crash }] = differences;
   match(crash.stack[0], /overflowKeyBuffer/);
   match(readFileSync(join(crash.logs, "n1.log"), "utf8"), /the key does not fit its buffer/);
+});
+
+nightlyTest("an interruption does not lose a crash", async (t) => {
+  const own = new Workspace();
+  t.after(() => own.remove());
+  const builds = ["--target", mutant("long-key-crash"), "--against", mutant("healthy")];
+  const args = ["--differential", "--seed", "1", "--only", "range.missing", "--out", own.reports];
+  const running = new Faultline(["conformance", ...builds, ...args]);
+  // From the first crash on, the test mostly launches clusters.
+  const hasCrashed = () => own.runs().some((run) => existsSync(join(run, "logs", "differential-1")));
+  await eventually(hasCrashed, "the log of a crash is kept", 600_000);
+  running.process.kill("SIGINT");
+  match((await running.ended).stdout, /crashed during KV.Put/);
 });
 
 nightlyTest("the line that accepts a limit of 64 KiB for keys does not accept one of 255 bytes", async () => {
