@@ -126,7 +126,9 @@ const phaseFields = z.strictObject({
     .optional(),
   untilFaultsEnd: z
     .boolean()
-    .describe("Prolongs the load while a fault outlasts its duration. It does not wait for a fault with `after`.")
+    .describe(
+      "Set to true to keep the load going until a slow fault, such as `change-and-restart`, ends or times out. It does not wait for a fault with `after`.",
+    )
     .optional(),
   slices: count(SLICES_MAX, SLICES_MIN)
     .describe("Adjacent closed-loop phases with the same number of slices alternate, and their throughput is compared.")

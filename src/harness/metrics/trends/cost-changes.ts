@@ -4,8 +4,11 @@ import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
 import { COST_MEASURES } from "../cost-measures.ts";
 
 /** Whether a cost has improved, or has exceeded its limit. An excess that only one pair has shown may be noise. */
-export function hasCostMoved({ status, pairs, change, limit, isImprovement }: PairedChange): boolean {
-  return status === "FAIL" || isImprovement === true || (pairs > 1 && change > limit.share);
+export function hasCostMoved({ metric, status, pairs, change, limit, isImprovement }: PairedChange): boolean {
+  if (status === "FAIL" || isImprovement === true || (pairs > 1 && change > limit.share)) return true;
+  // A cost that only a raised limit lets pass may get no second pair.
+  const parts = splitCostMetric(metric);
+  return status === "PASS" && parts !== null && 1 + change > COST_MEASURES[parts.measure].factor;
 }
 
 /** The names of the costs that have moved in any of the comparisons. Only these are followed over suite runs. */

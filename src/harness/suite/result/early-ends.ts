@@ -4,7 +4,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { formatDuration } from "../../model/format.ts";
 import type { ComparedSection } from "../../model/metadata.ts";
-import { type Evidence, failuresIn, isFailure } from "../../model/outcome.ts";
+import { type Evidence, failuresIn, isFailure, sourceName } from "../../model/outcome.ts";
 import { loadDurationMs, type Plan } from "../../model/plan.ts";
 import { matches } from "../../policy/match.ts";
 import { waive } from "../../policy/waivers.ts";
@@ -36,11 +36,13 @@ export function afterKnownEnds(evidence: readonly Evidence[], { earlyEnds = [] }
   if (ends.length === 0) return evidence;
   // A fault's end explains only the doubt about that fault. The run's end leaves no doubt about any fault.
   const isExplained = (doubt: Evidence): boolean => ends.some(({ fault }) => fault === doubt.fault);
-  const summary = `Not tested because of a known failure: ${ends.map(({ untested }) => untested).join("; ")}`;
-  return [
-    { subject: "untested", kind: "warning", summary },
-    ...evidence.map((one) => (isExplained(one) ? waive("after-known-failure", one) : one)),
-  ];
+  const judged = evidence.map((one) => (isExplained(one) ? waive("after-known-failure", one) : one));
+  const thresholds = judged
+    .filter(({ waived }) => waived?.by === "after-known-failure")
+    .flatMap((one) => sourceName(one, "threshold") ?? []);
+  const parts = [...ends.map(({ untested }) => untested), ...thresholds.map((text) => `the threshold ${text}`)];
+  const summary = `Not tested because of a known failure: ${parts.join("; ")}`;
+  return [{ subject: "untested", kind: "warning", summary }, ...judged];
 }
 
 function stopOf(events: readonly RunEvent[], plan: Plan): readonly EarlyEnding[] {

@@ -203,6 +203,11 @@ test("waiver known-failure stops at the size, the case and the measure of an acc
   }
 });
 
+test("an accepted cost has still moved", async (t) => {
+  const { text } = await runNights(t, [{ ...BAD, pairs: 1, limits: [`${CPU} 50x`] }]);
+  assert.match(text, /1 of \d+ costs moved/);
+});
+
 test("the printed entries also accept the undecided measures of a failed case, and of no other", async (t) => {
   const ratios = { [CPU]: 5, "cost.keepalive.latency": 2.5, "cost.put.latency": 2.5 };
   const { entry } = await runWithKnown(fakeSuiteRunner(t), [], { ...GOOD, ratios, pairs: 3 });

@@ -76,6 +76,12 @@ test("waiver after-known-failure stops at a run that something else ended, and a
   assert.equal(doubtsIn(stopped("violation", { check: "hashes" })).length, 4);
 });
 
+test("the warning names a threshold that the early end left unmeasured", () => {
+  const unmeasured = { ...doubt("too-few-samples"), ...about("threshold", "put.b.p50 < 1ms") };
+  const stop = { atNs: 10e9, kind: "ended-early", cause: "violation" };
+  assert.match(accept(CONVERGED, [stop], violationIn(UPDATE), unmeasured)[0].summary, /the threshold put.b.p50 < 1ms$/);
+});
+
 test("a fault may give up after a known failure of its own request, which explains nothing else", () => {
   const request = { atNs: 2, kind: "admin-unserved", fault: "first", method: "MemberPromote" };
   const outage = { subject: "liveness", kind: "liveness", summary: "", failures: [unavailable("MemberPromote")] };
