@@ -187,7 +187,8 @@ test("a frequent hang fails, even if the first replays miss it", async () => {
 });
 
 test("a new panic over an invalid flag fails, and a fixed one passes", async () => {
-  const refusing = (panicked: boolean) => build({ "start with --election-timeout=49": () => ({ refused: true, panicked }) });
+  const refusing = (panicked: boolean) =>
+    build({ "start with --election-timeout=49": () => ({ refused: true, panicked }) });
   for (const [isNew, status] of [
     [true, "FAIL"],
     [false, "PASS"],
