@@ -35,7 +35,7 @@ export type ToWorker =
   | { readonly kind: "restart"; readonly revision: number }
   | { readonly kind: "put-large" }
   /** Ends the running phase, whereas `abort` also ends all later ones. */
-  | { readonly kind: "stop" }
+  | { readonly kind: "end-phase" }
   | { readonly kind: "abort" };
 
 export type FromWorker =

@@ -101,7 +101,7 @@ export class WorkerPool {
     this.#merger.begin(order.phase, beganNs);
     this.#tellAll({ kind: "run", ...order, beganNs });
     this.#keepMerging();
-    const stop = (): void => this.#tellAll({ kind: "stop" });
+    const stop = (): void => this.#tellAll({ kind: "end-phase" });
     until?.addEventListener("abort", stop);
     if (until?.aborted) stop();
     const stops = await this.#replies("stopped");

@@ -105,7 +105,7 @@ async function open(): Promise<void> {
 parentPort?.on("message", async (message: ToWorker) => {
   if (message.kind === "run") await run(message);
   else if (message.kind === "restart") restartAt(message.revision);
-  else if (message.kind === "stop") phaseEnded.abort();
+  else if (message.kind === "end-phase") phaseEnded.abort();
   else if (message.kind === "abort") aborted.abort();
   else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting);
   else post({ kind: "large-ended" });
