@@ -2,13 +2,15 @@
  * Leaves statistical and exhaustive cases to .ci/nightly, which runs every file that imports this one in full. Each
  * rule of a verdict must keep a case outside them.
  */
-import { test } from "node:test";
+import { after, test } from "node:test";
 
 /** test/run.ts sets the variable for a tier. A file that is run in any other way runs in full. */
 const IS_FULL = process.env["FAULTLINE_TEST_NIGHTLY"] !== "0";
 
 export function nightlyTest(...args: Parameters<typeof test>): void {
   if (IS_FULL) test(...args);
+  // Without any test or hook, Node starts no reporter, and the runner would take the file for unfinished.
+  else after(() => undefined);
 }
 
 /** The further cases of a list: `["SIGINT", ...nightlyCases("SIGTERM", "SIGHUP")]`. */
