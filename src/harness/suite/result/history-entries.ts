@@ -46,6 +46,7 @@ interface SuiteRunFacts {
 
 /** Why a plan has no run in a suite run that ended normally. */
 export const OUT_OF_TIME = "it did not fit into the time budget";
+const BUDGET_ADVICE = "Raise `--budget`. `--list` shows how long each entry takes.";
 
 /** Entry outcomes ordered worst first, because the dashboard shows the first entry of each plan and target. */
 const WORST_OUTCOMES: readonly SuiteEntry["outcome"][] = ["failed", "known", "inconclusive", "passed"];
@@ -269,7 +270,9 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
   const seed = seedOf(suiteSeed, job, shard);
   const headline = `Not run: ${whyNotRun}`;
   const doubt: Evidence = { ...ABOUT_RUN, kind: "inconclusive", cause: "no-result", summary: headline };
-  const isWaived = !isRequired(job.entry) && whyNotRun === OUT_OF_TIME;
+  const isOutOfTime = whyNotRun === OUT_OF_TIME;
+  const isWaived = !isRequired(job.entry) && isOutOfTime;
+  const advice = isOutOfTime ? { advice: BUDGET_ADVICE } : {};
   return {
     plan: job.entry.name,
     target: job.target,
@@ -282,7 +285,7 @@ function skipped(job: Job, { suite, seed: suiteSeed, shard, program, whyNotRun }
     outcome: "skipped",
     exitCode: isWaived ? EXIT.pass : EXIT.inconclusive,
     headline,
-    ...(isWaived && { evidence: [waive("optional-entry", doubt)] }),
+    evidence: [isWaived ? waive("optional-entry", doubt) : { ...doubt, ...advice }],
     command: shellLine(program, argumentsOf(job, suite, seed)),
     report: null,
     broken: [],

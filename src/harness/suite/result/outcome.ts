@@ -23,7 +23,6 @@ import { waive } from "../../policy/waivers.ts";
 
 /** The subject of the warnings about what a target promises less than the previous build. */
 export const CONCESSION_SUBJECT = "promise";
-const SKIPPED_ADVICE = "If the time ran out, raise `--budget`. `--list` shows how long each entry takes.";
 
 /** A suite run before it has an outcome. */
 export type UndecidedSuiteRun = Omit<SuiteRun, "outcome" | "exitCode" | "headline">;
@@ -152,15 +151,13 @@ function waivedEvidence(run: SuiteEntry, runs: readonly SuiteEntry[]): readonly 
   return run.isTolerable === true ? searchEvidence(run, runs) : recordedEvidence(run);
 }
 
-/** An entry's evidence. If it has none, as in earlier releases and most skipped entries, its exit code decides. */
+/** An entry's evidence. If it has none, as in earlier releases, its exit code decides. */
 function recordedEvidence({ evidence, outcome, exitCode, headline }: SuiteEntry): readonly Evidence[] {
   if (evidence !== undefined || outcome === "passed") return evidence ?? [];
   const base = { ...ABOUT_RUN, summary: headline };
   // Those releases could list only violations as known.
   if (outcome === "known") return [waive("known-failure", { ...base, kind: "violation" })];
-  const kind = kindOfExitCode(exitCode);
-  if (outcome !== "skipped") return [{ ...base, ...classified(kind, "unrecorded") }];
-  return [{ ...base, ...classified(kind, "no-result"), advice: SKIPPED_ADVICE }];
+  return [{ ...base, ...classified(kindOfExitCode(exitCode), outcome === "skipped" ? "no-result" : "unrecorded") }];
 }
 
 /** The evidence of an inconclusive entry of a search, given all runs of its plan on its target. */

@@ -9,7 +9,6 @@ import { runSubject } from "../../../../src/harness/model/suite-run.ts";
 import { annotationsOf } from "../../../../src/harness/report/ci/github.ts";
 import { junitOf } from "../../../../src/harness/report/ci/junit.ts";
 import { resultMarkdown } from "../../../../src/harness/report/document/markdown.ts";
-import { decideSuiteRun } from "../../../../src/harness/suite/result/outcome.ts";
 import { suiteRunResult } from "../../../../src/harness/suite/result/outputs.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf } from "../fake-runner.ts";
 
@@ -98,10 +97,16 @@ test("in CI, the advice names the pack of a run and those of a hunt, unless a th
   assert.doesNotMatch(adviceFor({ report: "out/run/report.html" }, { kind: "threshold" }), /pack\.yaml/);
 });
 
-test("the next step for a required entry that did not run is a larger budget", async (t) => {
+test("a required entry that did not run gets the advice of a larger budget only if the time ran out", async (t) => {
   const fake = fakeSuiteRunner(t);
-  const whole = await fake.run(await suiteOf(SUITE), () => ({}));
-  const runs = whole.runs.with(0, { ...whole.runs[0], outcome: "skipped", exitCode: 3, evidence: undefined });
-  const { next } = suiteRunResult(decideSuiteRun({ ...whole, runs }, [], []), fake.reports);
-  assert.match(next[0].text, /raise `--budget`/);
+  fake.spendsBudget = true;
+  const suite = await suiteOf(SUITE);
+  const late = await fake.run(suite, () => ({ tookMs: 3_600_000 }));
+  assert.match(suiteRunResult(late, fake.reports).next[0].text, /Raise `--budget`/);
+  const interrupted = await fake.run(suite, (_run, _count, stop) => {
+    stop("SIGINT");
+    return {};
+  });
+  assert.ok(interrupted.runs.some(({ outcome }) => outcome === "skipped"));
+  assert.doesNotMatch(JSON.stringify(interrupted), /--budget/);
 });
