@@ -33,7 +33,8 @@ export async function bisectEndsOf(
   const from = parseTarget(good.target, [ETCD_TS, GO_ETCD]) as LaunchedTarget | null;
   const to = parseTarget(bad.target, [ETCD_TS, GO_ETCD]) as LaunchedTarget | null;
   if (from === null || to === null || variantOf(from) !== variantOf(to)) return null;
-  if (sourceOf(from)?.kind === "version" && mayHaveLineage(from, to) && !isNextPatch(from, to))
+  const areConsecutive = isNextPatch(from, to) || isNextPatch(to, from);
+  if (sourceOf(from)?.kind === "version" && mayHaveLineage(from, to) && !areConsecutive)
     return good.target === bad.target ? null : { good: good.target, bad: bad.target };
   const goodRevision = revisionOf(from, good.build);
   const badRevision = revisionOf(to, bad.build);

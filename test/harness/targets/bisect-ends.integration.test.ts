@@ -49,4 +49,5 @@ test("two releases are the ends only if another release lies between them", asyn
   const endsFor = (to) => bisectEndsOf(tested("etcd@3.5.9", null), tested(to, null), context);
   assert.deepEqual(await endsFor("etcd@3.5.11"), { good: "etcd@3.5.9", bad: "etcd@3.5.11" });
   assert.equal(await endsFor("etcd@3.5.10"), null);
+  assert.equal(await endsFor("etcd@3.5.8"), null);
 });

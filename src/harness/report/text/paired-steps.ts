@@ -85,7 +85,7 @@ export function causeStep(
   const section = splitCostMetric(change.metric) === null ? DIAGNOSIS_TITLES.server : DIAGNOSIS_TITLES.profile;
   if (isProfiled) return { text: `Look for the cause under "${section}" in the HTML report.` };
   return {
-    text: `${goal}: give \`faultline bisect\` both builds as commits or releases, and \`--limit ${shellWord(limit)}\`.`,
+    text: `${goal}: give \`faultline bisect\` both builds as commits, and \`--limit ${shellWord(limit)}\`.`,
   };
 }
 
