@@ -1,7 +1,7 @@
 /** The precision of link delays: which ones need the proxy's precise timers, and what a run measured of them. */
 
 /** An ordinary timer is up to a millisecond late, which distorts a one-way delay below this. */
-export const PRECISE_BELOW_MS = 5;
+const PRECISE_BELOW_MS = 5;
 /** A round trip may be off by the sum of these: a time, and a share of the requested one. */
 const TOLERANCE = { ms: 0.4, share: 0.25 } as const;
 
@@ -26,9 +26,14 @@ export function isPreciseDelay({ delayMs, jitterMs }: Delay): boolean {
   return (delayMs > 0 && delayMs < PRECISE_BELOW_MS) || !Number.isInteger(delayMs) || !Number.isInteger(jitterMs);
 }
 
+/** Whether an error of a millisecond each way distorts the round trip. */
+export function isShortRoundTrip(rttMs: number): boolean {
+  return rttMs > 0 && rttMs < 2 * PRECISE_BELOW_MS;
+}
+
 /** Whether the two directions of a round trip need precise timers. */
 export function isPreciseRoundTrip(rttMs: number): boolean {
-  return (rttMs > 0 && rttMs < 2 * PRECISE_BELOW_MS) || !Number.isInteger(rttMs);
+  return isShortRoundTrip(rttMs) || !Number.isInteger(rttMs);
 }
 
 /**
@@ -39,6 +44,11 @@ export function isFarOff({ requestedMs, measuredMs }: MeasuredRoundTrip): boolea
   if (measuredMs === null) return false;
   const toleranceMs = TOLERANCE.ms + TOLERANCE.share * requestedMs;
   return Math.abs(measuredMs - requestedMs) > toleranceMs || measuredMs < requestedMs / 2;
+}
+
+/** Whether a round trip has no measurement, although it is short enough for late timers to put it far off. */
+export function lacksMeasurement({ requestedMs, measuredMs }: MeasuredRoundTrip): boolean {
+  return measuredMs === null && isShortRoundTrip(requestedMs);
 }
 
 /** Like `isFarOff`, for a one-way delay. */

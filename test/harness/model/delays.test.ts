@@ -28,6 +28,15 @@ test("the warning has the measured values, and blames Shopify's proxy only below
   assert.match(roundTripWarning([near, { requestedMs: 40.5, measuredMs: 80 }], "toxiproxy"), /busy host/);
 });
 
+test("a round trip without a measurement draws a warning only below 10 ms, also beside one that is far off", () => {
+  const unmeasured = (requestedMs) => ({ requestedMs, measuredMs: null });
+  assert.equal(roundTripWarning([unmeasured(10), unmeasured(40.5)], "embedded"), null);
+  assert.match(
+    roundTripWarning([{ requestedMs: 0.4, measuredMs: 0 }, unmeasured(9.9)], "toxiproxy"),
+    /0 ms instead of 0\.4 ms.* 9\.9 ms could not be measured/,
+  );
+});
+
 test("other durations are whole milliseconds, but rounding turns no setting off", () => {
   const texts = ["0s", "0.2ms", "1.2ms"];
   assert.deepEqual(

@@ -38,6 +38,7 @@ import {
   waivedIn,
 } from "./qualify.ts";
 import { changeRecord } from "./record.ts";
+import { pairedRoundTripWarnings, type RunNetwork } from "./round-trips.ts";
 import { expectedPairMs, fullBudgetMs, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 import { hadUnlikeLeaders } from "./work.ts";
@@ -64,6 +65,7 @@ class ComparisonRunner {
   readonly #waived: Readonly<Record<"a" | "b", Evidence[]>> = { a: [], b: [] };
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
+  readonly #networks: RunNetwork[] = [];
   readonly #discarded: SeriesRun[] = [];
   /** The unit of every metric that any run had. */
   readonly #units = new Map<string, MetricUnit>();
@@ -200,6 +202,7 @@ class ComparisonRunner {
     const qualifiers = qualifiersOf([...ofA, ...ofB], hadUnlikeLeaders(a.observed, b.observed));
     this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), ...pairFields(qualifiers) });
     this.#thresholdRuns.push(evaluatePairedThresholds(thresholds, b, this.#options.phase));
+    this.#networks.push(a.samples.environment, b.samples.environment);
     return "measured";
   }
 
@@ -220,6 +223,7 @@ class ComparisonRunner {
       evidence: [
         ...this.#evidence,
         ...this.#options.dropped,
+        ...pairedRoundTripWarnings(this.#networks),
         ...[this.#waived.a, this.#waived.b].flatMap((waived, i) =>
           waivedIn({ waived: mergeEvidence(waived) }, `paired runs of ${this.#names[i]}`),
         ),

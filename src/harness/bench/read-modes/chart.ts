@@ -1,6 +1,6 @@
 /** The charts of the read-modes report, as Vega-Lite specifications. Each has one panel, so that it fits a phone. */
 import type { TopLevelSpec } from "vega-lite";
-import { isFarOff, roundTripText } from "../../model/delays.ts";
+import { isFarOff, lacksMeasurement, type MeasuredRoundTrip, roundTripText } from "../../model/delays.ts";
 import { formatRoughDuration, plural } from "../../model/format.ts";
 import type { Chart } from "../../report/document/chart.ts";
 import { placeText } from "./answer.ts";
@@ -61,7 +61,7 @@ export function roundTripChart({ target, members }: ClusterResult, all: readonly
     byRole.flatMap((place) =>
       ACCESS_MODES.flatMap((mode) => {
         const { p50Ns } = place[mode];
-        const disturbed = hasMark(place[mode], "p50") || roundTrips.some(isFarOff);
+        const disturbed = hasMark(place[mode], "p50") || roundTrips.some(isUnconfirmed);
         return p50Ns === null ? [] : { mode, via: place.name, rtt: 2 * delayMs, ms: p50Ns / 1e6, disturbed };
       }),
     ),
@@ -76,14 +76,18 @@ export function roundTripChart({ target, members }: ClusterResult, all: readonly
       color: colourBy(ACCESS_MODES),
     },
   };
-  const farOff = alike
-    .flatMap(({ roundTrips }) => roundTrips.filter(isFarOff))
+  const unconfirmed = alike
+    .flatMap(({ roundTrips }) => roundTrips.filter(isUnconfirmed))
     .map((trip) => roundTripText(trip.requestedMs, [trip]));
   return {
     title: target,
-    caption: `${plural(members, "member")}. Solid: through a follower. Dashed: through the leader.${hollowText(values, farOff)}`,
+    caption: `${plural(members, "member")}. Solid: through a follower. Dashed: through the leader.${hollowText(values, unconfirmed)}`,
     spec,
   };
+}
+
+function isUnconfirmed(trip: MeasuredRoundTrip): boolean {
+  return isFarOff(trip) || lacksMeasurement(trip);
 }
 
 /** The staleness over time, on the side of a partition that has no quorum. Null if there was no partition. */
@@ -156,8 +160,8 @@ function linesWithPoints(field: string, solid: string, dashed: string) {
   ];
 }
 
-function hollowText(points: readonly { readonly disturbed: boolean }[], farOff: readonly string[] = []): string {
-  if (farOff.length > 0)
-    return ` Hollow: the host was disturbed, or the round trip was far off, as at ${farOff.join(" and ")}.`;
+function hollowText(points: readonly { readonly disturbed: boolean }[], unconfirmed: readonly string[] = []): string {
+  if (unconfirmed.length > 0)
+    return ` Hollow: the host was disturbed, or the round trip was far off or unknown, as at ${unconfirmed.join(" and ")}.`;
   return points.some(({ disturbed }) => disturbed) ? " Hollow: the host was stalled or overloaded." : "";
 }

@@ -3,7 +3,7 @@
  * risk that of its worst. No marked figure is quoted.
  */
 import { sum } from "../../../base/sum.ts";
-import { isFarOff } from "../../model/delays.ts";
+import { isFarOff, lacksMeasurement } from "../../model/delays.ts";
 import { formatCount, formatRoughDuration, formatShare } from "../../model/format.ts";
 import { healthyPlaces, isLeftBehind, pauseOf, percentileText, placeText } from "./answer.ts";
 import { hasMark } from "./disturbance.ts";
@@ -50,7 +50,7 @@ export function conclude(cluster: ClusterResult): Conclusions {
     };
   return {
     isAnswered: true,
-    answer: `${answerText(cluster)}${farOffText(cluster)}.`,
+    answer: `${answerText(cluster)}${roundTripCaveat(cluster)}.`,
     findings: [[latencyText(slowest), ...oldValueFindings(places), ...lagFindings(places)].join(" "), ...partitioned],
     advice: partitionAdvice(cluster),
   };
@@ -101,8 +101,9 @@ function answerText(cluster: ClusterResult): string {
   return `Use serializable reads only where an old value is acceptable: they save up to ${most} of a typical read`;
 }
 
-/** Names the round trips that the answer holds for, if they are not the requested ones. */
-function farOffText({ roundTrips }: ClusterResult): string {
+/** Names the round trips that the answer holds for, if they may not be the requested ones. */
+function roundTripCaveat({ roundTrips }: ClusterResult): string {
+  if (roundTrips.some(lacksMeasurement)) return ", at round trips that could not be measured";
   const values = roundTrips.filter(isFarOff).map(({ measuredMs }) => `${measuredMs} ms`);
   return values.length === 0 ? "" : `, at measured round trips of ${values.join(" and ")}`;
 }

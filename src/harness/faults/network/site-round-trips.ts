@@ -28,29 +28,37 @@ export async function measureSiteRoundTrips(
   rttsMs: readonly number[],
   cluster: LaunchedCluster,
   toxiproxy: ToxiproxyClient,
+  isEmbedded: boolean,
   signal: AbortSignal,
 ): Promise<readonly MeasuredRoundTrip[]> {
-  const isEmbedded = await toxiproxy.isEmbedded();
   const { name, clientEndpoint } = cluster.members[0] as ClusterMember;
   const access = { user: cluster.logins?.operator, tls: cluster.tls };
   const { profile } = traitsOf(cluster.builds.initial);
   const probe: RoundTripProbe = { ...access, confirmedBy: "member", bytes: 0, timeoutMs: PROBE_TIMEOUT_MS, profile };
   const client = clientOf([clientEndpoint], { ...access, prng: new Prng(0), pinned: true });
   const batch = (): Promise<number | null> => batchMedianMs(() => timeProbe(client, probe), signal).catch(() => null);
+  const close = (): void => client.close();
+  signal.addEventListener("abort", close, { once: true });
   try {
     // The first batch connects and logs in, so its times are not used.
     let isServing = (await batch()) !== null;
     let leftMs = BUDGET_MS;
     const trips: MeasuredRoundTrip[] = [];
     for (const requestedMs of [...new Set(rttsMs)].sort((a, b) => a - b)) {
-      leftMs -= ROUNDS * Math.max(requestedMs, BATCH.ms);
       const toxics = probeToxics(requestedMs, name, isEmbedded);
+      if (toxics.length === 0) {
+        // A round trip that is rounded to 0 adds nothing, whether or not the member serves.
+        trips.push({ requestedMs, measuredMs: 0 });
+        continue;
+      }
+      leftMs -= ROUNDS * Math.max(requestedMs, BATCH.ms);
       const measuredMs: number | null = isServing && leftMs >= 0 ? await addedMs(toxics, toxiproxy, batch) : null;
       isServing = measuredMs !== null;
       trips.push({ requestedMs, measuredMs });
     }
     return trips;
   } finally {
+    signal.removeEventListener("abort", close);
     client.close();
   }
 }
@@ -69,7 +77,6 @@ export async function addedMs(
   toxiproxy: ToxiproxyClient,
   batch: () => Promise<number | null>,
 ): Promise<number | null> {
-  if (toxics.length === 0) return 0;
   const differencesMs: number[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     await putToxics(toxiproxy, toxics);

@@ -33,8 +33,9 @@ export async function applyTopology(
   const toxiproxy = new ToxiproxyClient(cluster.proxyUrl);
   const rttsMs = links.map(({ rttMs }) => rttMs);
   try {
-    const roundTrips = await measureSiteRoundTrips(rttsMs, cluster, toxiproxy, signal);
-    await delayLinks(links, toxiproxy);
+    const isEmbedded = await toxiproxy.isEmbedded();
+    const roundTrips = await measureSiteRoundTrips(rttsMs, cluster, toxiproxy, isEmbedded, signal);
+    await delayLinks(links, toxiproxy, isEmbedded);
     return roundTrips;
   } catch (error) {
     throw new LaunchError(`cannot delay the links between sites: ${(error as Error).message}`);
@@ -50,8 +51,7 @@ function linksBetweenSites(cluster: LaunchedCluster, topology: Topology): readon
 }
 
 /** The delays are toxics that no fault owns, so healing leaves them in place, and a fault's own follow them. */
-async function delayLinks(links: readonly SiteLink[], toxiproxy: ToxiproxyClient): Promise<void> {
-  const isEmbedded = await toxiproxy.isEmbedded();
+async function delayLinks(links: readonly SiteLink[], toxiproxy: ToxiproxyClient, isEmbedded: boolean): Promise<void> {
   const delays = links.flatMap((link) => {
     const delay = halfTripToxic(link.rttMs, link, isEmbedded);
     return delay === null ? [] : [{ ...link, delay }];

@@ -184,6 +184,17 @@ test("a far-off round trip shows in its cluster's rows, points and answer", asyn
   assert.doesNotMatch(conclude(clusters[1]).answer, /measured/);
 });
 
+test("a short round trip that was not measured qualifies the answer, and has hollow points", async () => {
+  const result = await measured({ delaysMs: [0.25, 0.6] }, [], {});
+  const cluster = result.clusters[1];
+  Object.assign(cluster, { roundTrips: [{ requestedMs: 1.2, measuredMs: null }] });
+  const document = readModesDocument(result, "faultline bench", "out");
+  assert.match(document.headline, /at round trips that could not be measured\.$/);
+  assert.match(headOf(document).warnings.join(), /1\.2 ms could not be measured/);
+  const hollow = roundTripChart(cluster, result.clusters).spec.data.values.filter(({ disturbed }) => disturbed);
+  assert.deepEqual(new Set(hollow.map(({ rtt }) => rtt)), new Set([1.2]));
+});
+
 test("the majority is not said to have stopped if a stall may have stopped it", async () => {
   const { cluster } = await benchmarkOn({});
   const { linearizable } = cluster.partitions[0].others;

@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { FAULT_KINDS } from "../../../../src/harness/faults/catalogue.ts";
 import { Injection } from "../../../../src/harness/faults/injection.ts";
+import { measureSiteRoundTrips } from "../../../../src/harness/faults/network/site-round-trips.ts";
 import { applyTopology } from "../../../../src/harness/faults/network/topology.ts";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import type { Topology } from "../../../../src/harness/model/topology.ts";
 import { faultWarnings } from "../../../../src/harness/run/evaluate/fault-warnings.ts";
+import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
 import { dial, startServer } from "../../../toxiproxy/support.ts";
 import { fakeCluster, killable } from "../support.ts";
 
@@ -134,6 +136,17 @@ test("packet loss is verified only if it lost a packet", async (t) => {
   // Of these 550 segments, all would get through once in 10^12 times.
   assert.ok((await roundTripMs("peer-n1-n2", "x".repeat(400_000))) >= 2 * 41);
   assert.equal((await injection.end(AbortSignal.abort())).unverified, null);
+});
+
+test("a round trip that whole milliseconds make 0 is known although no member serves", async (t) => {
+  const { cluster } = await sites(t);
+  assert.deepEqual(
+    await measureSiteRoundTrips([2, 0.4], cluster, new ToxiproxyClient(cluster.proxyUrl), false, NEVER),
+    [
+      { requestedMs: 0.4, measuredMs: 0 },
+      { requestedMs: 2, measuredMs: null },
+    ],
+  );
 });
 
 test("fractions reach the toxics of sites, delays and losses, also if no member serves the measurement", async (t) => {
