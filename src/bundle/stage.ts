@@ -20,7 +20,7 @@ const SETTINGS = ["package.json", "tsconfig.json", ...LOCK_FILES];
 const SOURCE = /^(?!.*\/\.).*(?<!\.d)\.ts$/;
 const COMPILED = /^dist\/(.*)(?<!\.bundle)\.(?:js|js\.map|d\.ts)$/;
 /** The sources that go into dist as they are. */
-const COPIED = /^(?!.*\/\.).*(\.go|\/go\.mod)$/;
+const COPIED = /^(?!.*\/\.).*(\.go|\/go\.mod)$|^(dist\/)?src\/\.npmignore$/;
 /** The commit changes without the sources, so every build writes it anew. */
 const STAMP = "dist/src/commit.txt";
 
