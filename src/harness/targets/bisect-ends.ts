@@ -24,7 +24,7 @@ interface TestedBuild {
 
 const SUFFIXES = new RegExp(`${SUFFIXES_PATTERN}$`);
 
-/** Null unless the builds are releases other than a patch and its successor, or a local repository has both. */
+/** Returns releases that are not consecutive, or else commits of a local repository, or else null. */
 export async function bisectEndsOf(
   good: TestedBuild,
   bad: TestedBuild,

@@ -7,6 +7,7 @@ import { pathToFileURL } from "node:url";
 import type { Comparison } from "../../../src/harness/bench/compare/comparison.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { findReal } from "../../toxiproxy/servers.ts";
 
 const workspace = new Workspace();
 after(() => workspace.remove());
@@ -104,6 +105,29 @@ test("a violation that only the compared plan provokes fails the comparison, and
   assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/m);
   const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
   assert.equal((await faultline("check", kept)).code, 2);
+});
+
+nightlyTest("a comparison warns for each build of a round trip that Shopify's proxy rounds to 0", async (t) => {
+  const real = await findReal();
+  if (typeof real === "string") return t.skip(real);
+  process.env["TOXIPROXY_SERVER"] = real.command[0];
+  const zones = file(
+    "zones.yaml",
+    `name: zones\nmembers: 2\nproxy: toxiproxy\ntopology: { sites: [a, b], rtt: 0.4ms }\n${PHASES}\n`,
+  );
+  const short = ["--plan", zones, "--safety-plan", SAFETY, "--duration", "1s", "--budget", "8m", "--seed", "7"];
+  // The slow build ends the comparison after few pairs.
+  const { code, stdout, stderr } = await faultline(
+    "compare",
+    "ts",
+    "mutant:high-latency",
+    ...short,
+    "--out",
+    workspace.reports,
+  );
+  assert.equal(code, 1, stderr + stdout);
+  for (const build of ["ts", "mutant:high-latency"])
+    assert.ok(stdout.includes(` ${build}: Round trips between sites took 0 ms instead of 0.4 ms`), stdout);
 });
 
 // The runs mostly wait, so two at a time cost no accuracy.

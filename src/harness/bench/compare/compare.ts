@@ -38,7 +38,7 @@ import {
   waivedIn,
 } from "./qualify.ts";
 import { changeRecord } from "./record.ts";
-import { pairedRoundTripWarnings, type RunNetwork } from "./round-trips.ts";
+import { buildRoundTripWarnings, type RunNetwork } from "./round-trips.ts";
 import { expectedPairMs, fullBudgetMs, plannedLooks } from "./schedule.ts";
 import { namesOf } from "./text.ts";
 import { hadUnlikeLeaders } from "./work.ts";
@@ -65,7 +65,7 @@ class ComparisonRunner {
   readonly #waived: Readonly<Record<"a" | "b", Evidence[]>> = { a: [], b: [] };
   readonly #pairs: Pair[] = [];
   readonly #thresholdRuns: (readonly ThresholdResult[])[] = [];
-  readonly #networks: RunNetwork[] = [];
+  readonly #networks: Readonly<Record<"a" | "b", RunNetwork[]>> = { a: [], b: [] };
   readonly #discarded: SeriesRun[] = [];
   /** The unit of every metric that any run had. */
   readonly #units = new Map<string, MetricUnit>();
@@ -202,7 +202,8 @@ class ComparisonRunner {
     const qualifiers = qualifiersOf([...ofA, ...ofB], hadUnlikeLeaders(a.observed, b.observed));
     this.#pairs.push({ first, seed, a: valuesOf(ofA), b: valuesOf(ofB), ...pairFields(qualifiers) });
     this.#thresholdRuns.push(evaluatePairedThresholds(thresholds, b, this.#options.phase));
-    this.#networks.push(a.samples.environment, b.samples.environment);
+    this.#networks.a.push(a.samples.environment);
+    this.#networks.b.push(b.samples.environment);
     return "measured";
   }
 
@@ -222,8 +223,9 @@ class ComparisonRunner {
       looks: this.#looks.length,
       evidence: [
         ...this.#evidence,
+        ...buildRoundTripWarnings(this.#names[0], this.#networks.a),
+        ...buildRoundTripWarnings(this.#names[1], this.#networks.b),
         ...this.#options.dropped,
-        ...pairedRoundTripWarnings(this.#networks),
         ...[this.#waived.a, this.#waived.b].flatMap((waived, i) =>
           waivedIn({ waived: mergeEvidence(waived) }, `paired runs of ${this.#names[i]}`),
         ),

@@ -1,4 +1,4 @@
-/** Warns if the paired runs had other round trips between sites than the plan's. */
+/** Warns if a build's paired runs had other round trips between sites than the plan's. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
@@ -8,12 +8,14 @@ import { median } from "../../stats/median.ts";
 export type RunNetwork = Pick<Samples["environment"], "roundTrips" | "path">;
 
 /** The median over the runs decides, because one disturbed measurement is likely among many. */
-export function pairedRoundTripWarnings(runs: readonly RunNetwork[]): readonly Evidence[] {
+export function buildRoundTripWarnings(build: string, runs: readonly RunNetwork[]): readonly Evidence[] {
   const all = runs.flatMap(({ roundTrips = [] }) => roundTrips);
   const medians = [...groupBy(all, ({ requestedMs }) => requestedMs)].map(([requestedMs, trips]) => {
     const valuesMs = trips.flatMap(({ measuredMs }) => measuredMs ?? []);
     return { requestedMs, measuredMs: valuesMs.length === 0 ? null : Number(median(valuesMs).toFixed(2)) };
   });
-  const summary = roundTripWarning(medians, runs[0]?.path);
-  return summary === null ? [] : [{ subject: "topology", kind: "warning", summary }];
+  const warning = roundTripWarning(medians, runs[0]?.path);
+  return warning === null
+    ? []
+    : [{ subject: `topology of ${build}`, kind: "warning", summary: `${build}: ${warning}` }];
 }

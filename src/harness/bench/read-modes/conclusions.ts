@@ -103,9 +103,12 @@ function answerText(cluster: ClusterResult): string {
 
 /** Names the round trips that the answer holds for, if they may not be the requested ones. */
 function roundTripCaveat({ roundTrips }: ClusterResult): string {
-  if (roundTrips.some(lacksMeasurement)) return ", at round trips that could not be measured";
   const values = roundTrips.filter(isFarOff).map(({ measuredMs }) => `${measuredMs} ms`);
-  return values.length === 0 ? "" : `, at measured round trips of ${values.join(" and ")}`;
+  const caveats = [
+    ...(values.length > 0 ? [`measured round trips of ${values.join(" and ")}`] : []),
+    ...(roundTrips.some(lacksMeasurement) ? ["round trips that could not be measured"] : []),
+  ];
+  return caveats.length === 0 ? "" : `, at ${caveats.join(", and at ")}`;
 }
 
 function latencyText(place: Place): string {

@@ -286,3 +286,13 @@ test("a failure does not repeat the rows of its table in a sentence", async (t) 
   const { document, ofSuite } = await sharedAnswer(t, pairsOf({ [CPU]: 1.1, [P50]: 1.5 }, 0.01));
   for (const result of [document, ofSuite]) assert.doesNotMatch(terminalText(result), /also looks worse/);
 });
+
+test("a known failure stays in the head if a comparison's headline replaces the counts", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const suite = await suiteOf(`{ name: own, budget: 20m, mustFail: null, against: ts=old, compare: [steady],
+    plans: [short], known: [{ target: ts, plan: short, check: linearizable }] }`);
+  const comparison = comparisonOf(findingsOf(pairsOf({ [CPU]: 1.03 }, 0.005), []));
+  const known = { exitCode: 2, headline: "a stale read", broken: ["linearizable"] };
+  const suiteRun = await fake.run(suite, (run) => (run === "short on ts" ? known : scripted(comparison)));
+  assert.match(terminalText(suiteRunResult(suiteRun, fake.reports)), /^PASS .* more CPU.* Waived: .*a stale read/ms);
+});
