@@ -248,7 +248,9 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 }
 
 const known = z.strictObject({
-  target: target.describe("A target of the suite, or `etcd@*` for every build of Go etcd."),
+  target: target.describe(
+    "A target of the suite, or `etcd@*` for every build of Go etcd. With `--target`, entries for other targets are ignored.",
+  ),
   plan: z.string().describe("The name of the suite's entry that fails."),
   check: z
     .string()

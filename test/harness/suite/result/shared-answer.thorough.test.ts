@@ -291,8 +291,11 @@ test("a known failure stays in the head if a comparison's headline replaces the 
   const fake = fakeSuiteRunner(t);
   const suite = await suiteOf(`{ name: own, budget: 20m, mustFail: null, against: ts=old, compare: [steady],
     plans: [short], known: [{ target: ts, plan: short, check: linearizable }] }`);
-  const comparison = comparisonOf(findingsOf(pairsOf({ [CPU]: 1.03 }, 0.005), []));
+  const comparison = comparisonOf(findingsOf(pairsOf({ [P50]: 1.18 }, 0.05), []));
   const known = { exitCode: 2, headline: "a stale read", broken: ["linearizable"] };
   const suiteRun = await fake.run(suite, (run) => (run === "short on ts" ? known : scripted(comparison)));
-  assert.match(terminalText(suiteRunResult(suiteRun, fake.reports)), /^PASS .* more CPU.* Waived: .*a stale read/ms);
+  assert.match(
+    terminalText(suiteRunResult(suiteRun, fake.reports)),
+    /^PASS .* No limit failed.* Waived: .*a stale read/ms,
+  );
 });
