@@ -35,8 +35,9 @@ export function parseForm(request: Http1Request): Form | V2Error {
   for (const text of hasForm ? [textOf(body), rawQuery] : [rawQuery]) {
     const pairs = text.split("&", PARAMETERS_MAX + 1);
     if (pairs.length > PARAMETERS_MAX) return v2Error("invalidForm", `more than ${PARAMETERS_MAX} parameters`);
+    // Go reports a semicolon even if a malformed escape precedes it.
+    if (text.includes(";")) return v2Error("invalidForm", "invalid semicolon separator in query");
     for (const pair of pairs) {
-      if (pair.includes(";")) return v2Error("invalidForm", "invalid semicolon separator in query");
       const equals = pair.includes("=") ? pair.indexOf("=") : pair.length;
       const [name, value] = [pair.slice(0, equals), pair.slice(equals + 1)];
       const bad = BAD_ESCAPE.exec(name) ?? BAD_ESCAPE.exec(value);
