@@ -112,7 +112,9 @@ export class Comparison {
       // Go etcd sends a stream the removal of its own node twice.
       responses[1].body = responses[1].body.replace(/^(.*"action":"(?:delete|compareAndDelete|expire)".*\n)\1/gm, "$1");
       this.#compare(request, responses, "wait ");
-      await this.send({ method: "DELETE", path: `/v2/keys/${key.split("/")[1] ?? "z"}?recursive=true` });
+      // An escaped slash also creates a directory. If that stayed, the write for a later wait on it would fail.
+      const [, topName = "z"] = key.split(/\/|%2F/);
+      await this.send({ method: "DELETE", path: `/v2/keys/${topName}?recursive=true` });
     }
   }
 
