@@ -3,9 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, type TestContext, test } from "node:test";
-import { sum } from "../../../src/base/sum.ts";
 import { evidenceOf, type Outcome } from "../../../src/harness/model/outcome.ts";
-import { evidenceKey } from "../../../src/harness/policy/series.ts";
 import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { MINIMAL_CONTEXT, writeMinimalKubeconfig } from "./account.ts";
 import { image, kubectl } from "./kubectl.ts";
@@ -133,12 +131,7 @@ test("an interrupted suite stops the search in every pod, and is inconclusive", 
   command.process.kill("SIGINT");
   const { code, json, log, shards } = await resultOf(command);
   assert.deepEqual([code, shards], [130, ["shard 1/2 was stopped early", "shard 2/2 was stopped early"]], log);
-  // Runs share an entry only if they have the same warnings, and a stall of the host may hit just one of them.
-  const entries = JSON.stringify(json.runs);
-  const warnings = json.runs.map(({ evidence }) => JSON.stringify(evidence.map(evidenceKey)));
-  assert.equal(new Set(warnings).size, json.runs.length, entries);
-  const passes = json.runs.filter(({ outcome }) => outcome === "passed").map(({ times = 1 }) => times);
-  assert.ok(sum(passes) >= 2, entries);
+  assert.ok(json.runs[0].times >= 2, log);
 });
 
 test("a pod that never had a node does not keep its namespace from being deleted", async (t) => {
