@@ -2,7 +2,7 @@
 import { executedCalls, simpleCalls } from "../checks/index/calls.ts";
 import { isAcquire } from "../checks/lock.ts";
 import { isCompacted, isDenied } from "../model/etcd-errors.ts";
-import type { CallRecord, HistoryRecord, OperationRecord } from "../model/history.ts";
+import type { CallRecord, HistoryRecord, OperationRecord, WatchEventRecord } from "../model/history.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Verdict } from "../model/verdict.ts";
 import type { Timeline } from "./timeline.ts";
@@ -17,6 +17,8 @@ export interface RunFacts extends Timeline {
 
 /** The most facts from the history, and from the logs. A trigger beyond them goes unseen, and its bug unnamed. */
 export const FACTS_MAX = 200_000;
+
+type KeyChange = Pick<WatchEventRecord, "kind" | "key" | "revision">;
 
 /** Collects the requests of a history that can trigger a known bug. */
 export class RequestFacts {
@@ -36,9 +38,8 @@ export class RequestFacts {
   readonly abandonedWaitsNs: Map<string, number[]> = new Map();
   /** The denied transactions that both read and write. */
   readonly deniedReadWrites: Pick<CallRecord, "member" | "startNs">[] = [];
-  /** The latest revision that deleted the last of the operations' keys, even to create it again. 0 if none did. */
-  emptiedRevision: number = 0;
-  readonly #liveKeys = new Set<string>();
+  /** A response and several watchers can report one change, so the map's key identifies it. */
+  readonly #keyChanges = new Map<string, KeyChange>();
   readonly #watchersWithPrevKv = new Set<number>();
 
   add(record: HistoryRecord): void {
@@ -57,12 +58,22 @@ export class RequestFacts {
       if (what === "progress-requested" && !this.progressRequestedNs.has(member))
         this.progressRequestedNs.set(member, atNs);
     }
-    if (record.type === "event" && record.previous !== undefined) {
-      // The creation of a key, whose version is 1, has no prev_kv to lack.
-      if (record.previous !== null) this.#watchersWithPrevKv.add(record.watcher);
-      else if (record.version !== 1 && !this.#watchersWithPrevKv.has(record.watcher))
-        this.earlyWithoutPrevKvNs.add(record.atNs);
+    if (record.type === "event") this.#addEvent(record);
+  }
+
+  /** The latest revision that deleted the last of the known keys, even to create it again. 0 if none did. */
+  emptiedRevision(): number {
+    // The history has the order of arrival. Within the revision of a rewrite, the delete comes first.
+    const changes = [...this.#keyChanges.values()].sort(
+      (a, b) => a.revision - b.revision || Number(a.kind === "put") - Number(b.kind === "put"),
+    );
+    const liveKeys = new Set<string>();
+    let emptied = 0;
+    for (const { kind, key, revision } of changes) {
+      if (kind === "put") liveKeys.add(key);
+      else if (liveKeys.delete(key) && liveKeys.size === 0) emptied = revision;
     }
+    return emptied;
   }
 
   /** No response has the revision of an expiry, or of a delete whose outcome is unknown. */
@@ -83,11 +94,25 @@ export class RequestFacts {
     }
   }
 
+  #addEvent({ kind, key, revision, anew, previous, version, watcher, atNs }: WatchEventRecord): void {
+    // Only its event shows that a write without a response was applied.
+    if (anew) this.#addKeyChange({ kind: "delete", key, revision });
+    this.#addKeyChange({ kind, key, revision });
+    if (previous === undefined) return;
+    // The creation of a key, whose version is 1, has no prev_kv to lack.
+    if (previous !== null) this.#watchersWithPrevKv.add(watcher);
+    else if (version !== 1 && !this.#watchersWithPrevKv.has(watcher)) this.earlyWithoutPrevKvNs.add(atNs);
+  }
+
   #followKeys({ request }: OperationRecord, revision: number): void {
     const deletes = request.kind === "delete" || (request.kind === "put" && request.form === "rewrite");
-    if (deletes && this.#liveKeys.delete(request.key) && this.#liveKeys.size === 0)
-      this.emptiedRevision = Math.max(this.emptiedRevision, revision);
-    if (request.kind === "put") this.#liveKeys.add(request.key);
+    if (deletes) this.#addKeyChange({ kind: "delete", key: request.key, revision });
+    if (request.kind === "put") this.#addKeyChange({ kind: "put", key: request.key, revision });
+  }
+
+  #addKeyChange(change: KeyChange): void {
+    if (this.#keyChanges.size < FACTS_MAX)
+      this.#keyChanges.set(`${change.revision} ${change.kind} ${change.key}`, change);
   }
 
   #addOperation(record: OperationRecord): void {

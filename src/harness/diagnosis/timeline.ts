@@ -29,7 +29,8 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "defragment-started": /starting (?:to )?defragment/,
   "defragment-ended": /finished defragment(?:"|ing the)/,
   "defragment-failed": /failed to defragment/,
-  "hash-mismatch": /hashes must match|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
+  "hash-mismatch":
+    /hashes must match(?:.*"follower-compact-revision":([1-9]\d*))?|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
   "snapshot-received": /received and saved database snapshot/,
   "snapshot-applying": /applying snapshot/,
   "snapshot-applied": /finished applying incoming snapshot|"applied snapshot"/,
@@ -60,7 +61,7 @@ export interface LogEntry {
   readonly activity: Activity;
   readonly member: string;
   readonly atNs: number;
-  /** Only for a compaction or a loaded store. */
+  /** Only for a compaction or a loaded store. A hash mismatch may have the compacted revision of its hashes. */
   readonly revision?: number;
 }
 

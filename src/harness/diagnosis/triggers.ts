@@ -502,7 +502,9 @@ function emptyStoreHashed({ errorClass }: Onset, facts: RunFacts, all: readonly 
   const [mismatch] = logged(facts, "hash-mismatch");
   if (mismatch === undefined || errorClass !== "corrupt" || hasWrongState(all)) return undefined;
   const compaction = logged(facts, "compacted", { member: mismatch.member, untilNs: mismatch.atNs }).at(-1);
-  if (facts.requests.emptiedRevision < (compaction?.revision ?? Infinity)) return undefined;
+  // Further compactions can come between the hash and its log entry, so prefer the revision that the entry names.
+  const compactedRevision = mismatch.revision ?? compaction?.revision ?? Infinity;
+  if (facts.requests.emptiedRevision() < compactedRevision) return undefined;
   return circumstantial(sentence(mismatch, "found different hashes, after a compaction and a delete of the last key"));
 }
 

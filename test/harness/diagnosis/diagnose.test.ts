@@ -192,6 +192,30 @@ test("a corruption alarm is no false one if the members diverged, or had keys si
   assert.doesNotMatch(causesOf([...CORRUPT_ALARM, LAST_KEY_DELETED, DIVERGED], "3.7.5").join(), /empty-hash/);
 });
 
+function watched(kind: string, revision: number, fields: object = {}): Part {
+  return { record: { type: "event", watcher: 0, member: "n1", kind, key: "k", revision, ...fields } };
+}
+
+test("watch events show whether writes without a response emptied the store, in any order of arrival", () => {
+  const causeOf = (...parts: Part[]): string => causesOf([...CORRUPT_ALARM, ...parts], "3.7.5").join();
+  const other = { key: "other" };
+  assert.match(causeOf(watched("delete", 10)), /empty-hash/);
+  assert.match(causeOf(watched("put", 10), watched("put", 10, { anew: true })), /empty-hash/);
+  assert.match(causeOf(watched("put", 11, other), watched("delete", 10)), /empty-hash/);
+  assert.doesNotMatch(causeOf(watched("put", 10)), /empty-hash/);
+  assert.doesNotMatch(causeOf(LAST_KEY_DELETED, watched("put", 8, other)), /empty-hash/);
+});
+
+test("a compaction between the hash and the logged mismatch does not hide that the store was empty", () => {
+  const causeOf = (compacted: number): string => {
+    const fields = { "leader-compact-revision": 9, "follower-compact-revision": compacted };
+    const mismatch = logLine(4, "same compact revision then hashes must match", fields);
+    return causesOf([...CORRUPT_ALARM, mismatch, watched("delete", 7)], "3.7.5").join();
+  };
+  assert.match(causeOf(5), /empty-hash/);
+  assert.doesNotMatch(causeOf(8), /empty-hash/);
+});
+
 /** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
 const CASES: Readonly<Record<string, readonly [string, readonly Part[], readonly Part[]]>> = {
   11456: [
