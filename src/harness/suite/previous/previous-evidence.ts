@@ -11,6 +11,7 @@ import { inWording, type Wording, worded } from "../../model/wording.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import type { Attempt } from "../attempt.ts";
 import { onSharedNode } from "../result/noise.ts";
+import { hasStalled } from "../run/retries.ts";
 import { isInflatedByStalls, notCleared, worseInAll } from "./grossly-worse.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
 
@@ -19,6 +20,8 @@ type Pairs = PreviousComparison["pairs"];
 const subject = "previous build";
 /** The most metrics that are listed with their values. The reports of the runs have all. */
 const LISTED_MAX = 8;
+const STALLED_ADVICE =
+  "Run the suite again on an idle host. If the report shows saturated CPUs, the load itself causes the stalls: use a host with more cores, or give that entry a lower `rate` in a copy of the suite.";
 
 /** A comparison that was asked for and not completed is never a pass. `whyNotRun` explains a run that is missing. */
 export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: string): readonly Evidence[] {
@@ -40,22 +43,22 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
   }
   const open = (wording: Wording): string =>
     names.length === 0 ? `Not compared with ${against}` : `${worstText(names, pairs, against, wording)}; not confirmed`;
-  const inconclusive = (
-    cause: "not-comparable" | "too-few-runs",
-    reason: (wording: Wording) => string,
-  ): readonly Evidence[] => [
-    {
-      subject,
-      kind: "inconclusive",
-      cause,
-      ...worded((wording) => ({ summary: `${open(wording)}: ${reason(wording)}` })),
-      details,
-    },
-  ];
-  if (state === "no-baseline") return inconclusive("not-comparable", (wording) => whyNoBaseline(runs, pairs, wording));
+  const inconclusive = (cause: "not-comparable" | "too-few-runs", reason: (wording: Wording) => string): Evidence => ({
+    subject,
+    kind: "inconclusive",
+    cause,
+    ...worded((wording) => ({ summary: `${open(wording)}: ${reason(wording)}` })),
+    details,
+  });
+  if (state === "no-baseline") {
+    const doubt = inconclusive("not-comparable", (wording) => whyNoBaseline(runs, pairs, wording));
+    const last = runs.previous.at(-1);
+    const isOfStalls = last !== undefined && (wasOnlySlowed(last) || hasStalled(last));
+    return [isOfStalls ? { ...doubt, advice: STALLED_ADVICE } : doubt];
+  }
   if (state === "not-measured-again")
-    return inconclusive("not-comparable", () => "a later pair of runs lacks that metric");
-  return inconclusive("too-few-runs", () => whyNotRun);
+    return [inconclusive("not-comparable", () => "a later pair of runs lacks that metric")];
+  return [inconclusive("too-few-runs", () => whyNotRun)];
 }
 
 /** What the headline of an entry that passed says about the comparison. Empty if there was none. */
@@ -90,9 +93,12 @@ function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs, wording: Wording)
   const last = previous.at(-1);
   assert(last !== undefined, "the previous build is given up only after a run");
   if (previous.filter(isBaseline).length > pairs.length) return "the runs share no interval with enough requests";
-  const wasOnlySlowed = last.exitCode === EXIT.pass && isInflatedByStalls(last.serviceLevels);
-  const reason = wasOnlySlowed ? "the host stalled" : inWording(last, wording).headline;
+  const reason = wasOnlySlowed(last) ? "the host stalled" : inWording(last, wording).headline;
   return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${reason}`;
+}
+
+function wasOnlySlowed({ exitCode, serviceLevels }: Attempt): boolean {
+  return exitCode === EXIT.pass && isInflatedByStalls(serviceLevels);
 }
 
 function unconfirmed(pairs: Pairs, against: string): readonly Evidence[] {

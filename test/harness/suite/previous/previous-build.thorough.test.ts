@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import type { Evidence } from "../../../../src/harness/model/outcome.ts";
+import { nextStepsOf } from "../../../../src/harness/report/document/head.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { digestOf } from "../../../../src/harness/suite/run/digest.ts";
 import { fakeSuiteRunner, type ScriptedResult, suiteOf, withOutages } from "../fake-runner.ts";
@@ -14,6 +15,11 @@ const SLOW = withOutages({ cut: 7 });
 const CRASHED = { ...SLOW, exitCode: 1, crashes: ["panic"] };
 const STALL: Evidence = { subject: "run", kind: "inconclusive", cause: "host-stall", summary: "The host stalled" };
 const STALLED = { ...SLOW, exitCode: 3, evidence: [STALL] };
+
+function withMean(value: number, more = {}): ScriptedResult {
+  const mean = { name: "put.steady.mean", value, samples: 99, durationNs: 5e9, isFaulted: false, ...more };
+  return { serviceLevels: [...GOOD.serviceLevels, mean] };
+}
 
 /** Returns the status, the targets in the order of their runs, and the kinds of evidence about the comparison. */
 async function play(t: TestContext, ...results: ScriptedResult[]): Promise<string> {
@@ -79,16 +85,22 @@ test("a previous build that crashes, stalls or is missing sets no limits", async
 });
 
 test("a previous build that passes sets no limits if stalls have raised its healthy latency beyond the margin", async (t) => {
-  const withMean = (value: number, more = {}) => {
-    const mean = { name: "put.steady.mean", value, samples: 99, durationNs: 5e9, isFaulted: false, ...more };
-    return { serviceLevels: [...GOOD.serviceLevels, mean] };
-  };
   const [slow, quick, stalled] = [withMean(400e6), withMean(5e6), withMean(350e6, { isStalled: true })];
   assert.equal(await play(t, slow, stalled, stalled, stalled), "INCONCLUSIVE: ts etcd etcd etcd; not-comparable");
   assert.match(await play(t, slow, stalled, quick, slow, quick, slow, quick), /^FAIL/);
   assert.equal(await play(t, slow, withMean(350e6)), "PASS: ts etcd; ");
   assert.equal(await play(t, quick, withMean(90e6, { isStalled: true })), "PASS: ts etcd; ");
   assert.equal(await play(t, quick, withMean(350e6, { isStalled: true, isFaulted: true })), "PASS: ts etcd; ");
+});
+
+test("the advice for a missing baseline is about the host only if stalls were the cause", async (t) => {
+  const adviceAfter = async (previous: ScriptedResult) => {
+    const { outcome } = await fakeSuiteRunner(t).run(SUITE, (run) => (run.endsWith("ts") ? SLOW : previous));
+    return nextStepsOf(outcome)[0].text;
+  };
+  assert.match(await adviceAfter(withMean(350e6, { isStalled: true })), /idle host.* a lower `rate`/);
+  assert.match(await adviceAfter(STALLED), /idle host.* a lower `rate`/);
+  assert.match(await adviceAfter(CRASHED), /remove `comparePrevious`/);
 });
 
 test("a known crash of both builds does not prevent the comparison", async (t) => {
