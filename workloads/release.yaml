@@ -62,9 +62,9 @@ plans:
   - { plan: partial-partition, comparePrevious: true, set: { clientTls: true, peerTls: true } }
   # With `members`, a target file that fixes another count skips the entry.
   - { plan: five-members, members: 5, comparePrevious: true, set: { flags.auto-compaction-retention: 10s } }
-  # The plan's own rate saturates a runner with two slow cores.
+  # Higher rates stall a runner with two slow cores, and the previous build's lists are then too slow for a baseline.
   - plan: kubernetes
-    rate: 300
+    rate: 100
     comparePrevious: true
     set: { clientTls: mutual, flags.metrics: extensive }
   - { plan: api, set: { clients.users: 2, clients.tokens: jwt, api.permissions: fixed } }
