@@ -6,7 +6,7 @@ hunts:
   - budget: HUNT_BUDGET
 
 # Bugs of Go etcd that hunts do not waive. Each has a plan in workloads/bugs/. `etcd` is Debian's 3.4.
-# `empty-hash` is not listed, because its entry would accept every outage of all writes. The hunt names it instead.
+# `empty-hash` still fails a hunt, which names it. An entry for it would accept every outage of all writes.
 known:
   - { target: etcd, plan: hunt, check: linearizable, class: stale read, issue: 20418 }
   - { target: etcd, plan: hunt, check: linearizable, class: lost write, issue: 17780 }

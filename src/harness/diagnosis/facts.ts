@@ -18,7 +18,17 @@ export interface RunFacts extends Timeline {
 /** The most facts from the history, and from the logs. A trigger beyond them goes unseen, and its bug unnamed. */
 export const FACTS_MAX = 200_000;
 
-type KeyChange = Pick<WatchEventRecord, "kind" | "key" | "revision">;
+/**
+ * The order of changes within one revision. A rewrite deletes before it puts. `absent` is a delete that found no key,
+ * and whose revision thus belongs to an earlier write.
+ */
+const CHANGE_ORDER = { delete: 0, put: 1, absent: 2 } as const;
+
+interface KeyChange {
+  readonly kind: keyof typeof CHANGE_ORDER;
+  readonly key: string;
+  readonly revision: number;
+}
 
 /** Collects the requests of a history that can trigger a known bug. */
 export class RequestFacts {
@@ -38,7 +48,7 @@ export class RequestFacts {
   readonly abandonedWaitsNs: Map<string, number[]> = new Map();
   /** The denied transactions that both read and write. */
   readonly deniedReadWrites: Pick<CallRecord, "member" | "startNs">[] = [];
-  /** A response and several watchers can report one change, so the map's key identifies it. */
+  /** Deduplicated, because a response and several watchers can report the same change. */
   readonly #keyChanges = new Map<string, KeyChange>();
   readonly #watchersWithPrevKv = new Set<number>();
 
@@ -63,9 +73,8 @@ export class RequestFacts {
 
   /** The latest revision that deleted the last of the known keys, even to create it again. 0 if none did. */
   emptiedRevision(): number {
-    // The history has the order of arrival. Within the revision of a rewrite, the delete comes first.
     const changes = [...this.#keyChanges.values()].sort(
-      (a, b) => a.revision - b.revision || Number(a.kind === "put") - Number(b.kind === "put"),
+      (a, b) => a.revision - b.revision || CHANGE_ORDER[a.kind] - CHANGE_ORDER[b.kind],
     );
     const liveKeys = new Set<string>();
     let emptied = 0;
@@ -95,19 +104,23 @@ export class RequestFacts {
   }
 
   #addEvent({ kind, key, revision, anew, previous, version, watcher, atNs }: WatchEventRecord): void {
-    // Only its event shows that a write without a response was applied.
-    if (anew) this.#addKeyChange({ kind: "delete", key, revision });
+    // A write that got no response is known only from its watch event.
     this.#addKeyChange({ kind, key, revision });
+    if (anew) this.#addKeyChange({ kind: "delete", key, revision });
     if (previous === undefined) return;
     // The creation of a key, whose version is 1, has no prev_kv to lack.
     if (previous !== null) this.#watchersWithPrevKv.add(watcher);
     else if (version !== 1 && !this.#watchersWithPrevKv.has(watcher)) this.earlyWithoutPrevKvNs.add(atNs);
   }
 
-  #followKeys({ request }: OperationRecord, revision: number): void {
-    const deletes = request.kind === "delete" || (request.kind === "put" && request.form === "rewrite");
-    if (deletes) this.#addKeyChange({ kind: "delete", key: request.key, revision });
-    if (request.kind === "put") this.#addKeyChange({ kind: "put", key: request.key, revision });
+  #followKeys({ request, outcome }: OperationRecord): void {
+    if (outcome.kind !== "ok") return;
+    const { response } = outcome;
+    const change = { key: request.key, revision: response.revision };
+    if (response.kind === "delete") this.#addKeyChange({ ...change, kind: response.deleted > 0 ? "delete" : "absent" });
+    if (request.kind !== "put") return;
+    this.#addKeyChange({ ...change, kind: "put" });
+    if (request.form === "rewrite") this.#addKeyChange({ ...change, kind: "delete" });
   }
 
   #addKeyChange(change: KeyChange): void {
@@ -117,7 +130,7 @@ export class RequestFacts {
 
   #addOperation(record: OperationRecord): void {
     const { request, outcome } = record;
-    if (outcome.kind === "ok") this.#followKeys(record, outcome.response.revision);
+    this.#followKeys(record);
     if (outcome.kind === "ok" && outcome.response.kind === "delete" && outcome.response.deleted > 0)
       this.deleteRevisions.add(outcome.response.revision);
     if (request.kind !== "put") return;

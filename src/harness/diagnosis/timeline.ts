@@ -30,7 +30,7 @@ const MESSAGES: Readonly<Record<Activity, RegExp>> = {
   "defragment-ended": /finished defragment(?:"|ing the)/,
   "defragment-failed": /failed to defragment/,
   "hash-mismatch":
-    /hashes must match(?:.*"follower-compact-revision":([1-9]\d*))?|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
+    /hashes must match(?:.*"follower-compact-revision":(-?\d+))?|(?:found|compaction) hash mismatch|mismatched hashes|, expected hash /,
   "snapshot-received": /received and saved database snapshot/,
   "snapshot-applying": /applying snapshot/,
   "snapshot-applied": /finished applying incoming snapshot|"applied snapshot"/,
@@ -61,7 +61,7 @@ export interface LogEntry {
   readonly activity: Activity;
   readonly member: string;
   readonly atNs: number;
-  /** Only for a compaction or a loaded store. A hash mismatch may have the compacted revision of its hashes. */
+  /** The revision of a compaction or a loaded store, or the compacted revision that a hash mismatch names. */
   readonly revision?: number;
 }
 

@@ -503,8 +503,8 @@ function emptyStoreHashed({ errorClass }: Onset, facts: RunFacts, all: readonly 
   if (mismatch === undefined || errorClass !== "corrupt" || hasWrongState(all)) return undefined;
   const compaction = logged(facts, "compacted", { member: mismatch.member, untilNs: mismatch.atNs }).at(-1);
   // Further compactions can come between the hash and its log entry, so prefer the revision that the entry names.
-  const compactedRevision = mismatch.revision ?? compaction?.revision ?? Infinity;
-  if (facts.requests.emptiedRevision() < compactedRevision) return undefined;
+  const compactedRevision = mismatch.revision ?? compaction?.revision ?? 0;
+  if (compactedRevision <= 0 || facts.requests.emptiedRevision() < compactedRevision) return undefined;
   return circumstantial(sentence(mismatch, "found different hashes, after a compaction and a delete of the last key"));
 }
 

@@ -214,6 +214,15 @@ test("a compaction between the hash and the logged mismatch does not hide that t
   };
   assert.match(causeOf(5), /empty-hash/);
   assert.doesNotMatch(causeOf(8), /empty-hash/);
+  assert.doesNotMatch(causeOf(-1), /empty-hash/);
+});
+
+test("a delete that found no key shows an empty store only if its revision put no other key", () => {
+  const outcome = { kind: "ok", response: { kind: "delete", deleted: 0, revision: 10 } };
+  const absent = { record: { ...step(3), type: "operation", request: { kind: "delete", key: "k" }, outcome } };
+  const other = watched("put", 10, { key: "other" });
+  assert.match(causesOf([...CORRUPT_ALARM, absent], "3.7.5").join(), /empty-hash/);
+  assert.doesNotMatch(causesOf([...CORRUPT_ALARM, absent, other], "3.7.5").join(), /empty-hash/);
 });
 
 /** For each bug: an affected release, a run with its symptom, and the trigger that the run lacks. */
