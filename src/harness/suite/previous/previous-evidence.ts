@@ -11,7 +11,7 @@ import { inWording, type Wording, worded } from "../../model/wording.ts";
 import { metricPhrase } from "../../report/text/metric-change.ts";
 import type { Attempt } from "../attempt.ts";
 import { onSharedNode } from "../result/noise.ts";
-import { hasStalled } from "../run/retries.ts";
+import { isOnlyStalled } from "../run/retries.ts";
 import { isInflatedByStalls, notCleared, worseInAll } from "./grossly-worse.ts";
 import { type BothBuilds, compareWithPrevious, isBaseline, PAIRS, type PreviousComparison } from "./previous-build.ts";
 
@@ -21,7 +21,7 @@ const subject = "previous build";
 /** The most metrics that are listed with their values. The reports of the runs have all. */
 const LISTED_MAX = 8;
 const STALLED_ADVICE =
-  "Run the suite again on an idle host. If the report shows saturated CPUs, the load itself causes the stalls: use a host with more cores, or give that entry a lower `rate` in a copy of the suite.";
+  "Run the suite again on an idle host. If the report shows saturated CPUs, the load itself causes the stalls: use a host with more cores, or reduce that entry's load in a copy of the suite.";
 
 /** A comparison that was asked for and not completed is never a pass. `whyNotRun` explains a run that is missing. */
 export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: string): readonly Evidence[] {
@@ -51,10 +51,10 @@ export function previousEvidence(runs: BothBuilds, against: string, whyNotRun: s
     details,
   });
   if (state === "no-baseline") {
-    const doubt = inconclusive("not-comparable", (wording) => whyNoBaseline(runs, pairs, wording));
     const last = runs.previous.at(-1);
-    const isOfStalls = last !== undefined && (wasOnlySlowed(last) || hasStalled(last));
-    return [isOfStalls ? { ...doubt, advice: STALLED_ADVICE } : doubt];
+    assert(last !== undefined, "the previous build is given up only after a run");
+    const doubt = inconclusive("not-comparable", (wording) => whyNoBaseline(runs, last, pairs, wording));
+    return [wasOnlySlowed(last) || isOnlyStalled(last) ? { ...doubt, advice: STALLED_ADVICE } : doubt];
   }
   if (state === "not-measured-again")
     return [inconclusive("not-comparable", () => "a later pair of runs lacks that metric")];
@@ -89,9 +89,7 @@ export function previousBuildOf(
   };
 }
 
-function whyNoBaseline({ previous }: BothBuilds, pairs: Pairs, wording: Wording): string {
-  const last = previous.at(-1);
-  assert(last !== undefined, "the previous build is given up only after a run");
+function whyNoBaseline({ previous }: BothBuilds, last: Attempt, pairs: Pairs, wording: Wording): string {
   if (previous.filter(isBaseline).length > pairs.length) return "the runs share no interval with enough requests";
   const reason = wasOnlySlowed(last) ? "the host stalled" : inWording(last, wording).headline;
   return `the previous build gave no baseline in ${plural(previous.length - pairs.length, "run")}: ${reason}`;

@@ -48,7 +48,7 @@ export function applyRetries(attempts: readonly Attempt[]): JobRuns {
  * Whether nothing but a stall and missed thresholds keeps the run from passing. With any other problem, a retry could
  * hide a bug that does not occur every time.
  */
-function isOnlyStalled(attempt: Attempt): boolean {
+export function isOnlyStalled(attempt: Attempt): boolean {
   if (!kindOfRun(attempt).isRetried || !hasStalled(attempt)) return false;
   return lastingEvidence(attempt).every(
     (evidence) => statusOf(evidence.kind) === "PASS" || covers("retried-run", evidence),

@@ -98,9 +98,11 @@ test("the advice for a missing baseline is about the host only if stalls were th
     const { outcome } = await fakeSuiteRunner(t).run(SUITE, (run) => (run.endsWith("ts") ? SLOW : previous));
     return nextStepsOf(outcome)[0].text;
   };
-  assert.match(await adviceAfter(withMean(350e6, { isStalled: true })), /idle host.* a lower `rate`/);
-  assert.match(await adviceAfter(STALLED), /idle host.* a lower `rate`/);
+  assert.match(await adviceAfter(withMean(350e6, { isStalled: true })), /idle host.* entry's load/);
+  assert.match(await adviceAfter(STALLED), /idle host.* entry's load/);
   assert.match(await adviceAfter(CRASHED), /remove `comparePrevious`/);
+  const crash: Evidence = { subject: "run", kind: "crash", summary: "n1 crashed" };
+  assert.match(await adviceAfter({ ...CRASHED, evidence: [crash, STALL] }), /remove `comparePrevious`/);
 });
 
 test("a known crash of both builds does not prevent the comparison", async (t) => {
