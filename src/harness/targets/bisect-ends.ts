@@ -24,7 +24,7 @@ interface TestedBuild {
 
 const SUFFIXES = new RegExp(`${SUFFIXES_PATTERN}$`);
 
-/** Returns releases that are not consecutive, or else commits of a local repository, or else null. */
+/** Returns releases that are not consecutive patches, or else commits of a local repository, or else null. */
 export async function bisectEndsOf(
   good: TestedBuild,
   bad: TestedBuild,

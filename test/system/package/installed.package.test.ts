@@ -135,6 +135,12 @@ test("the installation takes less than 135 MB on a disk with 4 KiB blocks", (t) 
   assert.ok(megabytes < 135, `${megabytes} MB`);
 });
 
+test("the package leaves out source maps and the GitHub action", () => {
+  const paths = readdirSync(join(project, "node_modules/faultline/dist/src"), { recursive: true, encoding: "utf8" });
+  const unwanted = paths.filter((path) => path === "action" || path.endsWith(".js.map"));
+  assert.deepEqual(unwanted, []);
+});
+
 test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
   const engine = join(project, "node_modules/faultline/dist/src/harness/runtimes/docker/engine");
   assert.ok(!existsSync(join(project, "node_modules/testcontainers")));

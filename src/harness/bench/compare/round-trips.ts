@@ -1,4 +1,4 @@
-/** Warns if a build's paired runs had other round trips between sites than the plan's. */
+/** Warns if a build's paired runs had round trips between sites that differ from the plan's. */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";

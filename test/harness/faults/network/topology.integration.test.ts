@@ -138,7 +138,7 @@ test("packet loss is verified only if it lost a packet", async (t) => {
   assert.equal((await injection.end(AbortSignal.abort())).unverified, null);
 });
 
-test("a round trip that whole milliseconds make 0 is known although no member serves", async (t) => {
+test("a round trip that rounds to 0 ms is known although no member serves", async (t) => {
   const { cluster } = await sites(t);
   assert.deepEqual(
     await measureSiteRoundTrips([2, 0.4], cluster, new ToxiproxyClient(cluster.proxyUrl), false, NEVER),
