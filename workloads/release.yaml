@@ -62,7 +62,7 @@ plans:
   - { plan: partial-partition, comparePrevious: true, set: { clientTls: true, peerTls: true } }
   # With `members`, a target file that fixes another count skips the entry.
   - { plan: five-members, members: 5, comparePrevious: true, set: { flags.auto-compaction-retention: 10s } }
-  # Higher rates stall a runner with two slow cores, and the previous build's lists are then too slow for a baseline.
+  # A rate of 300 stalls a runner with two slow cores, and the previous build's lists are then too slow for a baseline.
   - plan: kubernetes
     rate: 100
     comparePrevious: true

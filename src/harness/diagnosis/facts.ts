@@ -20,7 +20,7 @@ export const FACTS_MAX = 200_000;
 
 /**
  * The order of changes within one revision. A rewrite deletes before it puts. `absent` is a delete that found no key,
- * and whose revision thus belongs to an earlier write.
+ * so its revision belongs to an earlier write.
  */
 const CHANGE_ORDER = { delete: 0, put: 1, absent: 2 } as const;
 

@@ -78,7 +78,7 @@ export class FaultController {
     const slow = planned.filter(({ until }) => until === NEEDS_SNAPSHOT);
     this.#lateTriggers = [...LATE_TRIGGERS, ...slow.map(({ name }) => name)];
     const whole = planned.filter((fault) => coversPhase(fault, phase));
-    const phaseLong = await Promise.all(whole.map((fault) => this.begin(fault, signal)));
+    const phaseLong = await Promise.all(whole.map((fault) => Injection.begin(fault, this.#options, signal)));
     const over = new AbortController();
     const triggersOver = new AbortController();
     const signals = { signal, over: over.signal, triggersOver: triggersOver.signal };
@@ -174,9 +174,9 @@ export class FaultController {
     return { fault, members: [], unverified, healed: true };
   }
 
-  /** Injects a fault now, whatever its schedule. */
+  /** Injects a fault on demand, whatever its schedule. */
   begin(planned: PlannedFault, signal: AbortSignal): Promise<Injection> {
-    return Injection.begin(planned, this.#options, signal);
+    return Injection.begin(planned, { ...this.#options, isOnDemand: true }, signal);
   }
 }
 

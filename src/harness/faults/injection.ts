@@ -12,6 +12,7 @@ import { type ActiveFault, type FaultContext, type FaultKind, type RestoreListen
 import { ImpactMeter, type LoadProgressSource } from "./impact.ts";
 import { MaintenanceCalls } from "./maintenance-calls.ts";
 import { consequenceOn } from "./promised.ts";
+import { requireNoStuckMember } from "./stuck-members.ts";
 import { UndoList } from "./undo.ts";
 
 export interface InjectionOptions
@@ -33,6 +34,8 @@ export interface InjectionOptions
   readonly isLoadIdle?: () => boolean;
   /** The time from the injection to the first election that the fault has caused so far. */
   readonly newLeaderAfterNs?: (fault: string) => number | null;
+  /** Whether a user or a program has asked for the fault now, possibly to repair a stuck member. */
+  readonly isOnDemand?: boolean;
   readonly kinds: readonly FaultKind[];
   /** Adds a custom entry to the history. Absent if no history is recorded. */
   readonly recordCustom?: FaultContext["record"];
@@ -174,6 +177,7 @@ export class Injection {
     const name = this.#fault;
     let atNs: number | null = null;
     try {
+      if (this.#options.isOnDemand !== true) await requireNoStuckMember(cluster);
       this.#context = {
         name,
         durationMs,
@@ -228,15 +232,7 @@ export class Injection {
       this.#verified = { cause, reason: `it could not be injected: ${reason}` };
       return;
     }
-    const { members, description, powerLoss = "never" } = this.#effect;
-    const consequence = this.#consequenceOf(this.#effect);
-    const effects = {
-      onlyDelays: kind.onlyDelays === true,
-      powerLoss,
-      ...(kind.pauses && { pauses: kind.pauses }),
-      ...(consequence && { consequence, placedNs: nowNs() }),
-    };
-    record({ atNs: atNs ?? nowNs(), kind: "fault-injected", fault: name, members, description, ...effects });
+    this.#recordInjection(kind, this.#effect, atNs);
     const { signal } = this.#ended;
     this.#sustained =
       this.#effect.sustain?.(signal).then(
@@ -244,6 +240,19 @@ export class Injection {
         (error) => unverifiedBy(error, "no-effect"),
       ) ?? this.#sustained;
     void this.#verify(this.#effect);
+  }
+
+  #recordInjection(kind: FaultKind, effect: ActiveFault, beganNs: number | null): void {
+    const { nowNs, record } = this.#options;
+    const { members, description, powerLoss = "never" } = effect;
+    const consequence = this.#consequenceOf(effect);
+    const effects = {
+      onlyDelays: kind.onlyDelays === true,
+      powerLoss,
+      ...(kind.pauses && { pauses: kind.pauses }),
+      ...(consequence && { consequence, placedNs: nowNs() }),
+    };
+    record({ atNs: beganNs ?? nowNs(), kind: "fault-injected", fault: this.#fault, members, description, ...effects });
   }
 
   #consequenceOf({ consequence, members }: ActiveFault): Consequence | undefined {

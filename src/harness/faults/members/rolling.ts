@@ -5,6 +5,7 @@ import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import { isHeld } from "../holds.ts";
+import { markStuck } from "../stuck-members.ts";
 import { keepDown } from "./down.ts";
 
 /** Timeout for a restarted member to serve a linearizable read. It may have a large store to open. */
@@ -80,11 +81,13 @@ export async function waitUntilServing(
     else if (cluster.members.some(({ name, hasCrashed }) => name === member && hasCrashed))
       throw new Error(`${member} crashed after its restart`);
     if (startedMs > beganMs + RESTART_TIMEOUT_MS) throw new Error(`another fault keeps ${member} down`);
-    if (performance.now() > startedMs + RESTART_TIMEOUT_MS)
+    if (performance.now() > startedMs + RESTART_TIMEOUT_MS) {
+      markStuck(cluster, member);
       throw new UnverifiedError(
         "restart-timeout",
         `${member} does not serve ${RESTART_TIMEOUT_MS / 1000} s after its restart`,
       );
+    }
     return false;
   };
   await pollUntil(isBack, { clock: nodeClock, intervalMs: 50 });
