@@ -30,8 +30,8 @@ function planted(revision: string): string {
   return `ts@git:${root}#${revision}`;
 }
 
-const bisectPlanted = (code: number, ...args: readonly string[]) =>
-  faultline(code, "bisect", PLAN, "--good", planted("first"), "--bad", planted("main"), ...args);
+const bisectPlanted = (code: number, bad: string, ...args: readonly string[]) =>
+  faultline(code, "bisect", PLAN, "--good", planted("first"), "--bad", planted(bad), ...args);
 
 const PROOFS: Readonly<Record<string, () => void>> = {
   build() {
@@ -41,13 +41,14 @@ const PROOFS: Readonly<Record<string, () => void>> = {
     for (const commit of OLD_COMMITS) faultline(0, "run", PLAN, "--target", `ts@git:.#${commit}`);
   },
   failure() {
-    const { folder } = bisectPlanted(3, "--budget", "15s");
-    const { text } = bisectPlanted(0, "--resume", folder);
+    const { folder } = bisectPlanted(3, "main", "--budget", "15s");
+    const { text } = bisectPlanted(0, "main", "--resume", folder);
     assert.match(text, new RegExp(`^the first bad commit is \\w+ ${LOST_WRITE.subject} `));
   },
   cpu() {
     const load = ["--duration", "10s", "--set", "phases.steady.open.ratePerSecond=500"];
-    const { text, diagnosis } = bisectPlanted(0, "--limit", "request.steady.cpu +5%", ...load);
+    // The bisection of a metric refuses an end that loses writes.
+    const { text, diagnosis } = bisectPlanted(0, "last-correct", "--limit", "request.steady.cpu +5%", ...load);
     assert.match(text, new RegExp(`^the first bad commit is \\w+ ${WASTED_CPU.subject} `));
     assert.equal(diagnosis.server.profile.functions[0].name, SLOW_FUNCTION);
   },

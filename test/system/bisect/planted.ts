@@ -49,7 +49,10 @@ function ${SLOW_FUNCTION}(): void {
 
 const BROKEN_COMMIT = 16;
 
-/** Creates the repository from the package in the working directory. Its first commit has the tag `first`. */
+/**
+ * Creates the repository from the package in the working directory. Its first commit has the tag `first`, and the last
+ * one that loses no writes has `last-correct`.
+ */
 export function plantBugs(root: string): void {
   const repository = new ScratchRepository(root);
   for (const path of ["src", "package.json", "package-lock.json", "tsconfig.json"])
@@ -62,5 +65,6 @@ export function plantBugs(root: string): void {
     const lastLine = commit === BROKEN_COMMIT ? "const = ;" : `// Change ${commit}`;
     repository.commit(plant?.subject ?? `Change ${commit}`, { [SERVICE]: `${service}${lastLine}\n` });
     if (commit === 1) repository.git("tag", "first");
+    if (commit === LOST_WRITE.commit - 1) repository.git("tag", "last-correct");
   }
 }
