@@ -19,17 +19,17 @@ export interface DiagnosedRun extends TrialRecord {
 
 export interface GroupSymptom {
   readonly failure: Failure;
-  /** The number of the group's runs that had it, and the first of them. */
+  /** The number of the group's runs that had it, and the first that the match does not explain, or else the first. */
   readonly count: number;
   readonly first: DiagnosedRun;
-  /** Whether the group's match lists it. False without a match. */
+  /** Whether the group's match lists it, or each run proves it to be a consequence. False without a match. */
   readonly isListed: boolean;
   /** Whether the waiver `known-bug` keeps it from failing the hunt. */
   readonly isWaived: boolean;
 }
 
 /** The runs that had one cause. Its title and its evidence are those of `first`. */
-export interface CauseGroup extends Omit<Diagnosis, "symptoms"> {
+export interface CauseGroup extends Omit<Diagnosis, "symptoms" | "provenConsequences"> {
   readonly symptoms: readonly GroupSymptom[];
   /** The number of runs. A run with several causes is in the group of each. */
   readonly count: number;
@@ -64,21 +64,21 @@ export class CauseGroups {
     return [...this.#byCause.values()].sort((a, b) => rank(a) - rank(b) || Number(b.isNew) - Number(a.isNew));
   }
 
-  /** Whether the run would be one of a group's first, or the first to show one of its symptoms. */
+  /** Whether the run would be one of a group's first, or the example of one of its symptoms. */
   needsFolderOf(run: DiagnosedRun): boolean {
-    return diagnosesOf(run).some(({ cause, symptoms }) => {
-      const group = this.#byCause.get(cause);
+    return diagnosesOf(run).some((diagnosis) => {
+      const group = this.#byCause.get(diagnosis.cause);
       if (group === undefined || group.count < KEPT_PER_GROUP) return true;
-      const seen = group.symptoms.map(({ failure }) => failureKey(failure));
-      return symptoms.some((symptom) => !seen.includes(failureKey(symptom)));
+      return this.#withSymptoms(group.symptoms, diagnosis, run).some(({ first }) => first === run);
     });
   }
 
   /** Counts a run that ended `foundAfterMs` into the hunt, and returns its groups. */
   add(run: DiagnosedRun, foundAfterMs: number): readonly CauseGroup[] {
     return diagnosesOf(run).map((diagnosis) => {
+      const { provenConsequences: _ofOneRun, ...shared } = diagnosis;
       const earlier = this.#byCause.get(diagnosis.cause) ?? {
-        ...diagnosis,
+        ...shared,
         symptoms: [],
         count: 0,
         first: run,
@@ -112,14 +112,21 @@ export class CauseGroups {
     this.#byCause.set(group.cause, { ...group, ...exampleOf(diagnosis, run), shrunk });
   }
 
-  #withSymptoms(earlier: readonly GroupSymptom[], { symptoms, match }: Diagnosis, run: DiagnosedRun): GroupSymptom[] {
+  #withSymptoms(earlier: readonly GroupSymptom[], diagnosis: Diagnosis, run: DiagnosedRun): GroupSymptom[] {
+    const { symptoms, provenConsequences = [], match } = diagnosis;
+    const proven = provenConsequences.map(failureKey);
     const bug = match === null ? undefined : findBug(match.bug);
     const mayWaive = !this.#includeKnownBugs && match?.isAffected === true && bug?.trigger !== undefined;
     const byKey = new Map(earlier.map((symptom) => [failureKey(symptom.failure), symptom]));
     for (const failure of symptoms) {
-      const { count = 0, first = run } = byKey.get(failureKey(failure)) ?? {};
-      const isOfBug = bug !== undefined && matchesAny(failure, [...bug.symptoms, ...(bug.consequences ?? [])]);
-      const symptom = { failure, count: count + 1, first, isListed: isOfBug, isWaived: isOfBug && mayWaive };
+      const seen = byKey.get(failureKey(failure));
+      const isOfBug =
+        bug !== undefined &&
+        (proven.includes(failureKey(failure)) || matchesAny(failure, [...bug.symptoms, ...(bug.consequences ?? [])]));
+      // A consequence needs its proof in every run. The first run without one becomes the symptom's example.
+      const isListed = isOfBug && (seen?.isListed ?? true);
+      const first = seen?.isListed === isListed ? seen.first : run;
+      const symptom = { failure, count: (seen?.count ?? 0) + 1, first, isListed, isWaived: isListed && mayWaive };
       byKey.set(failureKey(failure), symptom);
     }
     return [...byKey.values()];
@@ -136,7 +143,7 @@ export function titleOf({ title, cause }: CauseGroup): string {
   return title ?? cause;
 }
 
-/** A known bug explains only the symptoms that it lists. */
+/** A known bug explains only the symptoms that it lists, and its proven consequences. */
 export function isUnknown({ match, symptoms }: CauseGroup): boolean {
   return match?.isAffected !== true || symptoms.some(({ isListed }) => !isListed);
 }

@@ -13,6 +13,7 @@ import { findingSections } from "../../../../../src/harness/reproduce/hunt/repor
 import { outcomeOfHunt } from "../../../../../src/harness/reproduce/hunt/report/outcome.ts";
 import type { DiagnosedRun } from "../../../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { KeptData } from "../../../../../src/harness/reproduce/hunt/triage/kept-data.ts";
+import { unrecovered } from "../../../diagnosis/checked.ts";
 import { crash, diagnosedRun, event, found, logLine, pause, put, step } from "../../../diagnosis/runs.ts";
 
 const EXPIRED = found(6, "lease/premature expiry/Expiry");
@@ -175,4 +176,51 @@ test("a finding of diverged members is shown under the odd one, and stored under
   const [{ blocks }] = findingSections(hunt, hunt.outcome, { registry: BUILT_IN, commandsOf: () => [] });
   assert.match(blocks[0].markup, /<h3>n3 diverged from n1 and n2 after pause .*What last happened to n3/s);
   assert.doesNotMatch(blocks[0].markup, /normal operation|class="proof/);
+});
+
+/** etcd 18667 has diverged a member. */
+const SPLIT_TXN = [
+  put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" }),
+  found(3, "converged/diverged members"),
+];
+const REFUSED_PUTS = unrecovered("put", { reason: "etcdserver: corrupt cluster" });
+const mismatchAt = (at: number) => logLine(at, "same compact revision then hashes must match");
+const afterSplit = (...parts) => diagnosedRun([...SPLIT_TXN, ...parts], "3.4.23");
+const statusAfterSplit = (...parts) => huntOf([afterSplit(...parts), PASSED]).outcome.status;
+
+test("an outage after a known divergence is waived only if the CORRUPT alarm explains it", () => {
+  const { outage } = unrecovered("put");
+  const unexpired = { outage: { ...outage, outages: [{ ...outage.outages[0], what: "lease expiry" }] } };
+  for (const stuck of [REFUSED_PUTS, unexpired]) {
+    assert.equal(statusAfterSplit(stuck, mismatchAt(4)), "PASS");
+    assert.equal(statusAfterSplit(stuck), "FAIL");
+    assert.equal(statusAfterSplit(stuck, mismatchAt(16)), "FAIL");
+  }
+  assert.equal(statusAfterSplit(unexpired, mismatchAt(6)), "FAIL");
+  assert.equal(statusAfterSplit({ outage }, mismatchAt(4)), "FAIL");
+  const onCheckout = diagnosedRun([...SPLIT_TXN, REFUSED_PUTS, mismatchAt(4)], "3.4.23", false);
+  assert.ok(huntOf([onCheckout]).groups[0].symptoms.every(({ isWaived }) => !isWaived));
+});
+
+test("a missing event after a known divergence is waived only on members that ended at a lower revision", () => {
+  const statusOf = (members: string[], n1: number, shape = "watch-event") =>
+    statusAfterSplit(unrecovered(shape, { members }), event(4, "converged", { revisions: { n1, n2: 9, n3: 9 } }));
+  assert.equal(statusOf(["n1"], 8), "PASS");
+  assert.equal(statusOf(["n1"], 9), "FAIL");
+  assert.equal(statusOf(["n1"], -1), "FAIL");
+  assert.equal(statusOf(["n1", "n2"], 8), "FAIL");
+  assert.equal(statusOf(["n1"], 8, "put"), "FAIL");
+  for (const end of [{ converged: true }, { progressing: true }, { unserved: { n1: "writes" } }]) {
+    const final = event(4, "converged", { revisions: { n1: 8, n2: 9, n3: 9 }, ...end });
+    assert.equal(statusAfterSplit(unrecovered("watch-event"), final), "FAIL");
+  }
+});
+
+test("a consequence that one run does not prove fails the hunt, which keeps that run", () => {
+  const proven = afterSplit(REFUSED_PUTS, mismatchAt(4));
+  const unproven = { ...afterSplit(REFUSED_PUTS), folder: "unproven" };
+  const { outcome, groups, kept } = huntOf([proven, proven, proven, proven, unproven, proven, PASSED]);
+  assert.equal(outcome.status, "FAIL");
+  assert.equal(groups[0].symptoms.find(({ isWaived }) => !isWaived).first.folder, "unproven");
+  assert.deepEqual(kept.slice(3, 6), [false, true, false]);
 });
