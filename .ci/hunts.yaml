@@ -12,6 +12,7 @@ known:
   - { target: etcd, plan: hunt, check: linearizable, class: lost write, issue: 17780 }
   - { target: etcd, plan: hunt, check: watch, rule: Reliable, issue: 17529 }
   - { target: etcd, plan: hunt, crash: failed to find database snapshot file, issue: 18055 or 20271 }
+  - { target: etcd, plan: hunt, crash: "nil pointer dereference in bbolt.(*Tx).Bucket", issue: 18810 or auth-snapshot }
   - { target: etcd@NEWEST, plan: hunt, check: watch, rule: PrevKV, class: wrong prev_kv, issue: prev-kv }
   - { target: etcd@NEWEST, plan: hunt, crash: failed to open snapshot backend, issue: 18055 }
   - { target: etcd@NEWEST, plan: hunt, crash: "consistent_index isn't equal to snapshot index", issue: 20426 }
