@@ -4,7 +4,8 @@
  */
 import { isMember, type LaunchedCluster } from "../cluster/cluster.ts";
 
-const SERVES_TIMEOUT_MS = 1000;
+/** Timeout for one read that tests whether a restarted member serves. */
+export const SERVES_TIMEOUT_MS = 1000;
 
 const STUCK = new WeakMap<LaunchedCluster, Set<string>>();
 

@@ -5,12 +5,11 @@ import { pollUntil } from "../../../env/poll.ts";
 import { isMember } from "../../cluster/cluster.ts";
 import { type FaultContext, UnverifiedError } from "../fault.ts";
 import { isHeld } from "../holds.ts";
-import { markStuck } from "../stuck-members.ts";
+import { markStuck, SERVES_TIMEOUT_MS } from "../stuck-members.ts";
 import { keepDown } from "./down.ts";
 
 /** Timeout for a restarted member to serve a linearizable read. It may have a large store to open. */
 const RESTART_TIMEOUT_MS = 60_000;
-const SERVES_TIMEOUT_MS = 1000;
 
 /** One member's restart. */
 export interface Restart {

@@ -136,14 +136,19 @@ export class WatchStream {
     return true;
   }
 
-  /** The open watches that have not yet delivered the put that made one of `kvs`. */
-  lagging(kvs: readonly RecordedKeyValue[]): RecoveryFailure[] {
+  /**
+   * The open watches that have not yet delivered a put of their member's final state. A diverged member cannot send
+   * the puts of another, so another member's state is used only if this one's final read failed.
+   */
+  lagging(finalStates: ReadonlyMap<string, readonly RecordedKeyValue[]>): RecoveryFailure[] {
+    const { member } = this.#options;
+    const kvs = finalStates.get(member) ?? [...finalStates.values()].at(-1) ?? [];
     return this.#open().flatMap(({ watcher, revision, selects: { from, to, kinds } }) => {
       const isSelected = (key: string): boolean => kinds !== "deletes" && key >= from && (to === null || key < to);
       const kv = kvs.find(({ key, modRevision }) => modRevision > revision && isSelected(key));
       if (kv === undefined) return [];
       const reason = `watcher ${watcher} never received the put of ${kv.key} at revision ${kv.modRevision}`;
-      return [{ shape: "watch-event", member: this.#options.member, reason }];
+      return [{ shape: "watch-event", member, reason }];
     });
   }
 

@@ -73,9 +73,9 @@ export class ApiWatches {
     }
   }
 
-  /** The open watches that have not yet delivered the put that made one of `kvs`. */
-  lagging(kvs: readonly RecordedKeyValue[]): readonly RecoveryFailure[] {
-    return this.#current().flatMap((stream) => stream.lagging(kvs));
+  /** The open watches that have not yet delivered a put of their member's final state. */
+  lagging(finalStates: ReadonlyMap<string, readonly RecordedKeyValue[]>): readonly RecoveryFailure[] {
+    return this.#current().flatMap((stream) => stream.lagging(finalStates));
   }
 
   /** Keeps the watches of the whole prefix from resuming where they ended. Their streams must have broken. */

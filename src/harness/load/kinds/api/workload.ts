@@ -37,8 +37,8 @@ export class ApiWorkload implements Workload {
   readonly #watches: ApiWatches;
   readonly #permissions: ApiPermissions | null;
   readonly #edgeWatches: EdgeWatches | null;
-  /** The keys that the last final read returned. */
-  #finalState: readonly RecordedKeyValue[] = [];
+  /** By member: the keys that its final read returned. */
+  readonly #finalStates = new Map<string, readonly RecordedKeyValue[]>();
 
   /** Rejects with `LoadError` if the workload's prefix cannot be read or is not empty. */
   static async open(plan: ApiPlan, context: WorkloadContext): Promise<ApiWorkload> {
@@ -117,7 +117,7 @@ export class ApiWorkload implements Workload {
 
   /** A watch that is silent for good shows no gap between its events, so each must reach the final state. */
   outstanding(): readonly RecoveryFailure[] {
-    return this.#watches.lagging(this.#finalState);
+    return this.#watches.lagging(this.#finalStates);
   }
 
   /** The keys are deleted after this, without a record, so no watch may see that. */
@@ -190,7 +190,7 @@ export class ApiWorkload implements Workload {
     const send = this.#sender(observer);
     const read = { kind: "range", ...this.#space.whole } as const;
     const result = await this.#retry(() => observer.connection !== null && send(read));
-    if (result?.kind === "range") this.#finalState = result.kvs;
+    if (result?.kind === "range") this.#finalStates.set(observer.member, result.kvs);
     if (result === null) this.#note(`no final read through ${observer.member}`);
     else if (hasStep(this.#plan.mix, "serializable")) await send({ ...read, serializable: true });
   }

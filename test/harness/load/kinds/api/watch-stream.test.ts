@@ -129,3 +129,17 @@ test("a refused watch is recorded with the member's reason", () => {
   respond({ watchId: -1n, created: true, canceled: true, cancelReason: "too many watches" });
   assert.deepEqual(later(), ["3 refused 3 canceled: too many watches"]);
 });
+
+test("a watch must reach the final state of its own member, or of another if that is unknown", () => {
+  const { stream, respond } = twoWatches();
+  respond({ watchId: 0n, events });
+  const laggingAt = (revisions: Record<string, number>): string[] => {
+    const states = Object.entries(revisions).map(([member, modRevision]) => [member, [{ key: "a", modRevision }]]);
+    return stream.lagging(new Map(states)).map(({ reason }) => reason);
+  };
+  const missed = ["watcher 1 never received the put of a at revision 8"];
+  assert.deepEqual(laggingAt({ n1: 7, n2: 8 }), []);
+  assert.deepEqual(laggingAt({ n1: 8, n2: 7 }), missed);
+  assert.deepEqual(laggingAt({ n2: 8 }), missed);
+  assert.deepEqual(laggingAt({}), []);
+});

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { DEADLINE_REASON } from "../../../../../src/harness/model/history.ts";
 import { METADATA_CLASSES } from "../../../../../src/harness/policy/anomaly-classes.ts";
 import { BUILT_IN } from "../../../../../src/harness/registry.ts";
 import { HuntFeedback } from "../../../../../src/harness/reproduce/hunt/feedback/findings.ts";
@@ -183,7 +184,8 @@ const SPLIT_TXN = [
   put(2, "look-back", { kind: "failed", reason: "required revision has been compacted" }),
   found(3, "converged/diverged members"),
 ];
-const REFUSED_PUTS = unrecovered("put", { reason: "etcdserver: corrupt cluster" });
+const CORRUPT = "etcdserver: corrupt cluster";
+const REFUSED_PUTS = unrecovered("put", { reason: CORRUPT });
 const mismatchAt = (at: number) => logLine(at, "same compact revision then hashes must match");
 const afterSplit = (...parts) => diagnosedRun([...SPLIT_TXN, ...parts], "3.4.23");
 const statusAfterSplit = (...parts) => huntOf([afterSplit(...parts), PASSED]).outcome.status;
@@ -202,18 +204,19 @@ test("an outage after a known divergence is waived only if the CORRUPT alarm exp
   assert.ok(huntOf([onCheckout]).groups[0].symptoms.every(({ isWaived }) => !isWaived));
 });
 
-test("a missing event after a known divergence is waived only on members that ended at a lower revision", () => {
-  const statusOf = (members: string[], n1: number, shape = "watch-event") =>
-    statusAfterSplit(unrecovered(shape, { members }), event(4, "converged", { revisions: { n1, n2: 9, n3: 9 } }));
-  assert.equal(statusOf(["n1"], 8), "PASS");
-  assert.equal(statusOf(["n1"], 9), "FAIL");
-  assert.equal(statusOf(["n1"], -1), "FAIL");
-  assert.equal(statusOf(["n1", "n2"], 8), "FAIL");
-  assert.equal(statusOf(["n1"], 8, "put"), "FAIL");
-  for (const end of [{ converged: true }, { progressing: true }, { unserved: { n1: "writes" } }]) {
-    const final = event(4, "converged", { revisions: { n1: 8, n2: 9, n3: 9 }, ...end });
-    assert.equal(statusAfterSplit(unrecovered("watch-event"), final), "FAIL");
-  }
+test("members that refuse under the CORRUPT alarm do not hide one that hangs", () => {
+  const statusOf = (reasonOfN3: string) => {
+    const reasons = { n1: CORRUPT, n2: CORRUPT, n3: reasonOfN3 };
+    const failures = Object.entries(reasons).map(([member, reason]) => ({ shape: "put", member, reason }));
+    return statusAfterSplit(REFUSED_PUTS, mismatchAt(4), event(15, "recovery-probed", { shapes: ["put"], failures }));
+  };
+  assert.equal(statusOf(CORRUPT), "PASS");
+  assert.equal(statusOf(DEADLINE_REASON), "FAIL");
+});
+
+test("a known divergence does not excuse a silent watch on a member at a lower revision", () => {
+  const final = event(4, "converged", { revisions: { n1: 8, n2: 9, n3: 9 } });
+  assert.equal(statusAfterSplit(unrecovered("watch-event"), final), "FAIL");
 });
 
 test("a consequence that one run does not prove fails the hunt, which keeps that run", () => {
