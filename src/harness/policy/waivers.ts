@@ -244,7 +244,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     needs:
       "A run of a hunt shows the trigger and a symptom of one of Go etcd's frequent bugs, on a release that has that bug. Or one of a suite's `bugs` shows those of any catalogued bug that both the build and the previous one have.",
     limit:
-      "It covers only the symptoms that the catalogue lists for the bug and, in a hunt, the requests whose first outage the CORRUPT alarm of a divergence explains. In a hunt, it applies neither to a build from source nor with `--include-known-bugs`.",
+      "It covers only the symptoms that the catalogue lists for the bug and, in a hunt, the requests whose first outage the CORRUPT alarm of a divergence explains. For `all writes`, only the most frequent error of all members is examined. In a hunt, it applies neither to a build from source nor with `--include-known-bugs`.",
   },
   "after-known-crash": {
     shown: "what a known crash left unchecked",
