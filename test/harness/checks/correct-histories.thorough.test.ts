@@ -91,6 +91,17 @@ test("no check reports a correct store's history, whether complete, truncated or
   equal(decided > runs(300) * 4, true, `only ${decided / runs(300)} of six checks passed on average`);
 });
 
+test("no check confuses a put and a rewrite of unknown outcome that have the same value", () => {
+  const ambiguous = { keys: 1, unknown: 40, writes: 90, conditional: 0, values: 2, anew: 40 };
+  const property = fc.property(fc.nat(), fc.integer({ min: 3, max: 14 }), (seed, operations) => {
+    const prng = new Prng(seed);
+    const records = { ...simulate(prng, { ...shapeOf(prng, operations), ...ambiguous }), leases: [] };
+    deepEqual(resultsOf(records).findings, []);
+    deepEqual(resultsOf(bare(records)).findings, []);
+  });
+  fc.assert(property, { numRuns: 300 });
+});
+
 test("no check reports a correct store's history from only the fields that Kubernetes reads", () => {
   const traits = { profile: "kubernetes", deviations: [] } as const;
   const property = fc.property(fc.nat(), fc.integer({ min: 1, max: 60 }), (seed, operations) => {

@@ -108,6 +108,11 @@ export class Candidates {
     return value === UNKNOWN || this.#copied.has(key.name) || this.#authors.has(valueName(key, value));
   }
 
+  /** Whether different candidates put this value. */
+  hasSeveralAuthors(key: Key, value: Value): boolean {
+    return this.#authors.get(valueName(key, value)) === null;
+  }
+
   #inspectRequests(): void {
     const { store, operations, entries } = this.#history;
     for (let row = 0; row < operations.length; row++)

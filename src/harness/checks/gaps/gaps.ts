@@ -60,10 +60,14 @@ export class Gaps {
     return this.history.gapsBetween(from, Math.min(to, this.clock.lastRevision));
   }
 
-  /** Whether a pin leaves its key's state open: it lacks the value, or is a delete that an unseen put may follow. */
+  /**
+   * Whether a pin leaves its key's state open: it lacks the value, its value may come from either a put or a rewrite,
+   * which resets the version, or it is a delete that an unseen put may follow.
+   */
   isVague({ key, kind, value, modRevision }: Fact): boolean {
-    if (kind === "put") return value === UNKNOWN;
-    return this.candidates.recreated.has(key) && !this.observed.isWatched(key, false, modRevision, modRevision);
+    const mayRecreate = this.candidates.recreated.has(key);
+    if (kind === "put") return value === UNKNOWN || (mayRecreate && this.candidates.hasSeveralAuthors(key, value));
+    return mayRecreate && !this.observed.isWatched(key, false, modRevision, modRevision);
   }
 
   /** Whether a put attaches its key to a lease that, according to the log, does not exist at its revision. */
