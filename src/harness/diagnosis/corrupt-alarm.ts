@@ -1,6 +1,7 @@
 /**
  * The outages that the CORRUPT alarm explains. A hash mismatch raises it, and etcd then refuses writes, including the
- * revocation of an expired lease. Coming later is not enough, or a known divergence would hide every hang in its run.
+ * revocation of an expired lease. Other outages after the mismatch do not count, or a known divergence would hide
+ * every hang in its run.
  */
 import { classifyError } from "../model/etcd-errors.ts";
 import { type Failure, LEASE_EXPIRY, stuckOf, stuckOfShape } from "../model/failure.ts";

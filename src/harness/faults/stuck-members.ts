@@ -1,6 +1,7 @@
 /**
  * The members whose restart has timed out. The timeout alone is inconclusive, because the load or a large store may
- * explain it. The recovery check after the load decides, so no planned fault begins that might restart such a member.
+ * explain it. The recovery check after the load decides. No planned fault begins while a member is stuck, because
+ * another restart could hide the hang from that check.
  */
 import { isMember, type LaunchedCluster } from "../cluster/cluster.ts";
 

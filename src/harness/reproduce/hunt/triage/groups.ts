@@ -19,8 +19,9 @@ export interface DiagnosedRun extends TrialRecord {
 
 export interface GroupSymptom {
   readonly failure: Failure;
-  /** The number of the group's runs that had it, and the first that the match does not explain, or else the first. */
+  /** The number of the group's runs that had it. */
   readonly count: number;
+  /** The first run in which the match does not explain it. If there is none, the first run that had it. */
   readonly first: DiagnosedRun;
   /** Whether the group's match lists it, or each run proves it to be a consequence. False without a match. */
   readonly isListed: boolean;
