@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { faultlineVersion } from "../../../src/harness/host/package.ts";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
-import { faultline, Workspace } from "../../support/faultline.ts";
+import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 
 const PLAN = `
 name: tiny
@@ -95,4 +95,30 @@ test("--list runs nothing, and --only stays out of the suite's history and passe
   assert.deepEqual(JSON.parse(stdout).only, ["tiny.yaml"]);
   assert.match(readFileSync(junit, "utf8"), /<error [^>]*A partial run/);
   assert.deepEqual(readdirSync(out), ["partial"]);
+});
+
+test("a run that does not exit after its result is killed, and its PASS counts", async (t) => {
+  const own = new Workspace(PLAN);
+  t.after(() => own.remove());
+  const [suite, hang, hung] = ["own.yaml", "hang.cjs", "hung"].map((name) => join(own.folder, name));
+  writeFileSync(suite, SUITE.replace("tiny.yaml", own.plan));
+  // The suite passes Node's options on to its children.
+  writeFileSync(
+    hang,
+    `if (process.argv[2] === "run")
+      process.on("exit", () => {
+        require("node:fs").writeFileSync(${JSON.stringify(hung)}, "");
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60_000);
+        process.exitCode = 70;
+      });`,
+  );
+  const args = ["suite", suite, "--out", own.reports, "--json"];
+  const { code, stdout, stderr } = await new Faultline(args, ["--require", hang]).ended;
+  assert.equal(code, 0, stderr + stdout);
+  assert.ok(existsSync(hung));
+  const { runs } = JSON.parse(stdout) as SuiteRun;
+  assert.deepEqual(
+    runs.map(({ outcome, figures }) => [outcome, figures.length]),
+    [["passed", 1]],
+  );
 });

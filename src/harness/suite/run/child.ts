@@ -1,7 +1,6 @@
 /** Runs faultline in a child process, and collects its exit code, JSON result and progress. */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import type { Comparison } from "../../bench/compare/comparison.ts";
 import type { TargetConformance } from "../../conformance/conformance.ts";
 import { watchChild } from "../../host/watchdog.ts";
@@ -67,6 +66,8 @@ export interface ChildEnd {
 }
 
 const GRACE_MS = 60_000;
+/** How long a child may take to exit after its result, and its pipes to close after its exit. */
+const EXIT_TIMEOUT_MS = 5000;
 /** Matches the timestamp that `Progress` puts before each progress line. */
 const CLOCK = /^\s*(\d+\.\ds|setup) /;
 const ERROR_MAX_LENGTH = 500;
@@ -74,6 +75,9 @@ const ERROR_MAX_LENGTH = 500;
 /**
  * Runs faultline in a child process, so that no run inherits the heap, JIT state or sockets of earlier runs, which
  * would make its metrics depend on its position. A run that exhausts its memory does not end the suite.
+ *
+ * A command prints its result last, after it has stored it. A child that then does not exit is killed, and the result
+ * counts with the exit code that it states.
  */
 export async function runChild(options: ChildOptions): Promise<ChildEnd> {
   const { program, args, environment, interruption, timeoutMs, onLine } = options;
@@ -95,25 +99,52 @@ export async function runChild(options: ChildOptions): Promise<ChildEnd> {
     if (!CLOCK.test(line) && line.trim() !== "" && error === "") error = line.slice(0, ERROR_MAX_LENGTH);
     onLine(line.replace(CLOCK, ""));
   });
+  let isKilledAfterResult = false;
+  const abandon = (): void => {
+    isKilledAfterResult = child.kill("SIGKILL");
+    if (isKilledAfterResult) onLine("killed the process, which did not exit after its result");
+    // A process that the child has started may hold the pipes open.
+    child.stdout.destroy();
+    child.stderr.destroy();
+  };
+  let exiting: NodeJS.Timeout | undefined;
+  const expectEnd = (): void => {
+    clearTimeout(stop);
+    // After a stall of the host, timers fire first. The immediate lets waiting output and an exit be seen before.
+    exiting ??= setTimeout(() => setImmediate(abandon), EXIT_TIMEOUT_MS);
+  };
+  child.on("exit", expectEnd);
+  let output = "";
+  child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
+    output += chunk;
+    if (chunk.trimEnd().endsWith("}") && statedExitCode(reportIn(output)) !== undefined) expectEnd();
+  });
   try {
-    const ended = new Promise<number>((resolve) => {
+    const exitCode = await new Promise<number>((resolve) => {
       child.on("error", ({ message }) => {
         error = message;
         resolve(EXIT.environment);
       });
       child.on("close", (code, signal) => {
-        if (signal !== null && error === "") error = `killed by ${signal}`;
+        if (signal !== null && error === "" && !isKilledAfterResult) error = `killed by ${signal}`;
         // A child that was signalled before it installed its handlers gets the exit code that they would have used.
         resolve(code ?? SIGNAL_EXITS[signal as StopSignal] ?? EXIT.bug);
       });
     });
-    const [exitCode, output] = await Promise.all([ended, text(child.stdout)]);
-    return { exitCode, report: reportIn(output), error };
+    const report = reportIn(output);
+    const stated = isKilledAfterResult ? statedExitCode(report) : undefined;
+    return { exitCode: stated ?? exitCode, report, error };
   } finally {
     clearTimeout(stop);
     clearTimeout(end);
+    clearTimeout(exiting);
     interruption.signal.removeEventListener("abort", forward);
   }
+}
+
+/** The exit code that the child was about to end with. Every command adds its `outcome` to its JSON. */
+function statedExitCode(report: ChildEnd["report"]): number | undefined {
+  return (report as Partial<ErrorReport> | null)?.outcome?.exitCode;
 }
 
 /** Parses the child's JSON output. Returns null if it is missing or truncated. */

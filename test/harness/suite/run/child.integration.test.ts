@@ -17,7 +17,7 @@ interface Options {
 }
 
 function endOf(program: string, { onLine = () => undefined, timeoutMs = 60_000 }: Options = {}): Promise<ChildEnd> {
-  const file = join(folder, "program.mjs");
+  const file = join(mkdtempSync(join(folder, "child-")), "program.mjs");
   writeFileSync(file, program);
   const controller = new AbortController();
   let by: StopSignal | null = null;
@@ -68,6 +68,24 @@ test("a child that is signalled before it installs its handlers counts as interr
 test("a child that times out gets SIGTERM", async () => {
   const { exitCode, error } = await endOf("setTimeout(() => {}, 60_000);", { timeoutMs: 100 });
   assert.deepEqual([exitCode, error], [143, "killed by SIGTERM"]);
+});
+
+test("a child that hangs is killed after its result, but not before it, and leaves no pipe to wait for", async (t) => {
+  const hang = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);";
+  const report = { outcome: { status: "FAIL", exitCode: 2, reasons: [], notes: [] } };
+  const result = JSON.stringify(JSON.stringify(report));
+  const withHeir = `
+    import { spawn } from "node:child_process";
+    console.error("  0.0s " + spawn("sleep", ["600"], { stdio: "inherit" }).pid);
+    process.exit(69);`;
+  const [complete, partial, inherited] = await Promise.all([
+    endOf(`console.log(${result}); ${hang}`),
+    endOf(`console.log(${result}.slice(0, -1)); ${hang}`, { timeoutMs: 5500 }),
+    endOf(withHeir, { onLine: (pid) => t.after(() => process.kill(Number(pid), "SIGKILL")) }),
+  ]);
+  assert.deepEqual(complete, { exitCode: 2, report, error: "" });
+  assert.deepEqual(partial, { exitCode: 143, report: null, error: "killed by SIGTERM" });
+  assert.deepEqual(inherited, { exitCode: 69, report: null, error: "" });
 });
 
 test("a missing program gives exit code 69 instead of a rejection", async () => {
