@@ -6,6 +6,7 @@ on:
 jobs:
   trials:
     runs-on: ubuntu-latest
+    # The budget of .ci/nightly, and time to set up and to upload.
     timeout-minutes: 320
     steps:
       - uses: actions/checkout@v7
@@ -20,7 +21,13 @@ jobs:
           # The release whose standard library instrumented builds rewrite.
           go-version: "1.26"
           cache: false
-      - run: bash .ci/nightly 300
+      # The steps traefik and kubeadm install their programs with micromamba.
+      - uses: mamba-org/setup-micromamba@v2
+      # Many steps skip without root. sudo would replace the PATH, which has Node, Go and micromamba.
+      - run: sudo --preserve-env=GITHUB_STEP_SUMMARY env "PATH=$PATH" bash .ci/nightly 300
+      # The upload runs without root, and could not read root's run folders.
+      - if: failure()
+        run: sudo find /tmp -maxdepth 1 -name 'faultline-*' -exec chown -hR "$(id -u)" {} +
       - if: failure()
         uses: actions/upload-artifact@v7
         with:

@@ -1,4 +1,4 @@
-/** The step runner of .ci/run and .ci/nightly, on scripts with tiny steps. */
+/** The step runner, on scripts with tiny steps, and on .ci/run and .ci/nightly with simulated steps. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
@@ -30,6 +30,114 @@ function scriptWith(steps: Record<string, string>, settings = "") {
   };
   return { run, touch: (name: string) => writeFileSync(join(folder, name), "") };
 }
+
+/**
+ * Runs a real script without its steps. Each step advances the clock by `seconds`, a Bash expression, and passes unless
+ * it is `failing`. Today is the `weekday`, from 1 for Monday.
+ */
+function simulate(path: string, args: string[], { seconds = "0", failing = "", weekday = 1 } = {}) {
+  const folder = mkdtempSync(join(tmpdir(), "faultline-steps-"));
+  removeOnExit(folder);
+  const simulation = `
+    results='${folder}'
+    # Once unset, SECONDS no longer follows the real clock.
+    unset SECONDS
+    SECONDS=0
+    date() { echo ${weekday}; }
+    run_step() {
+      local spent=$((${seconds}))
+      SECONDS=$((SECONDS + spent))
+      if [ "$1" = '${failing}' ]; then result=FAIL; else result=PASS; fi
+      echo "$result $spent" >"$results/$1.result"
+    }
+    run_steps`;
+  const script = readFileSync(path, "utf8").replace(/^run_steps/m, () => simulation);
+  const options = { env: { PATH: process.env["PATH"], HOME: folder }, encoding: "utf8" } as const;
+  const { status, stdout, stderr } = spawnSync("bash", ["--norc", "-c", script, path, ...args], options);
+  assert.ok(stderr === "" || status === 64, stderr);
+  const rows = [...stdout.matchAll(/^([\w-]+) +([A-Z-]+) +(\d+):(\d\d)\b/gm)].map(([, name, result, min, sec]) => ({
+    name: name!,
+    result,
+    minutes: Number(min) + Number(sec) / 60,
+  }));
+  const total = rows.pop()?.minutes ?? Number.NaN;
+  const having = (wanted: string) => rows.filter(({ result }) => result === wanted).map(({ name }) => name);
+  return { status, stdout, rows, total, having };
+}
+
+/** The longest that a step can take: it reaches its limit, and its processes ignore SIGTERM. */
+const LONGEST = "limit_seconds + grace_seconds + 2";
+
+/** What `.ci/nightly --list` says. */
+function nightlyList(...args: string[]) {
+  const { stdout } = spawnSync("bash", [".ci/nightly", "--list", ...args], { encoding: "utf8" });
+  const namesOf = (pattern: RegExp): string[] => [...(stdout.match(pattern) ?? [])];
+  const week = [...stdout.matchAll(/^ {2}(\w+day) +\d+m +(.*)(?:\n +deferred: +(.*))?$/gm)].map(
+    ([, day, steps, deferred]) => ({ day: day!, steps: steps!.split(" "), deferred: deferred?.split(" ") ?? [] }),
+  );
+  assert.equal(week.length, 7);
+  return { all: namesOf(/^\S+/gm), searches: namesOf(/^\S+(?= +\d+% )/gm), week };
+}
+
+test(".ci/run stops when the step `test` fails, unless it is asked to go on", () => {
+  const stopped = simulate(".ci/run", [], { failing: "test" });
+  assert.deepEqual([stopped.status, stopped.having("PASS"), stopped.having("FAIL")], [1, ["build"], ["test"]]);
+  assert.match(stopped.stdout, /stopped because the step test failed. With --keep-going/);
+  const continued = simulate(".ci/run", ["--keep-going"], { failing: "test" });
+  assert.deepEqual([continued.status, continued.having("PASS")], [1, ["build", ...stopped.having("NOT-RUN")]]);
+  assert.deepEqual(simulate(".ci/run", [], { failing: "thorough" }).having("NOT-RUN"), []);
+  assert.deepEqual(simulate(".ci/run", ["--keep-going"], { failing: "build" }).having("PASS"), []);
+});
+
+test("the week has every nightly step once, and each night fits the budget even if all of its steps hang", () => {
+  const { all, searches, week } = nightlyList();
+  assert.deepEqual(["build", ...searches, ...week.flatMap(({ steps }) => steps)].sort(), all.sort());
+  for (const [index, { day, steps }] of week.entries()) {
+    const night = simulate(".ci/nightly", [], { seconds: LONGEST, weekday: index + 1 });
+    assert.deepEqual(night.having("PASS"), ["build", ...searches, ...steps], day);
+    assert.ok(night.total <= 300, `${day} takes ${night.total} minutes`);
+  }
+});
+
+test("a night of an hour searches for a third of it, runs the steps that fit, and defers the others", () => {
+  const { searches, week } = nightlyList("60");
+  const seconds = '$(if is_search "$index"; then echo "$search_seconds"; else echo "$limit_seconds"; fi)';
+  for (const { day, steps, deferred } of week) {
+    const night = simulate(".ci/nightly", ["60", day], { seconds });
+    assert.deepEqual([night.status, night.having("PASS")], [0, ["build", ...searches, ...steps]], day);
+    assert.deepEqual(night.having("DEFERRED"), deferred);
+    assert.ok(night.stdout.includes(`deferred for lack of time: .ci/nightly ${deferred.join(" ")}\n`));
+    const searched = night.rows.filter(({ name }) => searches.includes(name));
+    assert.equal(Math.round(searched.reduce((sum, { minutes }) => sum + minutes, 0)), 20);
+  }
+});
+
+test("a night ends within a small budget even if every step hangs, and fails if no step fits", () => {
+  for (const budget of [5, 30, 120]) {
+    const { status, total } = simulate(".ci/nightly", [String(budget)], { seconds: LONGEST });
+    assert.ok(total <= budget, `${total} minutes of ${budget}`);
+    assert.equal(status, budget === 5 ? 1 : 0);
+  }
+});
+
+test("--short and named steps ignore the week, and are not deferred", () => {
+  const { all, week } = nightlyList();
+  assert.deepEqual(simulate(".ci/nightly", ["--short", "20"]).having("PASS"), all);
+  const name = week[3]!.steps[0]!;
+  assert.deepEqual(simulate(".ci/nightly", ["2", name], { weekday: 1 }).having("PASS"), ["build", name]);
+  assert.equal(simulate(".ci/nightly", ["monday", name]).status, 64);
+});
+
+test("a step that finishes early leaves its time to the next, and --failed runs a deferred step", () => {
+  // Seven long steps fill one night each, so that Monday also gets the first and the eighth of the short ones.
+  const steps = Object.fromEntries(
+    Array.from({ length: 15 }, (_, index) => [`s${index} ${index < 7 ? "200m" : "100m"}`, "true"]),
+  );
+  const { run } = scriptWith(steps, "budget_minutes=150");
+  const night = run("monday");
+  assert.deepEqual([night.status, night.table], [0, "build PASS, s0 DEFERRED, s7 PASS, s14 PASS"]);
+  assert.equal(run("--failed").table, "build PASS, s0 PASS");
+});
 
 test("a failure does not stop later steps, and --failed repeats a step until it has passed", () => {
   const { run, touch } = scriptWith({ "first 1m": "[ -e fixed ]; true", "second 1m": "true" });
@@ -98,13 +206,19 @@ test("an interrupt ends the step and the run, with a summary", () => {
   assert.deepEqual([status, table], [130, "build PASS, first INTERRUPTED, second NOT-RUN"]);
 });
 
-test("searches share the time that is left, and a step for which none is left fails the run", () => {
+test("named searches share the time that is left, and a step for which none is left fails the run", () => {
   const hours = 'echo "$(((search_seconds + 1800) / 3600)) hours"';
   const { run } = scriptWith({ "small 10%": hours, "large 30%": hours }, "budget_minutes=1; SECONDS=7200");
   // The first search returns at once, so the second gets its time too.
-  assert.deepEqual(run("610").stdout.match(/\d+ hours/g), ["2 hours", "8 hours"]);
+  assert.deepEqual(run("610", "small", "large").stdout.match(/\d+ hours/g), ["2 hours", "8 hours"]);
   const late = run("120");
   assert.deepEqual([late.status, late.table], [1, "build NOT-RUN, small NOT-RUN, large NOT-RUN"]);
+});
+
+test("a search starts no case that would outlast its share", () => {
+  const slowCase = "check() { echo ran; SECONDS=$((SECONDS + 500)); }; repeat true";
+  const { stdout } = scriptWith({ "search 1%": slowCase }, "budget_minutes=60").run();
+  assert.deepEqual(stdout.match(/^ran$/gm), ["ran", "ran"]);
 });
 
 test("a short pass runs one case of a list or a search", () => {
@@ -128,4 +242,14 @@ test("the GitHub workflow has a job for each step of .ci/run", () => {
   const listed = spawnSync("bash", [".ci/run", "--list"], { encoding: "utf8" }).stdout.match(/^\S+/gm);
   const { matrix } = parse(readFileSync(".github/workflows/ci.yml", "utf8")).jobs.step.strategy;
   assert.deepEqual(["build", ...matrix.step], listed);
+});
+
+test("the nightly workflow runs a whole night as root, and outlasts its budget", () => {
+  const job = parse(readFileSync(".github/workflows/nightly.yml", "utf8")).jobs.trials;
+  const command = job.steps.find(({ run }: { run?: string }) => run?.includes(".ci/nightly")).run;
+  const budget = /^sudo .*"PATH=\$PATH" bash \.ci\/nightly (\d+)$/.exec(command)?.[1];
+  assert.ok(budget, command);
+  for (const { deferred } of nightlyList(budget).week) assert.deepEqual(deferred, []);
+  // GitHub ends a job on its own runners after six hours.
+  assert.ok(job["timeout-minutes"] > Number(budget) && job["timeout-minutes"] <= 360);
 });
