@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 /**
- * The entry point of `faultline`, and its only caller of process.exit. Checks the Node version before importing
+ * The entry point of `faultline`, which alone ends its process. Checks the Node version before importing
  * anything, because an older Node may be unable to parse the rest.
  */
 const NODE_MIN: readonly [number, number] = [20, 19];
@@ -12,13 +12,16 @@ if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
 }
 
 const argv = process.argv.slice(2);
-// The bundle has its own copy of this module, so it must not depend on state or on the identity of a class.
-const { allowsPlugins, uncaughtFailure } = await import("./commands/bug-text.ts");
+// The bundle has its own copy of these modules, so they must not depend on state or on the identity of a class.
+const [{ allowsPlugins, uncaughtFailure }, { exitAfterOutput, exitNow, skipTeardownAtExit }] = await Promise.all([
+  import("./commands/bug-text.ts"),
+  import("./env/node/exit.ts"),
+]);
+skipTeardownAtExit();
 let redact = (text: string): string => text;
 const crash = (error: unknown): never => {
   const [exitCode, message] = uncaughtFailure(error, argv);
-  console.error(redact(message));
-  process.exit(exitCode);
+  return exitNow(exitCode, redact(message));
 };
 process.on("uncaughtException", crash);
 process.on("unhandledRejection", (error) => {
@@ -43,7 +46,10 @@ async function loadProgram(): Promise<Program> {
 try {
   const { loadRedact, runProgram } = await loadProgram();
   redact = await loadRedact();
-  process.exit(await runProgram(argv));
+  const exitCode = await runProgram(argv);
+  // A reader that goes away now does not change the exit code.
+  process.stdout.on("error", () => undefined);
+  await exitAfterOutput(exitCode);
 } catch (error) {
   crash(error);
 }

@@ -146,7 +146,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
   "src/base": [],
   "src/env": ["src/base"],
   "src/env/node": ["src/base", "src/env"],
-  "src/action": ["src/harness/model", "src/main.ts"],
+  "src/action": ["src/env/node", "src/harness/model", "src/main.ts"],
   "src/bundle": ["src/env/node"],
   "src/etcd/main.ts": ["src/bundle"],
   "src/etcdctl/main.ts": ["src/bundle"],
@@ -291,12 +291,12 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/boot",
     "src/etcd",
   ],
-  "src/etcd/entry.ts": ["src/etcd/server", "src/etcdctl/node.ts"],
+  "src/etcd/entry.ts": ["src/env/node", "src/etcd/server", "src/etcdctl/node.ts"],
   "src/client": ["src/base", "src/env", "src/proto", "src/grpc"],
   // The package's client entry point, which injects Node's clock and streams.
   "src/client/node.ts": ["src/base", "src/env", "src/env/node", "src/grpc", "src/client"],
   "src/etcdctl": ["src/base", "src/env", "src/proto", "src/grpc", "src/client", "src/etcd/backup/sum.ts"],
-  "src/etcdctl/entry.ts": ["src/etcdctl/node.ts"],
+  "src/etcdctl/entry.ts": ["src/env/node", "src/etcdctl/node.ts"],
   "src/etcdctl/node.ts": [
     "src/base",
     "src/env",
@@ -703,9 +703,8 @@ const BANS: readonly Ban[] = [
   },
   {
     pattern: /\bprocess\.exit\(/,
-    where:
-      /^src\/(?!main\.ts|library\/signals\.ts|etcd\/server\/process\.ts|etcdctl\/entry\.ts|toxiproxy\/main\.ts|.*\/load-pod-main\.ts)/,
-    instead: "returning an exit code to main",
+    where: /^src\/(?!main\.ts|library\/signals\.ts|env\/node\/exit\.ts)/,
+    instead: "returning an exit code to main, which ends through env/node/exit.ts",
   },
   { pattern: /\b(?:TODO|FIXME|XXX)\b/, where: /^src\//, instead: "doing it, or an issue" },
   { pattern: /\bas any\b|: any\b|<any>/, where: /^src\//, instead: "unknown and a type guard" },
@@ -802,6 +801,16 @@ test("no file is dead: each is an entry point or imported by another", () => {
     for (const s of file.imports) if (s.startsWith(".")) used.add(target(file, s));
   const dead = files.map((file) => file.path).filter((path) => !entries.test(path) && !used.has(path));
   assert.deepEqual(dead, []);
+});
+
+test("every program ends through env/node/exit.ts, and nothing else imports it", () => {
+  const importers = files.filter((file) => file.imports.some((one) => target(file, one) === "src/env/node/exit.ts"));
+  // The other files named main.ts only start the bundle of an entry.ts, or run in a browser.
+  const programs = /^src\/((action\/|toxiproxy\/)?main|.*-main|\w+\/entry|etcd\/server\/process)\.ts$/;
+  assert.deepEqual(
+    importers.map(({ path }) => path),
+    files.map(({ path }) => path).filter((path) => programs.test(path)),
+  );
 });
 
 test("the harness and the commands export only names that an importing file mentions", () => {

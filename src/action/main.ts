@@ -3,9 +3,11 @@
  * sudo. All that it passes goes by standard input, because sudo resets the environment, logs its command line, and
  * may not relay the signals of its own process group.
  */
+
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { exitAfterOutput } from "../env/node/exit.ts";
 import { EXIT, SIGNAL_EXITS } from "../harness/model/exit.ts";
 import { currentJob, exitCodeOf } from "./job.ts";
 
@@ -34,4 +36,4 @@ async function main(): Promise<number> {
   return exitCodeOf(code, signal);
 }
 
-process.exitCode = await main();
+await exitAfterOutput(await main());

@@ -1,8 +1,10 @@
 /** The part of the action that sudo starts: runs faultline for a `Job`, and gives its files to the job's user. */
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { exitAfterOutput } from "../env/node/exit.ts";
 import { EXIT, SIGNAL_EXITS } from "../harness/model/exit.ts";
 import { exitCodeOf, type Job } from "./job.ts";
 import { giveNewFiles, outputPaths } from "./ownership.ts";
@@ -28,7 +30,4 @@ async function run(job: Job): Promise<number> {
   return failure !== null && code === EXIT.pass ? EXIT.environment : exitCodeOf(code, signal);
 }
 
-input.once("line", async (line) => {
-  process.exitCode = await run(JSON.parse(line) as Job);
-  process.stdin.destroy();
-});
+input.once("line", async (line) => exitAfterOutput(await run(JSON.parse(line) as Job)));

@@ -6,9 +6,11 @@
  * The package leaves out the code cache of the server with mutants and test hooks. That saves 3 MB of every
  * installation, and costs about 50 ms at each start of such a member.
  */
+
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build, type Plugin } from "esbuild";
+import { exitAfterOutput } from "../env/node/exit.ts";
 import { positionsFile } from "../env/node/source-positions.ts";
 import { replaceFile, writeCodeCache } from "./code-cache.ts";
 import { LOCK_FILES } from "./files.ts";
@@ -182,3 +184,4 @@ else
     ...PROGRAMS.map(updateProgram),
     update("testcontainers", [TESTCONTAINERS_FILE], writeTestcontainers),
   ]);
+await exitAfterOutput();

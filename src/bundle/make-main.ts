@@ -2,8 +2,10 @@
  * `npm run build`: brings dist up to date with src and, given `--tests`, with test. It runs in the package's root
  * before anything is compiled, so the npm script translates it with esbuild first.
  */
+
 import { spawnSync } from "node:child_process";
 import { chmodSync, readFileSync } from "node:fs";
+import { exitAfterOutput } from "../env/node/exit.ts";
 import { type Stage, updateStage } from "./stage.ts";
 
 const TSC = "node_modules/.bin/tsc";
@@ -48,3 +50,4 @@ try {
   console.error(error.message);
   process.exitCode = 1;
 }
+await exitAfterOutput();

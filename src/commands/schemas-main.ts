@@ -1,6 +1,8 @@
 /** The step of `npm run build` that writes the JSON Schemas of the built-in kinds as files, for editors. */
+
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
+import { exitAfterOutput } from "../env/node/exit.ts";
 import { replaceFile } from "../env/node/replace-file.ts";
 import { BUILT_IN } from "../harness/registry.ts";
 import { SCHEMAS } from "./schema.ts";
@@ -11,3 +13,4 @@ for (const [name, schemaOf] of SCHEMAS) {
   mkdirSync(dirname(file), { recursive: true });
   replaceFile(file, `${JSON.stringify(schemaOf(BUILT_IN), null, 2)}\n`);
 }
+await exitAfterOutput();

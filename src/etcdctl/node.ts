@@ -19,8 +19,8 @@ import { DEFAULT_TLS, type TlsFlags } from "./tls.ts";
 
 const METRICS_MAX_BYTES = 16 * 1024 * 1024;
 
-/** Runs `argv` as the program `name` and sets `process.exitCode`. */
-export async function runEtcdctl(name: string, argv: readonly string[]): Promise<void> {
+/** Runs `argv` as the program `name` and resolves with its exit code. */
+export async function runEtcdctl(name: string, argv: readonly string[]): Promise<number> {
   const world: World = {
     name,
     executable: executableName(),
@@ -44,12 +44,10 @@ export async function runEtcdctl(name: string, argv: readonly string[]): Promise
   };
   try {
     requireUtf8Variables();
-    process.exitCode = await run(originalArguments(argv), world);
+    return await run(originalArguments(argv), world);
   } catch (error) {
-    process.exitCode = report(error, world);
+    return report(error, world);
   }
-  // An open stdin would keep the process alive after a command failed partway through its input.
-  process.stdin.destroy();
 }
 
 /** The name of the link that the program was started through, as an installed package has one. */

@@ -11,6 +11,7 @@ import { openSync, readFileSync, readSync, writeSync } from "node:fs";
 import { CLOCK, CONTROL_VARIABLE, WAL_SEGMENT_VARIABLE } from "../base/control-file.ts";
 import { namedPrng } from "../base/named-prng.ts";
 import { nodeClock } from "../env/node/clock.ts";
+import { exitNow } from "../env/node/exit.ts";
 import { KNOBS, tinyKnobs } from "../etcd/knobs.ts";
 import { serve } from "../etcd/server/process.ts";
 import type { MutationHooks } from "../etcd/service/mutation-hooks.ts";
@@ -40,10 +41,8 @@ const controlFile = process.env[CONTROL_VARIABLE];
 if (controlFile !== undefined) Object.assign(nodeClock, controlledClock({ ...nodeClock }, clockControl(controlFile)));
 const own = hooksOf(name);
 const started = typeof own === "string" ? own : withFaultHooks(withSegmentSize(own));
-if (typeof started === "string") {
-  process.stderr.write(`${started}\n`);
-  process.exitCode = EXIT_USAGE;
-} else serve(flags, process.env, started);
+if (typeof started === "string") exitNow(EXIT_USAGE, started);
+else serve(flags, process.env, started);
 
 /** Returns the reason if there is no such mutant. */
 function hooksOf(name: string): MutationHooks | string {

@@ -1,7 +1,9 @@
 /** The embedded Toxiproxy as a program, with the flags of Shopify's `toxiproxy-server`. */
+
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { nodeClock } from "../env/node/clock.ts";
+import { exitAfterOutput, exitNow } from "../env/node/exit.ts";
 import { formatAddress } from "./address.ts";
 import { createApi, VERSION } from "./api.ts";
 import { EventLog } from "./events.ts";
@@ -92,10 +94,7 @@ async function serve(flags: Flags): Promise<void> {
   const proxies = new Proxies({ clock: nodeClock, events, metrics }, flags.seed);
   const api = createApi({ proxies, events, metrics }, flags.token);
   if (flags.config !== null) await populateFrom(flags.config, proxies, log);
-  api.once("error", (error) => {
-    console.error(`toxiproxy: ${error.message}`);
-    process.exit(ENVIRONMENT_EXIT_CODE);
-  });
+  api.once("error", (error) => exitNow(ENVIRONMENT_EXIT_CODE, `toxiproxy: ${error.message}`));
   api.listen(flags.port, flags.host, () => {
     const bound = api.address();
     if (bound !== null && typeof bound === "object")
@@ -105,7 +104,7 @@ async function serve(flags: Flags): Promise<void> {
     api.close();
     api.closeAllConnections();
     await proxies.stop();
-    process.exit(0);
+    exitNow(0);
   };
   process.once("SIGINT", () => void stop());
   process.once("SIGTERM", () => void stop());
@@ -116,12 +115,11 @@ function main(): void {
   try {
     flags = readFlags(process.argv.slice(2));
   } catch (error) {
-    console.error(`toxiproxy: ${(error as Error).message}`);
-    process.exit(USAGE_EXIT_CODE);
+    exitNow(USAGE_EXIT_CODE, `toxiproxy: ${(error as Error).message}`);
   }
   if (flags.print === "usage") console.error(USAGE);
   else if (flags.print === "version") console.log(`toxiproxy-server version ${VERSION}`);
-  else void serve(flags);
+  void (flags.print === null ? serve(flags) : exitAfterOutput(0));
 }
 
 main();

@@ -1,7 +1,9 @@
 /**
  * The `etcd-ts` process: parses the command line, starts the server, handles signals, and maps failures to exit codes.
  */
+
 import { TextError } from "../../base/text.ts";
+import { exitAfterOutput, exitNow } from "../../env/node/exit.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -35,11 +37,13 @@ function start(parsed: ConfigResult, hooks: MutationHooks): void {
   switch (parsed.kind) {
     case "help":
       process.stdout.write(parsed.text);
+      void exitAfterOutput(0);
       return;
     case "version":
       process.stdout.write(
         `etcd Version: ${SERVER_VERSION}\nAPI Version: ${CLUSTER_VERSION}\nNode Version: ${process.version}\n`,
       );
+      void exitAfterOutput(0);
       return;
     case "error":
       exit(EXIT_USAGE, parsed.message);
@@ -80,8 +84,7 @@ async function readFile(path: string, others: readonly string[]): Promise<Config
 }
 
 function exit(code: number, message: string): never {
-  process.stderr.write(`etcd-ts: ${message}\n`);
-  process.exit(code);
+  return exitNow(code, `etcd-ts: ${message}`);
 }
 
 function openTrace({ logLevel, logOutputs, logRotation }: Config): Trace {
@@ -102,10 +105,10 @@ async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
     process.on(signal, () => {
       // Exit immediately on a repeated signal or during startup. Acknowledged writes are already durable.
-      if (stopping || running === null) process.exit(SIGNAL_EXITS[signal]);
+      if (stopping || running === null) exitNow(SIGNAL_EXITS[signal]);
       stopping = true;
       trace.info("received signal; shutting down", { signal });
-      void running.stop().then(() => process.exit(0));
+      void running.stop().then(() => exitNow(0));
     });
   }
   running = await startServer(config, trace, hooks, {
@@ -117,7 +120,7 @@ async function run(config: Config, trace: Trace, hooks: MutationHooks): Promise<
       exit(EXIT_ENVIRONMENT, message);
     },
     refused: (reason) => exit(EXIT_ENVIRONMENT, reason),
-    removed: () => process.exit(0),
+    removed: () => exitNow(0),
   });
   await running.serving;
   await notifySystemd(process.env["NOTIFY_SOCKET"], trace);

@@ -1,7 +1,9 @@
 /** Carries out the last orders of a faultline process that has died (watchdog.ts). */
+
 import { spawn } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { nodeClock } from "../../env/node/clock.ts";
+import { exitAfterOutput } from "../../env/node/exit.ts";
 import { pollUntil } from "../../env/poll.ts";
 import { sweepThrottles } from "./cgroup-io.ts";
 import { killTree } from "./family.ts";
@@ -11,6 +13,7 @@ import type { WatchdogOrders } from "./watchdog.ts";
 const EXIT_TIMEOUT_MS = 5000;
 
 const { harness, cleanups } = JSON.parse(process.argv[2] ?? "") as WatchdogOrders;
+const removals: Promise<void>[] = [];
 for (const cleanup of cleanups) {
   switch (cleanup.kind) {
     case "tree":
@@ -22,13 +25,21 @@ for (const cleanup of cleanups) {
       if (isRunning(cleanup)) signalEach([cleanup], "SIGKILL");
       break;
     case "folder":
-      rm(cleanup.path, { recursive: true, force: true }).catch(() => undefined);
+      removals.push(rm(cleanup.path, { recursive: true, force: true }).catch(() => undefined));
       break;
     case "script":
-      spawn(process.execPath, cleanup.args, { stdio: "ignore" }).on("error", () => undefined);
+      removals.push(
+        new Promise((resolve) => {
+          spawn(process.execPath, cleanup.args, { stdio: "ignore" })
+            .on("error", () => undefined)
+            .on("close", () => resolve());
+        }),
+      );
   }
 }
 // A cgroup cannot be removed while a process in it is still exiting.
 const dying = [harness, ...cleanups.filter((cleanup) => "pid" in cleanup)];
 await pollUntil(() => !dying.some(isRunning), { clock: nodeClock, intervalMs: 10, timeoutMs: EXIT_TIMEOUT_MS });
 sweepThrottles();
+await Promise.all(removals);
+await exitAfterOutput();

@@ -3,6 +3,7 @@
  * outlives faultline.
  */
 
+import { exitAfterOutput } from "../../../env/node/exit.ts";
 import { removeCluster } from "./cleanup.ts";
 import { connectEngine } from "./engine/engine.ts";
 
@@ -19,3 +20,4 @@ if (/^[0-9a-f]{12}$/.test(cluster))
   } catch {
     process.exitCode = 69;
   }
+await exitAfterOutput();

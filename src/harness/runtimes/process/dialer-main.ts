@@ -1,6 +1,7 @@
 /**
  * The peer dialer's process (see dialer.ts). Its one argument is a JSON list of `DialerRoute`. It runs until SIGTERM.
  */
+import { exitNow } from "../../../env/node/exit.ts";
 import type { DialerRoute } from "./dialer.ts";
 import { createSocksServer } from "./socks.ts";
 
@@ -9,11 +10,7 @@ const ENVIRONMENT_EXIT_CODE = 69;
 
 function main(): void {
   const routes = readRoutes(process.argv[2] ?? "");
-  if (routes === null) {
-    console.error("peer-dialer: the argument is not a list of routes");
-    process.exitCode = USAGE_EXIT_CODE;
-    return;
-  }
+  if (routes === null) exitNow(USAGE_EXIT_CODE, "peer-dialer: the argument is not a list of routes");
   const servers = routes.map(({ socksPort, ports }) => {
     const portOf = new Map(Object.entries(ports));
     const server = createSocksServer((destination) => portOf.get(destination) ?? null);
@@ -21,11 +18,7 @@ function main(): void {
     return server;
   });
   for (const server of servers)
-    server.once("error", (error) => {
-      console.error(`peer-dialer: ${error.message}`);
-      process.exitCode = ENVIRONMENT_EXIT_CODE;
-      for (const each of servers) each.close();
-    });
+    server.once("error", (error) => exitNow(ENVIRONMENT_EXIT_CODE, `peer-dialer: ${error.message}`));
 }
 
 /** Returns null unless `text` is a non-empty list of routes. */

@@ -2,8 +2,10 @@
  * The load pod's program, `load-pod-main FOLDER SECONDS`: a worker that waits that long for its plan, and runs it. It
  * then stays for a day, or until the pod is deleted, so that the run folder can be fetched.
  */
+
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { exitAfterOutput, exitNow } from "../../../env/node/exit.ts";
 import { EXIT } from "../../model/exit.ts";
 import { loadPlugins } from "../../plugins/load.ts";
 import { BUILT_IN } from "../../registry.ts";
@@ -69,7 +71,7 @@ function failureOf(error: unknown): Finished {
 }
 
 // As a container's first process, this one would ignore SIGTERM. Nothing can be saved once the pod is going away.
-process.on("SIGTERM", () => process.exit(0));
+process.on("SIGTERM", () => exitNow(0));
 const [folder = "", waitSeconds] = process.argv.slice(2);
 await new Worker({
   folder,
@@ -79,4 +81,4 @@ await new Worker({
   write: (line) => process.stdout.write(`${line}\n`),
   detached: { waitMs: Number(waitSeconds) * 1000, keptMs: RESULTS_KEPT_HOURS * 3_600_000 },
 }).run();
-process.exit(0);
+await exitAfterOutput(0);

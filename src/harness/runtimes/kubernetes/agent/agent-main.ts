@@ -3,7 +3,9 @@
  * the run's token, and how many seconds to wait for the harness. It exits when the harness has gone, so the pods of an
  * abandoned run stop. It may run in any image, and so must not import an npm package.
  */
+
 import { join } from "node:path";
+import { exitAfterOutput } from "../../../../env/node/exit.ts";
 import { AGENT_DIR, DATA_DIR } from "./protocol.ts";
 import { acceptHarness, serveHarness } from "./server.ts";
 
@@ -20,3 +22,4 @@ try {
 } catch (error) {
   if (!waiting.signal.aborted) throw error;
 }
+await exitAfterOutput();

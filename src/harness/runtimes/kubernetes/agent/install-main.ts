@@ -2,8 +2,10 @@
  * The init container of a pod that runs another image than ours. It copies the agent, Node, and Node's libraries with
  * their loader to a shared volume, so that the agent runs whatever that image has, even without a shell or a libc.
  */
+
 import { copyFileSync, cpSync, mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
+import { exitAfterOutput } from "../../../../env/node/exit.ts";
 import { PACKAGE_FOLDER } from "../../../host/package.ts";
 import { AGENT_DIR } from "./protocol.ts";
 
@@ -20,3 +22,4 @@ for (const folder of ["base", "env", "harness"].map((name) => join("dist", "src"
     recursive: true,
     filter: (path) => !/\.(map|ts)$/.test(path),
   });
+await exitAfterOutput();

@@ -1,8 +1,10 @@
 /** The pod's side of a file transfer: `pack FOLDER` writes an archive to its output, `unpack FOLDER` reads one. */
+
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { makeDirectories } from "../../../../env/node/directories.ts";
+import { exitAfterOutput } from "../../../../env/node/exit.ts";
 import { packFolder, Unpacker } from "./archive.ts";
 
 /**
@@ -33,3 +35,4 @@ try {
   console.error((error as Error).message);
   process.exitCode = 1;
 }
+await exitAfterOutput();
