@@ -6,16 +6,17 @@
  * `--nightly` selects the files that have nightly cases, and runs those too.
  * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.
  * A run of whole tiers leaves the time of each file in .build/test-times/.
- * Exits with 1 if a test fails, and with 64 if an argument selects no test.
+ * Exits with 1 if a test fails or a file exceeds its deadline, and with 64 if an argument selects no test.
  */
-import { spawnSync } from "node:child_process";
 import { setMaxListeners } from "node:events";
 import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
+import { deadlineMsOf } from "./support/runner/deadlines.ts";
 import { runGroups } from "./support/runner/processes.ts";
 import { groupsOf, hasNightlyCases } from "./support/runner/sources.ts";
 import { Summary } from "./support/runner/summary.ts";
+import { TestProcess, waitUntil } from "./support/runner/test-process.ts";
 import { createUnitEnvironment } from "./support/runner/unit-environment.ts";
 import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 
@@ -45,6 +46,8 @@ const QUICK_V8_FLAGS = ["--no-turbo-inlining"];
 const TIMES_FOLDER = ".build/test-times";
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
+/** How long the program of the tier `kubernetes` gets to take its cluster down. */
+const CLUSTER_GRACE_MS = 120_000;
 const OWN_OPTION = /^--(nightly|verbose|test-concurrency=[1-9]\d*)$/;
 
 const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
@@ -81,6 +84,7 @@ function runTier(tier: Tier, files: readonly string[], summary: Summary, signal:
   const isQuick = tier === "unit" && namedTiers.includes(tier);
   const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
   const launch = {
+    tier,
     nodeOptions: [
       ...(isUnit ? ["--import", UNIT_GUARD] : []),
       ...(isQuick ? QUICK_V8_FLAGS : []),
@@ -103,13 +107,26 @@ function runTier(tier: Tier, files: readonly string[], summary: Summary, signal:
 }
 
 /** These tests need a cluster, which their own program starts. It lists them itself, and counts as one test here. */
-function runKubernetes(files: readonly string[], summary: Summary): void {
+async function runKubernetes(files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
   const args = ["dist/test/system/kubernetes/main.js", ...nodeOptions, ...files.map((file) => basename(file))];
   const run = summary.begin(files.join(" "));
-  const { status, signal } = spawnSync(process.execPath, args, { stdio: "inherit" });
+  const deadlineMs = deadlineMsOf(files[0]!, "kubernetes", process.env, nodeOptions);
+  const program = new TestProcess(args, process.env, "inherit");
+  await waitUntil(() => program.exit !== null || signal.aborted, deadlineMs);
+  const { exit } = program;
   const name = "the scenarios on Kubernetes";
-  if (status === 0) summary.addResult(run, { kind: "passed", name });
-  else summary.addResult(run, { kind: "failed", name, error: `ended with ${signal ?? `exit code ${status}`}` });
+  if (exit === 0) summary.addResult(run, { kind: "passed", name });
+  else if (exit !== null)
+    summary.addResult(run, {
+      kind: "failed",
+      name,
+      error: `ended with ${program.child.signalCode ?? `exit code ${exit}`}`,
+    });
+  else {
+    const problem = signal.aborted ? "interrupted" : `exceeded their deadline of ${deadlineMs / 60_000} min`;
+    summary.addResult(run, { kind: "failed", name, error: [problem, ...program.offspringLines()].join("\n") });
+    await program.end(CLUSTER_GRACE_MS);
+  }
   summary.end(run);
 }
 
@@ -125,7 +142,7 @@ const progress = setInterval(() => summary.printProgress(), PROGRESS_MS);
 for (const { tier, files } of batches) {
   if (files.length === 0 || interruption.signal.aborted) continue;
   console.log(`${tier}: ${files.length} ${files.length === 1 ? "file" : "files"}`);
-  if (tier === "kubernetes") runKubernetes(files, summary);
+  if (tier === "kubernetes") await runKubernetes(files, summary, interruption.signal);
   else await runTier(tier, files, summary, interruption.signal);
 }
 clearInterval(progress);

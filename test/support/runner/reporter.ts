@@ -19,6 +19,8 @@ function errorText(error: Error): string {
 
 function messageOf({ type, data }: TestEvent): Message | null {
   if (type === "test:start") names[data.nesting] = data.name;
+  if (type === "test:dequeue" && data.name !== FILE_SUITE && data.name !== ALWAYS_SELECTED)
+    return { kind: "began", name: data.name };
   if (type === "test:plan" && data.nesting === 0) return { kind: "end" };
   if (type === "test:diagnostic" && !TOTAL.test(data.message)) return { kind: "diagnostic", text: data.message };
   if (type !== "test:pass" && type !== "test:fail") return null;

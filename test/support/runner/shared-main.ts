@@ -6,6 +6,7 @@ import { describe } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { ALWAYS_SELECTED, FILE_SUITE, send } from "./messages.ts";
+import { listHandlesOnSignal, reportFinished } from "./status.ts";
 
 // If a test waits for something that can no longer happen, Node 20 cancels it and reports no later test, and newer
 // releases wait for ever. Either way, the remaining files need another process.
@@ -17,6 +18,7 @@ async function giveUp(): Promise<void> {
   process.exit(1);
 }
 process.once("beforeExit", giveUp);
+listHandlesOnSignal();
 
 for (const [index, file] of process.argv.splice(2).entries()) {
   if (isStuck) break;
@@ -29,3 +31,4 @@ for (const [index, file] of process.argv.splice(2).entries()) {
   await setImmediate();
 }
 process.off("beforeExit", giveUp);
+if (!isStuck) reportFinished();

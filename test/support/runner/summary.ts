@@ -1,4 +1,4 @@
-/** Collects results, and prints progress, skips, failures and totals. .ci/runner quotes the skips and failures. */
+/** Collects results, and prints progress, warnings, skips, failures and totals. .ci/runner quotes some of them. */
 import type { Result } from "./messages.ts";
 
 /** How much is kept of the end of a file's output, in characters. */
@@ -6,7 +6,7 @@ const OUTPUT_MAX = 20_000;
 const SLOW_MS = 5000;
 const SLOW_FILES_MAX = 10;
 
-interface FileRun {
+export interface FileRun {
   readonly path: string;
   readonly startedMs: number;
   readonly results: Result[];
@@ -20,6 +20,7 @@ const indented = (text: string): string => text.trimEnd().replace(/^(?=.)/gm, " 
 
 export class Summary {
   readonly #files: FileRun[] = [];
+  readonly #warnings: string[] = [];
   readonly #fileCount: number;
   readonly #isVerbose: boolean;
 
@@ -39,6 +40,11 @@ export class Summary {
     file.results.push(result);
     if (result.kind === "failed") console.log(`✖ ${result.name} (${file.path})`);
     else if (result.kind === "passed" && this.#isVerbose) console.log(`✔ ${result.name}`);
+  }
+
+  /** The text continues a sentence that starts with the file's path. */
+  warn(file: FileRun, text: string): void {
+    this.#warnings.push(`warning: ${file.path} ${text.replaceAll("\n", "\n  ")}`);
   }
 
   addOutput(file: FileRun, text: string): void {
@@ -77,6 +83,7 @@ export class Summary {
     for (const { path, durationMs } of slow.slice(0, SLOW_FILES_MAX))
       console.log(`slow: ${seconds(durationMs!)}  ${path}`);
 
+    for (const warning of this.#warnings) console.log(warning);
     for (const { path, results } of this.#files)
       for (const result of results)
         if (result.kind === "skipped") console.log(`﹣ skipped: ${result.name} (${path}) # ${result.reason}`);
