@@ -70,13 +70,15 @@ export function exportedOfRun(
 }
 
 /** How much a run that passed has exercised. */
-function extentText({ durationNs, total, environment }: Samples, { outcome }: Verdict): string {
+function extentText({ durationNs, total, environment }: Samples, { outcome, checks }: Verdict): string {
   const requests = sum((total?.classes ?? []).map(({ ok, failed, unknown }) => ok + failed + unknown));
   const load = requests === 0 ? "" : ` and ${plural(requests, "measured request")}`;
   const isLaunched = environment.buildName !== undefined;
   const path = isLaunched && environment.path === "direct" ? `, ${PATH_TEXTS.direct}` : "";
   const isAnyWaived = outcome.notes.some(({ waived }) => waived?.kind === "violation");
-  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}${path}`;
+  const undecided = sum(checks.map((check) => check.undecided ?? 0));
+  const rest = undecided === 0 ? "" : `; ${plural(undecided, "response")} could not be decided`;
+  return `${isAnyWaived ? "Only waived violations" : "No violation"} in ${formatDuration(durationNs)}${load} on ${environment.buildName ?? "the cluster"}${path}${rest}`;
 }
 
 /** The `--plugin` and `--trust` options of a run's command, without which its folder's plan is refused. */

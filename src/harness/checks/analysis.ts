@@ -3,6 +3,7 @@
  * runs the layers in order: index/, gaps/, search/ and replay/. docs/internals/checker.md explains them.
  */
 
+import { sum } from "../../base/sum.ts";
 import type { RunHistory } from "../history/run-history.ts";
 import type { Doubt } from "../model/doubts.ts";
 import { plural } from "../model/format.ts";
@@ -160,10 +161,13 @@ export class Analysis {
     );
     const notExercised = features.filter((feature) => this.uses(kind.name, feature) === 0);
     const unchecked = [...this.#unchecked(kind.name), ...(presentation.unchecked ?? [])];
+    const undecided = sum(Object.values(this.totals[kind.name].unproven));
     return {
       ...result,
       judged: checked,
       ...(total > 0 ? { verdict: "invalid" } : {}),
+      ...(total > 0 && doubt !== null ? { doubt: { cause: doubt.cause, text: `${doubt.text}.` } } : {}),
+      ...(undecided > 0 ? { undecided } : {}),
       ...(total > 0 && rules !== undefined ? { rules } : {}),
       ...(notExercised.length > 0 ? { notExercised } : {}),
       ...(unchecked.length > 0 ? { unchecked } : {}),

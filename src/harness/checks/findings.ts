@@ -2,7 +2,7 @@
 
 import { partitionPoint } from "../../base/partition-point.ts";
 import type { Span } from "../metrics/intervals.ts";
-import type { DoubtCause } from "../model/doubts.ts";
+import { DOUBTS, type DoubtCause } from "../model/doubts.ts";
 import type { RunEvent } from "../model/events.ts";
 import { precedingFault, precedingText } from "../model/fault-spans.ts";
 import { formatCount, formatTimestamp, plural } from "../model/format.ts";
@@ -78,7 +78,7 @@ export class Findings {
   /**
    * The check's result: `invalid` if there is a finding; `unknown` if no operation of the load was `checked` (the
    * harness's final reads do not count); in any other case `valid`, or `unknown` if `otherwise` is the cause of a
-   * doubt. The caller fills in `tookMs`.
+   * doubt. A result with findings keeps that cause as its `doubt`. The caller fills in `tookMs`.
    */
   result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
     // These causes mean that a response went unchecked. Reported as "nothing to check", a later epoch would clear them.
@@ -98,6 +98,7 @@ export class Findings {
     return {
       check: check.name,
       ...verdictOf(this.#total > 0 ? "invalid" : hasNothing ? "nothing-to-check" : otherwise),
+      ...(this.#total > 0 && otherwise !== "valid" && { doubt: { cause: otherwise, text: DOUBTS[otherwise].meaning } }),
       summary: hasNothing ? `${check.whenEmpty ?? "No matching entry was recorded"}: nothing to check.` : summary,
       findings,
       findingsTotal: [...this.#byClass.values()].reduce((total, { tally }) => total - tally.count + 1, this.#total),

@@ -146,12 +146,14 @@ function checkFork(whole: RunHistory, fork: Fork, options: OptionsWithProgress):
 function ofBothHistories(merged: CheckResult, before: CheckResult, after: CheckResult): CheckResult {
   const isLacking = before.cause === "missing-data" || before.cause === "nothing-to-check";
   const unchecked = [...new Set([...(before.unchecked ?? []), ...(after.unchecked ?? [])])];
+  const undecided = (before.undecided ?? 0) + (after.undecided ?? 0);
   return {
     ...amended(merged, (_, wording) => {
       const start = isLacking ? "" : `Before the restore: ${inWording(before, wording).summary} `;
       return { summary: `${start}After the restore: ${inWording(after, wording).summary}` };
     }),
     judged: (before.judged ?? 0) + (after.judged ?? 0),
+    ...(undecided > 0 && { undecided }),
     ...(unchecked.length > 0 && { unchecked }),
   };
 }

@@ -3,6 +3,7 @@
 import { type Divergence, divergenceTitle } from "../model/divergence.ts";
 import type { Doubt, DoubtCause } from "../model/doubts.ts";
 import type { DeniedCheck, LoggedFailure, StopSignal } from "../model/events.ts";
+import { plural } from "../model/format.ts";
 import { byHarm, type Harm, harmField, worstHarm } from "../model/harm.ts";
 import {
   ABOUT_RUN,
@@ -19,6 +20,7 @@ import { doubtPrefix } from "../model/released.ts";
 import { deviationNote, type HasTraits, traitsField, traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, StalenessSummary, UnresponsivePhase, Verdict, VerdictKind } from "../model/verdict.ts";
 import { amended, inWording, type Wording, worded } from "../model/wording.ts";
+import { doubtBesideFindings } from "../policy/accepted-doubts.ts";
 import { harmOfAnomaly } from "../policy/anomaly-classes.ts";
 import { withFailures } from "../policy/identify.ts";
 import { waive } from "../policy/waivers.ts";
@@ -65,7 +67,7 @@ export function combine(input: VerdictInput): Verdict {
   const checks = [
     ...input.checks.map((result) => (hasStoreFailed(input) ? excused(result) : result)),
     ...missing.map((name) => inconclusive(name, "no-result", "The check was planned but did not run.")),
-  ].flatMap((result) => unlessDenied(result, input));
+  ].flatMap((result) => unlessDenied(withUndecidedShown(result), input));
   const kinds = checks.map((result) => result.verdict);
   const verdict = worstOf(input.doubts.length > 0 ? [...kinds, "unknown"] : kinds);
   const interrupted = input.interruptedBy !== null;
@@ -97,6 +99,15 @@ export function combine(input: VerdictInput): Verdict {
     ...(input.sideStaleness?.length ? { sideStaleness: input.sideStaleness } : {}),
     serializableAsLinearizable: input.serializableAsLinearizable,
   };
+}
+
+/** Healthy runs have undecided responses too, so they pass. But the summary must not claim more than was shown. */
+function withUndecidedShown(result: CheckResult): CheckResult {
+  const { verdict, undecided } = result;
+  if (verdict !== "valid" || undecided === undefined) return result;
+  return amended(result, ({ summary }, wording) => ({
+    summary: wording === "shown" ? `${summary} ${plural(undecided, "response")} could not be decided.` : summary,
+  }));
 }
 
 /** The most harmful check first. Among equals, one that only follows from another's finding comes last. */
@@ -228,6 +239,7 @@ function checkEvidence(result: CheckResult, harm: Harm | null): readonly Evidenc
   const topic = about("check", check);
   return [
     { ...verdictEvidence(result), ...harmField(harm) },
+    ...doubtBesideFindings(result),
     ...tolerated.map(({ deviation, count, summary }) =>
       waive("deviation", { ...topic, kind: "violation", summary: `Deviation ${deviation}: ${summary}` }, count),
     ),

@@ -1,7 +1,7 @@
 /** The result of checking a run (verdict.json): each check's findings, the thresholds and the exit code. */
 
 import type { Divergence } from "./divergence.ts";
-import type { DoubtCause } from "./doubts.ts";
+import type { Doubt, DoubtCause } from "./doubts.ts";
 import type { PrecedingFault } from "./fault-spans.ts";
 import type { KnownBug } from "./known-bug.ts";
 import type { Evidence, Outcome, Status, WaiverName } from "./outcome.ts";
@@ -119,6 +119,8 @@ export interface CheckResult {
   readonly verdict: VerdictKind;
   /** Why the verdict is `unknown`; absent for any other. faultline sets it for a plugin's check. */
   readonly cause?: DoubtCause;
+  /** Why the check would be `unknown` without its findings. Only for `invalid`, and absent up to 0.7.0. */
+  readonly doubt?: Pick<Doubt, "cause" | "text">;
   /** A one-sentence summary for display. */
   readonly summary: string;
   /** The summary to display in place of the stored one; see model/wording.ts. */
@@ -140,6 +142,11 @@ export interface CheckResult {
   readonly judged?: number;
   /** The rules that nothing in the run exercised, so that the verdict says nothing about them. */
   readonly notExercised?: readonly string[];
+  /**
+   * The responses that were shown to be neither right nor wrong, and that do not prevent a pass. `unchecked` describes
+   * them. Absent if there are none, and up to 0.7.0.
+   */
+  readonly undecided?: number;
   /** Sentences on what could not be checked, and why. */
   readonly unchecked?: readonly string[];
   /** Sentences on what is allowed but risky. They do not affect the verdict. */

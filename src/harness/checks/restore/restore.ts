@@ -51,7 +51,7 @@ function checkKeys(
     return findings.result(
       RESTORED,
       checked,
-      "valid",
+      analysis === null ? "missing-data" : analysis.verdictOn(MODEL_CHECKS) === "unknown" ? "checker-budget" : "valid",
       `${plural(findings.total, "violation")} in what the restore must keep (${scope}).`,
     );
   if (analysis === null)

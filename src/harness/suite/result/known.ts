@@ -19,6 +19,7 @@ import {
 import { harmField, harmRank } from "../../model/harm.ts";
 import { about, type Evidence, failuresIn, harmOf, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
 import { amended } from "../../model/wording.ts";
+import { withDoubtsOfAccepted } from "../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../policy/anomaly-classes.ts";
 import { watchRulesOf } from "../../policy/known-issues.ts";
 import { type FailurePattern, matchesAny } from "../../policy/match.ts";
@@ -73,7 +74,7 @@ export function withKnownFindings(
 ): readonly Evidence[] {
   const findings = attempt.evidence.map((evidence) => matchFinding(evidence, entries, registry));
   const found = failuresIn(attempt.evidence.filter(({ kind }) => isFailure(kind)));
-  return [...findings, ...classWarnings(entries, found, registry)];
+  return [...withDoubtsOfAccepted(findings), ...classWarnings(entries, found, registry)];
 }
 
 /** Like `withKnownFindings`, for the conformance test. */
@@ -103,7 +104,7 @@ export function withKnownOfRun(
     }
     return ofCrashes.length > 0 ? afterKnownCrashes(evidence, attempt) : evidence;
   });
-  return afterKnownEnds(matched, attempt);
+  return afterKnownEnds(withDoubtsOfAccepted(matched), attempt);
 }
 
 /** Waives a doubt that the run's crashes explain. All of them must be known. */

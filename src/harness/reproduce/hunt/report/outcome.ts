@@ -14,6 +14,7 @@ import {
   type Outcome,
 } from "../../../model/outcome.ts";
 import { type Phrase, phrase, type Wording, worded } from "../../../model/wording.ts";
+import { withDoubtsOfAccepted } from "../../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../../policy/anomaly-classes.ts";
 import { type EvaluatedSeries, evaluateSeries } from "../../../policy/series.ts";
 import { waive } from "../../../policy/waivers.ts";
@@ -76,7 +77,7 @@ export function outcomeOfHunt(result: HuntResult, facts: HuntFacts): Outcome {
   };
   const outcome = decideOutcome(
     [SUBJECT],
-    [
+    withDoubtsOfAccepted([
       ...failures,
       ...doubts,
       ...interruptEvidence(SUBJECT, facts.interruptedBy),
@@ -84,7 +85,7 @@ export function outcomeOfHunt(result: HuntResult, facts: HuntFacts): Outcome {
       ...unexercised,
       ...others,
       ...(facts.warnings ?? []),
-    ],
+    ]),
   );
   // The groups keep their order, so that an unknown crash is not listed below a known violation.
   const rank = (reason: Evidence): number => (failures.includes(reason) ? failures.indexOf(reason) : failures.length);
