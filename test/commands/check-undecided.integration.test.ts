@@ -6,6 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { resultOf } from "../../src/commands/run/result.ts";
+import { doubtedAsLate } from "../../src/harness/checks/epochs/late.ts";
+import { mergeEpochs } from "../../src/harness/checks/epochs/merge.ts";
 import { Findings } from "../../src/harness/checks/findings.ts";
 import { evidenceOf } from "../../src/harness/model/outcome.ts";
 import { parsePlan } from "../../src/harness/plan/plan.ts";
@@ -19,7 +21,7 @@ import { trialOf } from "../../src/harness/reproduce/trials/trial.ts";
 import { Series } from "../../src/harness/run/series/series.ts";
 import { pageOf, sectionOf, textOf } from "../harness/report/pages.ts";
 import { partitionedRun } from "../harness/report/partitioned-run.ts";
-import { verdictOf } from "../harness/reproduce/failures.ts";
+import { VALID, verdictOf } from "../harness/reproduce/failures.ts";
 import { FakeContext } from "../harness/run/series/series-context.ts";
 import { fakeSuiteRunner, suiteOf } from "../harness/suite/fake-runner.ts";
 import { FAULTLINE } from "../support/faultline.ts";
@@ -136,4 +138,16 @@ test("a check outside the reference model keeps its doubt beside a finding too",
   findings.add("a lease expired early", [], 1);
   assert.equal(findings.result({ name: "lease" }, 1, "history-released", "").doubt?.cause, "history-released");
   assert.equal(findings.result({ name: "lease" }, 1, "valid", "").doubt, undefined);
+});
+
+test("a doubt stays beside a finding, whichever epochs they are from", () => {
+  const failed = { ...VALID, verdict: "invalid" };
+  const doubtAfter = (...results) =>
+    results
+      .map((result) => ({ checks: [result], staleness: [], stretchStaleness: [] }))
+      .reduce((merged, next) => mergeEpochs(merged, next)).checks[0].doubt?.cause;
+  assert.equal(doubtAfter(doubtedAsLate(VALID), failed), "history-released");
+  assert.equal(doubtAfter(failed, doubtedAsLate(VALID), VALID), "history-released");
+  assert.equal(doubtAfter(doubtedAsLate(failed), VALID), "history-released");
+  assert.equal(doubtAfter({ ...VALID, verdict: "unknown", cause: "missing-data" }, failed), undefined);
 });

@@ -32,7 +32,8 @@ export function hasLateResponse({ identities = [], locks = [], leases }: Segment
 
 /** Keeps a check from passing in an epoch with a late record. */
 export function doubtedAsLate(result: CheckResult): CheckResult {
-  if (result.verdict === "invalid" || result.cause === "check-threw") return result;
+  if (result.cause === "check-threw") return result;
   const summary = "A response was recorded only after the epoch that needed it had been checked.";
+  if (result.verdict === "invalid") return { ...result, doubt: { cause: "history-released", text: summary } };
   return { ...result, verdict: "unknown", cause: "history-released", summary };
 }

@@ -41,12 +41,14 @@ export function mergeEpochs(merged: Checked | null, next: Checked): Checked {
 
 function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
   const { verdict, cause, summary, shown } = severityOf(earlier) > severityOf(later) ? earlier : later;
-  const { cause: _cause, unlisted: _unlisted, shown: _shown, ...newest } = later;
+  const { cause: _cause, doubt: _doubt, unlisted: _unlisted, shown: _shown, ...newest } = later;
   const warnings = later.warnings ?? earlier.warnings;
+  const doubt = verdict === "invalid" ? doubtOfBoth(earlier, later) : undefined;
   return {
     ...newest,
     verdict,
     ...(cause === undefined ? {} : { cause }),
+    ...(doubt && { doubt }),
     summary,
     ...(shown && { shown }),
     ...mergeFindings(earlier, later),
@@ -54,6 +56,14 @@ function mergeResults(earlier: CheckResult, later: CheckResult): CheckResult {
     ...mergeTolerated([...(earlier.tolerated ?? []), ...(later.tolerated ?? [])]),
     tookMs: earlier.tookMs + later.tookMs,
   };
+}
+
+/** Why the merged result would be inconclusive without its findings. */
+function doubtOfBoth(earlier: CheckResult, later: CheckResult): CheckResult["doubt"] {
+  const doubtOf = ({ doubt, cause, summary }: CheckResult): CheckResult["doubt"] =>
+    cause === undefined ? doubt : { cause, text: summary };
+  const first = doubtOf(earlier);
+  return first === undefined || MISSING_EVIDENCE.includes(first.cause) ? doubtOf(later) : first;
 }
 
 function severityOf({ verdict, cause }: CheckResult): number {
