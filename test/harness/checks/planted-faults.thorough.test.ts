@@ -153,10 +153,21 @@ const PLANTED: Readonly<Partial<Record<CheckName, Readonly<Record<string, Planti
     }),
   },
   watch: {
-    "a dropped event": ({ watchEvents, ...right }) =>
-      watchEvents.flatMap((event) =>
-        event.watcher === 0 ? [() => ({ ...right, watchEvents: watchEvents.filter((each) => each !== event) })] : [],
-      ),
+    "a dropped event": ({ watchEvents, ...right }) => {
+      const own = watchEvents.filter(({ watcher }) => watcher === 0);
+      // The run waits only for acknowledged writes, so a watch may end before the event of any other.
+      const isAwaited = (revision: number): boolean =>
+        right.operations.some(
+          ({ request, outcome }) =>
+            request.kind !== "get" &&
+            outcome.kind === "ok" &&
+            outcome.response.revision === revision &&
+            (outcome.response.kind !== "delete" || outcome.response.deleted > 0),
+        );
+      return own
+        .filter((event) => event !== own.at(-1) || isAwaited(event.revision))
+        .map((event) => () => ({ ...right, watchEvents: watchEvents.filter((each) => each !== event) }));
+    },
     "a watch that delivers nothing": (right) => [() => ({ ...right, watchEvents: [] })],
   },
   converged: {

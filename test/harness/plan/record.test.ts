@@ -155,8 +155,9 @@ test("random plans with arbitrary names survive the round trip", () => {
       const renamed: Plan = {
         ...plan,
         target,
-        // An external cluster is started already.
+        // An external cluster is started already, and is spared requests that can damage it.
         ...(target.kind === "endpoints" && { flags: {}, peerTls: false }),
+        ...(target.kind === "endpoints" && plan.api?.edgeValues && { api: { ...plan.api, edgeValues: false } }),
         keys: { ...plan.keys, prefix: name },
         phases: plan.phases.map((phase) => ({ ...phase, name: name + phase.name })),
         faults: plan.faults.map((fault) => ({
