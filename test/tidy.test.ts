@@ -613,6 +613,15 @@ test("no layer of the checker imports a higher one", () => {
   assert.deepEqual(wrong, []);
 });
 
+test("only the modules that argue about every log can turn a boolean into a proof", () => {
+  const minting = sourceFiles("src").filter(({ path }) => /\bproven\(|\bas Proven\b/.test(readFileSync(path, "utf8")));
+  assert.deepEqual(minting.map(({ path }) => path.replace("src/harness/checks/", "")).sort(), [
+    "gaps/known.ts",
+    "gaps/proven.ts",
+    "search/prover.ts",
+  ]);
+});
+
 test("a run uses whole histories and epochs through their interface, and the evaluator knows neither", () => {
   const layoutOf = (path: string): string | undefined => /^src\/harness\/run\/(whole|epochs)\//.exec(path)?.[1];
   const importers = sourceFiles("src/harness/run").filter((file) =>

@@ -99,16 +99,31 @@ export function compareWithModel(
     revision: gaps.clock.lastRevision,
     cost,
     isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
+    mayBeOutside: () => replayed().anomalies.outsideChecks.size > 0,
   };
   const search: LogSearch = new LogSearch(gaps, {
     constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
     budget: budgetFor(history.operations.length),
     isHopeless: (gap) => prover.isHopeless(gap),
+    onGuess: (key, revision) => prover.noteGuess(key, revision),
+    mayBeCompacted: (revision) => compactions.mayHaveReached(revision, Number.POSITIVE_INFINITY, revision),
   });
   search.run();
   progress?.startStage("replaying");
   const replay = replayed();
+  if (!search.isRefuted && continuation?.isLast !== false) doubtOutside(replay, search.isExhausted);
   return { replay, compactions, anomalies: replay.anomalies, isRefuted: search.isRefuted };
+}
+
+/**
+ * Keeps a check from passing if a state that the history does not show is needed to explain it. After an exhausted
+ * search, that holds for every anomaly.
+ */
+function doubtOutside({ anomalies, doubts, gaps }: Replay, isExhausted: boolean): void {
+  const cause = gaps.olderKeys.mayExist ? "the store's state before the history" : "the writes of other clients";
+  const text = `some responses could not be decided, because they depend on ${cause}`;
+  for (const check of isExhausted ? anomalies.undecidedChecks : anomalies.outsideChecks)
+    if (!doubts.has(check)) doubts.set(check, { cause: "other-clients", text });
 }
 
 export class Analysis {
@@ -211,9 +226,9 @@ export class Analysis {
       notes.push(
         "The history does not have every write to the store, so a revision without a known write is accepted.",
       );
-    if (check === "linearizable" && gaps.oldKeys > 0)
+    if (check === "linearizable" && gaps.olderKeys.count > 0)
       notes.push(
-        `${plural(gaps.oldKeys, "key")} existed before the history. The first response about each is trusted.`,
+        `${plural(gaps.olderKeys.count, "key")} existed before the history. The first response about each is trusted.`,
       );
     if (
       this.#comparison.compactions.isIncomplete &&

@@ -81,9 +81,7 @@ export class Findings {
    * doubt. A result with findings keeps that cause as its `doubt`. The caller fills in `tookMs`.
    */
   result(check: CheckLabels, checked: number, otherwise: "valid" | DoubtCause, summary: string): CheckResult {
-    // These causes mean that a response went unchecked. Reported as "nothing to check", a later epoch would clear them.
-    const isUndecided = otherwise === "history-released" || otherwise === "checker-budget";
-    const hasNothing = checked === 0 && this.#total === 0 && !isUndecided;
+    const hasNothing = checked === 0 && this.#total === 0 && !isUndecided(otherwise);
     const rules = (check.rules ?? []).filter((rule) => this.#kinds.some((kind) => kind.rule === rule));
     const findings = this.foremost();
     const unlisted = this.#kinds.filter(
@@ -250,3 +248,11 @@ export function sentenceOf({ actor, request, member, startNs, outcome, response 
 
 /** The summary of a check of the final state when faults permitted a majority of the members to refuse to start. */
 export const NO_QUORUM = "Not required: the cluster has no quorum without the members that refused to start.";
+
+/**
+ * Whether the cause means that a response went unchecked. Such a result must not count as "nothing to check", which a
+ * later epoch clears, and which a history without a plan leaves out.
+ */
+export function isUndecided(cause: string | undefined): boolean {
+  return cause === "history-released" || cause === "checker-budget" || cause === "other-clients";
+}

@@ -105,7 +105,8 @@ function readPair<Kv extends ObservedKeyValue>(kv: Kv): Kv {
 function readEvent(event: EventContent): EventContent {
   const { lease: _, previous, ...rest } = event;
   const isCreation = event.kind === "put" && event.createRevision === event.revision;
-  const old = previous == null || isCreation ? null : { ...readPair(previous), modRevision: UNKNOWN };
+  // The event of a rewrite stands for a delete too, and has the prev_kv of that delete.
+  const old = previous == null || (isCreation && !event.anew) ? null : { ...readPair(previous), modRevision: UNKNOWN };
   const bare = previous === undefined ? rest : { ...rest, previous: old };
   if (event.kind === "delete") return { ...bare, createRevision: 0, version: 0 };
   if (event.createRevision === undefined) return event;

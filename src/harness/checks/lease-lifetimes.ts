@@ -14,12 +14,13 @@ export interface Lifetime {
   readonly restartNs: number;
 }
 
-/** `own` are all records of one id. */
-export function lifetimesOf(own: readonly LeaseRecord[]): readonly Lifetime[] {
+/** `own` are all records of one id. `mayBeOlder` says that a lifetime may have begun before the history. */
+export function lifetimesOf(own: readonly LeaseRecord[], mayBeOlder = false): readonly Lifetime[] {
   const grantsThatEnded = (kind: "ok" | "unknown"): LeaseRecord[] =>
     own.filter(({ action, outcome }) => action === "grant" && outcome.kind === kind).sort((a, b) => a.endNs - b.endNs);
   const [grants, uncertain] = [grantsThatEnded("ok"), grantsThatEnded("unknown")];
-  if (grants.length + uncertain.length <= 1) return [{ records: own, restartNs: Number.POSITIVE_INFINITY }];
+  if (grants.length + uncertain.length + Number(mayBeOlder) <= 1)
+    return [{ records: own, restartNs: Number.POSITIVE_INFINITY }];
   // Group 0 has the requests before the first acknowledged grant, and group i + 1 those after grant i.
   const groups = [uncertain, ...grants.map((grant) => [grant])];
   const untilNs = [...grants.map(({ startNs }) => startNs), Number.POSITIVE_INFINITY];

@@ -67,6 +67,7 @@ export const LEASE: CheckKind = {
       clocks: new MemberClocks(run),
       events: run.events,
       sharesIds,
+      mayHaveOlderLeases: run.header.run === "" && run.header.initialRevision > 1,
       implementation,
       epoch,
     });
@@ -79,6 +80,8 @@ interface LeaseCheckOptions {
   readonly events?: readonly RunEvent[];
   /** Whether grants may return the same id. kube-apiserver never renews or revokes a lease, so it does not mind. */
   readonly sharesIds?: boolean;
+  /** Whether an id may have been granted before the history too. A run of faultline draws new ids. */
+  readonly mayHaveOlderLeases?: boolean;
   readonly implementation?: Implementation | undefined;
   readonly epoch?: Epoch | undefined;
 }
@@ -94,6 +97,7 @@ export function checkLease(
     clocks = new MemberClocks(),
     events,
     sharesIds = false,
+    mayHaveOlderLeases = false,
     implementation,
     epoch = WHOLE_HISTORY,
   }: LeaseCheckOptions,
@@ -103,7 +107,7 @@ export function checkLease(
   const excused = excusedIn(implementation);
   const memory = new LeaseMemory(epoch, records);
   const { counts } = memory;
-  const lifetimes = allLifetimes(memory.records);
+  const lifetimes = allLifetimes(memory.records, mayHaveOlderLeases);
   const context = { clocks, sharesIds, leases: lifetimes.length };
   for (const lifetime of lifetimes) {
     const gone = endOf(lifetime.records, clocks.terms, excused);
@@ -200,8 +204,8 @@ export function earlyExpiries(
     .sort((a, b) => a.gone.endNs - b.gone.endNs);
 }
 
-function allLifetimes(records: readonly LeaseRecord[]): readonly Lifetime[] {
-  return [...groupBy(records, ({ lease }) => lease).values()].flatMap(lifetimesOf);
+function allLifetimes(records: readonly LeaseRecord[], mayBeOlder = false): readonly Lifetime[] {
+  return [...groupBy(records, ({ lease }) => lease).values()].flatMap((own) => lifetimesOf(own, mayBeOlder));
 }
 
 /** Whether the response shows that the lease existed. */
@@ -226,11 +230,12 @@ export function ttlOf({ outcome }: LeaseRecord): number {
 function endOf(own: readonly LeaseRecord[], terms: Terms, excused: Excused): LeaseRecord | undefined {
   // A grant of unknown outcome may take effect at any time, so the lease must first have been seen alive.
   const seenNs = best(own.filter(isAlive), ({ endNs }) => -endNs)?.endNs ?? Number.POSITIVE_INFINITY;
-  const grantedNs = own.some(({ action }) => action === "grant") ? seenNs : 0;
+  const hasGrant = own.some(({ action }) => action === "grant");
+  const grantedNs = hasGrant ? seenNs : 0;
   const isGone = (record: LeaseRecord): boolean => {
     const { action, outcome, startNs } = record;
     if (action === "revoke" && outcome.kind === "ok") return true;
-    if (startNs < grantedNs || isAlive(record)) return false;
+    if ((hasGrant && startNs <= grantedNs) || isAlive(record)) return false;
     if (outcome.kind !== "ok") return action === "revoke" && provesLeaseAbsent(outcome.reason);
     if (!excused.includes("stale-lease-view")) return true;
     return !terms.mayBeStale(record, action === "keepalive" ? grantedNs : undefined);

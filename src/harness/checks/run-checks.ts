@@ -18,7 +18,7 @@ import { withinTraits } from "./deviations.ts";
 import { divergenceOf } from "./divergence.ts";
 import type { Epoch } from "./epochs/epoch.ts";
 import { mergeEpochs } from "./epochs/merge.ts";
-import { Findings, withPrecedingFaults } from "./findings.ts";
+import { Findings, isUndecided, withPrecedingFaults } from "./findings.ts";
 import type { Continuation } from "./index/past.ts";
 import type { AppEvidence, CheckKind, CheckReport, RestoreEvidence } from "./kind.ts";
 import { disruptionsOf } from "./liveness/disruptions.ts";
@@ -208,7 +208,8 @@ export function verdictOf(
   options: RunChecksOptions,
 ): Verdict {
   const checks = checked.checks.filter(
-    ({ judged, verdict }) => !(options.unplanned && judged === 0 && verdict === "unknown"),
+    ({ judged, verdict, cause }) =>
+      !(options.unplanned && judged === 0 && verdict === "unknown" && !isUndecided(cause)),
   );
   const crashes = records.events.flatMap((event) => (event.kind === "member-exited" && event.crashed ? [event] : []));
   return combine({

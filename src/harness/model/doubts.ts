@@ -78,8 +78,10 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     advice: "Add watchers, or repeat the run at a length that is checked whole.",
   },
   "other-clients": {
-    meaning: "Requests that the history does not contain may explain what the store returned.",
-    advice: "Give the run keys that no other client writes, or include every client in an imported history.",
+    meaning:
+      "Requests that the history does not contain, from other clients or from before it began, may explain what the store returned.",
+    advice:
+      "Give the run keys that no other client writes, or include every client in an imported history. If the store was not empty, begin the history with a read of its keys.",
   },
   "store-failed": {
     meaning: "An application broke its rules in a run in which the store failed too.",

@@ -50,6 +50,12 @@ test("a not-found response that overlaps a successful keepalive is a violation i
   assert.equal(verdict(record("keepalive", 2, 6, 4), record("keepalive", 3, 7, 0)), "valid");
 });
 
+test("a request that starts at the instant of a grant's response may have come before the grant", () => {
+  const grant = record("grant", 1, 1, 4);
+  assert.equal(earlyExpiries([grant, record("keepalive", 1, 2, 0)]).length, 0);
+  assert.equal(earlyExpiries([grant, record("keepalive", 1.001, 2, 0)]).length, 1);
+});
+
 test("renewing a lease after it expired is a violation", () => {
   assert.equal(verdict(record("keepalive", 8, 8.1, 0), record("keepalive", 9, 9.1, 4)), "invalid");
 });
@@ -110,9 +116,9 @@ test("a store that drops a live lease is reported whenever the client sees the l
       const renewed = responses.filter(({ outcome }) => outcome.kind === "ok" && outcome.ttlSeconds > 0);
       const last = renewed.at(-1) as LeaseRecord;
       // The lease is dropped right after its last renewal, and "not found" arrives within one TTL of that renewal's
-      // start.
-      const heardS = last.startNs / S + (scene.ttlSeconds * afterMs) / 1000;
-      const records = [...renewed, record("keepalive", Math.max(0, heardS - 0.001), heardS, 0)];
+      // start. Its request starts after the grant at time 0, which it could otherwise have preceded.
+      const heardS = Math.max(0.002, last.startNs / S + (scene.ttlSeconds * afterMs) / 1000);
+      const records = [...renewed, record("keepalive", heardS - 0.001, heardS, 0)];
       assert.equal(earlyExpiries(records).length, 1);
     }),
     { numRuns: 1000 },

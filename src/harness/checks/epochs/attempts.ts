@@ -17,13 +17,17 @@
  * If the history lacks some writers, as it does with locks, a value that no request of the window wrote may be theirs,
  * or a released write that was applied again. That too is INCONCLUSIVE.
  */
+import type { LeaseRecord } from "../../model/history.ts";
 import { type AnalysisOptions, type Comparison, compareWithModel } from "../analysis.ts";
 import type { Past, PastLease } from "../index/past.ts";
-import { MODEL_CHECKS } from "../replay/anomaly.ts";
+import { Anomalies } from "../replay/anomalies.ts";
+import { type Anomaly, MODEL_CHECKS } from "../replay/anomaly.ts";
 import type { Archive, UnknownWrite } from "./archive.ts";
 import { leasesNamedIn, recallLeases } from "./leases.ts";
 import { recallWrites, tradePlaces, usedWrites } from "./unknown-writes.ts";
 import type { Window } from "./window.ts";
+
+const IN_FLIGHT = { kind: "unknown", reason: "it may have been in flight at the end of the epoch" } as const;
 
 interface Inputs {
   readonly window: Window;
@@ -32,6 +36,10 @@ interface Inputs {
   readonly recent: readonly UnknownWrite[];
   readonly archive: Archive;
   readonly isLast: boolean;
+  /** Every request that was in flight at this time has been recorded. */
+  readonly settledNs: number;
+  /** Grants to assume in addition to the recorded ones. */
+  readonly assumed?: readonly LeaseRecord[];
   readonly options: AnalysisOptions;
 }
 
@@ -40,9 +48,42 @@ export interface Attempt extends Comparison {
   readonly used: ReadonlyMap<UnknownWrite, number>;
   /** The writes that the archive lacks, or has in an outdated state. */
   readonly unarchived: readonly UnknownWrite[];
+  /** Set if its anomalies are held back. The log may then be wrong, so the epoch must release nothing. */
+  readonly awaitsGrants?: true;
 }
 
+/**
+ * A grant is recorded when it ends, so a segment may lack one that has taken effect. Like the check `lease`, the model
+ * waits for such records: it holds recent anomalies back if grants in flight would explain them.
+ */
 export function compareWindow(inputs: Inputs): Attempt {
+  const result = bestAttempt(inputs);
+  const { history } = result.replay;
+  const isRecent = ({ source }: Anomaly): boolean =>
+    (typeof source === "number" ? history.endNs(source) : source.atNs) >= inputs.settledNs;
+  const { leases } = history.recorded;
+  if (inputs.isLast || leases.length === 0 || !hasViolation(result) || !result.anomalies.ofWindow.every(isRecent))
+    return result;
+  // Each id may have begun one more lifetime than the window shows, and another after each revocation.
+  const assumed = leases
+    .filter(({ action }) => action === "grant" || action === "revoke")
+    .map(
+      (record): LeaseRecord => ({
+        ...record,
+        action: "grant",
+        startNs: Math.max(0, inputs.settledNs),
+        outcome: IN_FLIGHT,
+      }),
+    );
+  if (hasViolation(bestAttempt({ ...inputs, assumed }))) return result;
+  return { ...result, anomalies: new Anomalies(history), isRefuted: false, awaitsGrants: true };
+}
+
+function hasViolation({ isRefuted, anomalies }: Comparison): boolean {
+  return isRefuted || anomalies.ofWindow.some(({ isProven }) => isProven);
+}
+
+function bestAttempt(inputs: Inputs): Attempt {
   const { window, past, recent, archive } = inputs;
   const first = attempt(inputs, recent, "recent");
   if (past === null || isExplained(first)) return first;
@@ -51,10 +92,9 @@ export function compareWindow(inputs: Inputs): Attempt {
   const lenient = attempt(inputs, all, "lenient");
   if (!isExplained(lenient)) {
     // A later search may remove an anomaly that is not proven, and the log that is released now must then be valid.
-    const isProven = lenient.isRefuted || lenient.anomalies.ofWindow.some((anomaly) => anomaly.isProven !== false);
     const hasGuessedEnd = past.leases.some(({ ends }) => ends.some(({ isGuess }) => isGuess));
     const mayRepeat = hasGuessedEnd || [...lenient.used.keys()].some(({ spent }) => spent !== undefined);
-    return mayRepeat && !isProven ? doubted(lenient) : lenient;
+    return mayRepeat && !hasViolation(lenient) ? doubted(lenient) : lenient;
   }
   const traded = tradePlaces(all, lenient.used, lenient.replay);
   const strict = attempt(
@@ -78,13 +118,13 @@ function doubted(lenient: Attempt): Attempt {
 
 /** `recent` recalls only the leases whose grant is missing. `lenient` forgets the ends of leases that were guessed. */
 function attempt(inputs: Inputs, writes: readonly UnknownWrite[], mode: "recent" | "lenient" | "strict"): Attempt {
-  const { window, past, recent, archive, isLast, options } = inputs;
-  let input = window.with(writes, []);
+  const { window, past, recent, archive, isLast, assumed = [], options } = inputs;
+  let input = window.with(writes, assumed);
   const wanted = leasesNamedIn(input.history);
   for (const { lease, action, outcome } of mode === "recent" ? input.history.leases : [])
     if (action === "grant" && outcome.kind === "ok") wanted.delete(lease);
   const recalled = recallLeases(archive, wanted, input.history.leases, past?.leases ?? []);
-  if (recalled.records.length > 0) input = window.with(writes, recalled.records);
+  if (recalled.records.length > 0) input = window.with(writes, [...assumed, ...recalled.records]);
   const leases = mode === "lenient" ? recalled.pasts.map(withoutGuesses) : recalled.pasts;
   const continuation = { past: past && { ...past, leases }, isLast, counted: input.counted };
   const comparison = compareWithModel(input.history, options, continuation);
@@ -103,8 +143,6 @@ function withoutGuesses(lease: PastLease): PastLease {
  * Whether the comparison lets every check pass. A value that seems to be another client's may be an archived write's.
  */
 function isExplained({ replay, anomalies, isRefuted }: Comparison): boolean {
-  const isHarmless = anomalies.ofWindow.every(
-    ({ isProven, isOptional }) => !isRefuted && isProven === false && isOptional,
-  );
+  const isHarmless = anomalies.ofWindow.every(({ isProven, isOptional }) => !isRefuted && !isProven && isOptional);
   return isHarmless && replay.sharedKeys.size === 0;
 }

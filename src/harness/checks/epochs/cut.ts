@@ -10,7 +10,7 @@
  */
 import type { Comparison } from "../analysis.ts";
 import { APART_NS } from "../replay/compaction-pace.ts";
-import { failureOf, stateErrorOf } from "../replay/errors.ts";
+import { stateErrorOf } from "../replay/errors.ts";
 import type { Replay } from "../replay/replay.ts";
 import type { Settlement } from "./settlement.ts";
 import { lacksRevision } from "./window.ts";
@@ -93,6 +93,6 @@ export class Cut {
     const { history } = this.#replay;
     const entry = history.entry(i);
     if (entry !== undefined) return lacksRevision(entry);
-    return stateErrorOf(failureOf(history, i)) !== undefined;
+    return stateErrorOf(history.failure(i)) !== undefined;
   }
 }

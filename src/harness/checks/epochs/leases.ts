@@ -6,7 +6,6 @@ import { simpleCalls } from "../index/calls.ts";
 import type { PastLease } from "../index/past.ts";
 import { MemberClocks } from "../member-clocks.ts";
 import { inRange } from "../model/store.ts";
-import { endsOf } from "../replay/leased-keys.ts";
 import type { Replay } from "../replay/replay.ts";
 import { type Archive, leasePartition, type OldLease } from "./archive.ts";
 import type { Cut } from "./cut.ts";
@@ -51,7 +50,6 @@ export function cutLeases(replay: Replay, cut: Cut, staying: ReadonlySet<object>
   const { history, gaps, prover } = replay;
   const { untilNs } = new MemberClocks(history.recorded);
   const earlier = new Map(history.past?.leases.map((past) => [past.id, past]));
-  const shownEnds = endsOf(replay);
   const oldKeys = new Set(archived.single);
   const mayBeOldWrite = (revision: number): boolean =>
     (gaps.observed.pins.get(revision) ?? []).some(
@@ -67,7 +65,7 @@ export function cutLeases(replay: Replay, cut: Cut, staying: ReadonlySet<object>
         byNs: gaps.clock.deadlineNs(revision),
         isGuess: onlyAt !== revision && (!prover.isLeaseEnd(revision) || mayBeOldWrite(revision)),
       }));
-    const { revision = Infinity, byNs = 0 } = shownEnds.get(id) ?? {};
+    const { revision = Infinity, byNs = 0 } = gaps.known.leaseEnds.get(id) ?? {};
     const gone = revision <= cut.revision && byNs < cut.beforeNs ? { revision, byNs } : null;
     return { id, ends: [...(earlier.get(id)?.ends ?? []), ...ends], gone: gone ?? earlier.get(id)?.gone ?? null };
   };

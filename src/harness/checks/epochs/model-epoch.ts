@@ -17,6 +17,7 @@ import {
 } from "./archive.ts";
 import { type Attempt, compareWindow } from "./attempts.ts";
 import { Cut } from "./cut.ts";
+import type { EpochTimes } from "./epoch.ts";
 import { noRecords, packLists, unpackLists } from "./packed.ts";
 import { release } from "./release.ts";
 import { ALL_SERVABLE, advanceServable, type Servable } from "./servable.ts";
@@ -79,16 +80,20 @@ export class ModelEpoch {
    * `previous` is null for the first segment. `recorded` must have all terms and clock rates so far. Throws if the
    * archive cannot be read, or lacks entries.
    */
-  constructor(previous: ModelCarry | null, recorded: Segment, options: AnalysisOptions & ModelEpochOptions) {
+  constructor(
+    previous: ModelCarry | null,
+    recorded: Segment,
+    options: AnalysisOptions & ModelEpochOptions & Pick<EpochTimes, "settledNs">,
+  ) {
     const carry = previous ?? FIRST_CARRY;
     const { past, recent, epochs, archiveSizes } = carry;
     const { isLast } = recorded;
-    const { margins = MARGINS } = options;
+    const { margins = MARGINS, settledNs } = options;
     const carried: Archive = { read: (wanted) => carry.archive.filter(({ partition }) => partition === wanted) };
     const archive = archiveBefore(epochs, archiveSizes, options.archive ?? carried);
     const unpacked = { ...carry, kept: unpackLists(carry.kept), deferred: unpackLists(carry.deferred) };
     const window = new Window(unpacked, { ...recorded, ...withinTraits(recorded) }, margins);
-    const attempt = compareWindow({ window, past, recent, archive, isLast, options });
+    const attempt = compareWindow({ window, past, recent, archive, isLast, settledNs, options });
     const { cut, next, archived } = isLast
       ? { cut: null, next: carry, archived: [] }
       : cutWindow(carry, window, attempt, margins);
@@ -115,7 +120,7 @@ function cutWindow(
   const hasWaited = history.recorded.events.some(
     ({ kind, atNs }) => kind === "watchers-waited" && atNs < window.completeNs,
   );
-  const canCut = !gaps.mayHaveOldKeys && replay.sharedKeys.size === 0 && !hasWaited;
+  const canCut = !gaps.outside.exists && !hasWaited && !attempt.awaitsGrants;
   // An event at the compaction revision may have the state before it as its prev_kv.
   const floorMax = Math.min((servable.marks[0]?.revision ?? 0) - 1, floorOfWatches(history, settlement));
   const cut = new Cut(attempt, settlement, canCut ? window.completeNs : -Infinity, floorMax);
@@ -161,11 +166,11 @@ function dueAnomalies(
   const { history } = attempt.replay;
   const all = attempt.anomalies.ofWindow;
   const isRefuted =
-    attempt.isRefuted && all.every((anomaly) => anomaly.isProven === false && !earlier.has(nameOf(history, anomaly)));
+    attempt.isRefuted && all.every((anomaly) => !anomaly.isProven && !earlier.has(nameOf(history, anomaly)));
   const anomalies = new Anomalies(history);
   const reported = new Set<string>();
   for (const anomaly of all) {
-    const { source, revision, isProven = true, isOptional = false } = anomaly;
+    const { source, revision, isProven, isOptional = false } = anomaly;
     const name = nameOf(history, anomaly);
     const isReleased =
       cut === null || (typeof source === "number" ? cut.releases(source) : releasesNotice(cut, source));
@@ -179,7 +184,7 @@ function dueAnomalies(
 }
 
 /** Identifies an anomaly across windows, in which its source has different indexes. */
-function nameOf(history: IndexedHistory, { check, rule, source, revision, isProven = true }: Anomaly): string {
+function nameOf(history: IndexedHistory, { check, rule, source, revision, isProven }: Anomaly): string {
   const response =
     typeof source === "number" ? [history.member(source), history.endNs(source)] : [source.member, source.atNs];
   return [check, rule, revision, isProven, ...response].join(" ");

@@ -10,10 +10,10 @@ import { partitionPoint } from "../../../base/partition-point.ts";
 import type { KeyRange } from "../../model/calls.ts";
 import type { WatchSelection } from "../../model/history.ts";
 import { merged, type RevisionSpan } from "../gaps/observed.ts";
-import { type Fact, forEachFact } from "../index/facts.ts";
+import { type Fact, FIELDS, forEachFact, isEventFact, shows } from "../index/facts.ts";
 import { isSelected } from "../index/watch-sessions.ts";
 import { isSameState } from "../model/difference.ts";
-import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
+import type { Key, KeyChange } from "../model/store.ts";
 import type { Replay } from "../replay/replay.ts";
 
 /** What the writes in the archive may change: single keys, and the ranges of writes that have several keys. */
@@ -106,40 +106,40 @@ export class Settlement {
 type NextGap = (revision: number) => number;
 
 /** The keys that a gap may change unseen, by a write of the window or of the archive. */
-function suspectsOf({ history, gaps, unexplained }: Replay, archived: ArchivedKeys): Map<Key, NextGap> {
+function suspectsOf({ history, gaps, prover, unexplained }: Replay, archived: ArchivedKeys): Map<Key, NextGap> {
   const { store, initialRevision } = history;
-  const { candidates, observed, clock } = gaps;
+  const { candidates, observed, clock, known } = gaps;
   const oldSingle = archived.single.map((name) => store.key(name));
   // A range covers only the keys that the store knows.
   for (const { key, rangeEnd } of archived.coupled) if (!rangeEnd) store.key(key);
   const oldCoupled = new Set(archived.coupled.flatMap((range) => store.keysIn(range)));
   const old = new Set([...oldSingle, ...oldCoupled]);
-  const pinned = new Map<Key, number[]>();
-  for (const revision of observed.pinned)
-    for (const { key } of observed.pins.get(revision) ?? []) {
-      if (!pinned.has(key)) pinned.set(key, []);
-      pinned.get(key)?.push(revision);
-    }
   const anyGaps = spansBetween(history.writeRevisions, initialRevision, clock.lastRevision);
   const explained = Float64Array.from([...history.writeRevisions, ...observed.pinned]).sort();
   const openGaps = spansBetween(explained, initialRevision, clock.lastRevision);
   const hasGuess = [...unexplained.values()].some(({ isProven }) => !isProven);
   const suspects = new Map<Key, NextGap>();
-  for (const key of new Set([...old, ...candidates.byKey.keys(), ...gaps.guessedFrom.keys()])) {
-    const isGuessed = gaps.guessedFrom.has(key);
+  for (const key of new Set([
+    ...old,
+    ...candidates.byKey.keys(),
+    ...gaps.timelines.keys(),
+    ...prover.guessedFrom.keys(),
+  ])) {
+    const isGuessed = prover.guessedFrom.has(key);
     const startNs = (candidates.byKey.get(key) ?? []).reduce(
       (ns, { startsNs }) => Math.min(ns, startsNs[0] as number),
       Infinity,
     );
     const possibleFrom = old.has(key) || isGuessed ? 0 : clock.revisionBefore(startNs) + 1;
     const spans = isGuessed || oldCoupled.has(key) || candidates.coupled.has(key) ? anyGaps : openGaps;
-    const own = pinned.get(key) ?? [];
+    const own = known.pinnedByKey.get(key) ?? [];
+    // Even a watch may leave a change open, as its lease is if the events do not have one.
+    const vague = own.filter((gap) => !known.isChangeKnown(key, gap));
     const nextGap: NextGap = (revision) => {
-      for (let from = Math.max(revision, possibleFrom); ; ) {
-        const nextOwn = own[partitionPoint(own, (each) => each < from)] ?? Infinity;
-        const gap = Math.min(nextOwn, Math.max(from, spanFrom(spans, from)?.first ?? Infinity));
+      for (let from = Math.max(revision, Math.min(possibleFrom, nextOf(vague, revision))); ; ) {
+        const gap = Math.min(nextOf(own, from), Math.max(from, spanFrom(spans, from)?.first ?? Infinity));
         // A log with a guess need not agree with the watches.
-        from = hasGuess ? gap : observed.nextUnwatched(key, gap);
+        from = hasGuess ? gap : Math.min(observed.nextUnwatched(key, gap), nextOf(vague, gap));
         if (from === gap) return gap;
       }
     };
@@ -177,15 +177,17 @@ function shownStates(replay: Replay, keys: Iterable<Key>): Map<Key, Shown[]> {
 }
 
 /** Whether a fact leaves nothing open about the state of its key. */
-function isWhole(
-  { history, gaps }: Replay,
-  { key, kind, modRevision, value, version, createRevision, lease }: Fact,
-): boolean {
-  if (kind === "put") return value !== UNKNOWN && version !== UNKNOWN && createRevision !== UNKNOWN && lease !== null;
-  // A watch of deletes alone does not show whether the same revision put the key again.
-  return (
-    kind !== "delete" || !history.isGap(modRevision) || gaps.observed.isWatched(key, false, modRevision, modRevision)
-  );
+function isWhole({ history, gaps }: Replay, fact: Fact): boolean {
+  const { key, kind, modRevision } = fact;
+  if (!FIELDS.every((field) => shows(fact, field))) return false;
+  // A watch of puts alone, or of deletes alone, does not show whether the same gap changed the key again.
+  const mayChangeAgain = isEventFact(history, fact) && history.isGap(modRevision);
+  return !mayChangeAgain || gaps.observed.isWatched(key, kind === "put", modRevision, modRevision);
+}
+
+/** The first of the ascending `revisions` from `revision` on; infinite if there is none. */
+function nextOf(revisions: readonly number[], revision: number): number {
+  return revisions[partitionPoint(revisions, (each) => each < revision)] ?? Infinity;
 }
 
 /** The revisions above `above` and up to `last` that are not in the ascending list `taken`. */

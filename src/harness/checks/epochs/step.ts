@@ -46,13 +46,14 @@ export function checkEpoch(
   const custom = [...(carry?.clockRates ?? []), ...(recorded.custom ?? [])];
   const segment = { ...recorded, identities, custom, events: usableEvents(recorded.events) };
   const { archive, margins = MARGINS, listDeadlineMs = 0 } = options;
+  const times = timesOf(carry, segment, options);
   const model = new ModelEpoch(carry?.model ?? null, segment, {
     ...analysisOptionsOf(segment, options),
     archive,
+    settledNs: times.settledNs,
     // A list is recorded at its end, when its revision may long have been compacted.
     margins: { ...margins, inFlightNs: margins.inFlightNs + listDeadlineMs * 1e6 },
   });
-  const times = timesOf(carry, segment, options);
   const states = { ...carry?.checks };
   const epochOf = (check: string): Epoch => ({
     ...times,

@@ -162,7 +162,7 @@ function usefulIn({ history, gaps }: Replay): (write: UnknownWrite) => boolean {
   const { store, initialRevision } = history;
   const pins = groupBy([...gaps.observed.pins.values()].flat(), ({ key }) => key.name);
   const sensitive = new Set(Array.from(gaps.candidates.valueSensitive, ({ name }) => name));
-  const open = gaps.openBetween(initialRevision, gaps.clock.lastRevision);
+  const open = gaps.known.openBetween(initialRevision, gaps.clock.lastRevision);
   const taken = new Map<string, number>();
   return (write) => {
     const { record, spent } = write;

@@ -1,10 +1,12 @@
 /** The writes that may fill a gap: requests of unknown outcome, and the ends of leases. */
 import type { Call, PutCall } from "../../model/calls.ts";
-import { comparisons, simpleCalls } from "../index/calls.ts";
+import { traitsOf } from "../../model/store-traits.ts";
+import { comparisons, executedCalls, simpleCalls } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
 import { inRange, type Key, type KeyChange, precedes, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import { effectsOf } from "./effects.ts";
 import type { ObservedChanges } from "./observed.ts";
 
 /** Writes that no response can tell apart. They are used in order of their start, which loses no solution. */
@@ -34,6 +36,11 @@ export class CandidateWrite {
 
   get used(): number {
     return this.revisions.length;
+  }
+
+  /** Whether the history allows one of the writes at `revision`, which existed by `deadlineNs`. */
+  mayFill(revision: number, deadlineNs: number): boolean {
+    return (this.onlyAt || revision) === revision && (this.startsNs[0] as number) <= deadlineNs;
   }
 
   /** Whether one of the writes is still unused and had started by `ns`. */
@@ -69,17 +76,17 @@ export class Candidates {
   /** For a gap that is pinned to a value: the only write of unknown outcome that has this value. */
   readonly reserved: Map<number, CandidateWrite> = new Map();
   readonly leaseEnds: Map<string, CandidateWrite> = new Map();
+  /** The ends of the leases from before the history. They may also delete keys whose lease no response shows. */
+  readonly olderLeaseEnds: readonly CandidateWrite[];
   /** The keys that one request may delete and put again. */
   readonly recreated: Set<Key> = new Set();
+  /** The keys that one request may put and then delete. */
+  readonly undone: Set<Key> = new Set();
   /** The keys that a candidate may change together with another key. */
   readonly coupled: Set<Key> = new Set();
   readonly #history: IndexedHistory;
   /** The keys whose value matters even if no response returns it at its own revision. */
   readonly valueSensitive: Set<Key> = new Set();
-  /** The candidate that puts each key and value; null if there are several. */
-  readonly #authors = new Map<string, CandidateWrite | null>();
-  /** The keys whose value a candidate may copy into its own revision. */
-  readonly #copied = new Set<string>();
 
   constructor(history: IndexedHistory, observed: ObservedChanges, leases: ReadonlyMap<string, Lease>) {
     this.#history = history;
@@ -92,32 +99,31 @@ export class Candidates {
     this.startsNs = all.flatMap(({ startsNs }) => startsNs).sort((a, b) => a - b);
     this.#reserve(all, observed);
     const reserved = new Set(this.reserved.values());
+    const isOlderLease = ({ action }: CandidateWrite): boolean =>
+      typeof action === "string" && leases.get(action)?.isOlder === true;
+    this.olderLeaseEnds = all.filter(isOlderLease);
     for (const candidate of all.sort((a, b) => Number(isUnconditional(a)) - Number(isUnconditional(b)))) {
       const keys = new Set([...candidate.puts, ...candidate.deletes]);
       for (const key of keys) {
-        if (keys.size > 1) this.coupled.add(key);
-        if (reserved.has(candidate) && keys.size === 1) continue;
+        if (keys.size > 1 || isOlderLease(candidate)) this.coupled.add(key);
+        // A pin tells all about such a write, unless the write may delete the key that it has put.
+        if (reserved.has(candidate) && keys.size === 1 && !this.undone.has(key)) continue;
         if (!this.byKey.has(key)) this.byKey.set(key, []);
         this.byKey.get(key)?.push(candidate);
       }
     }
   }
 
-  /** Whether any candidate can put this pinned value. */
-  mayPut(key: Key, value: Value): boolean {
-    return value === UNKNOWN || this.#copied.has(key.name) || this.#authors.has(valueName(key, value));
-  }
-
-  /** Whether different candidates put this value. */
-  hasSeveralAuthors(key: Key, value: Value): boolean {
-    return this.#authors.get(valueName(key, value)) === null;
+  /** Whether one request may both put and delete the key. */
+  hasTwoChanges(key: Key): boolean {
+    return this.recreated.has(key) || this.undone.has(key);
   }
 
   #inspectRequests(): void {
     const { store, operations, entries } = this.#history;
     for (let row = 0; row < operations.length; row++)
       if (operations.recreatesKey(row)) this.recreated.add(this.#history.keyOf(operations.key.get(row)));
-    for (const { call } of entries) {
+    for (const { call, result, record } of entries) {
       if (call === null) continue;
       const own = simpleCalls(call);
       const byValue = own.filter((step) =>
@@ -125,20 +131,25 @@ export class Candidates {
       );
       for (const range of [...byValue, ...comparisons(call).filter(({ target }) => target === "value")])
         for (const key of store.keysIn(range)) this.valueSensitive.add(key);
-      for (const { kind, key } of own)
-        if (kind === "put" && own.some((step) => step.kind === "delete" && inRange(key, step)))
-          this.recreated.add(store.key(key));
+      if (record.type !== "call" || record.outcome.kind === "failed") continue;
+      for (const { kind, key } of own) {
+        if (kind !== "put" || !own.some((step) => step.kind === "delete" && inRange(key, step))) continue;
+        const steps = result === null ? [call] : executedCalls(call, result).map(([step]) => step);
+        const { rewrites, undoes } = effectsOf(steps, key);
+        if (rewrites) this.recreated.add(store.key(key));
+        if (undoes) this.undone.add(store.key(key));
+      }
     }
   }
 
   #requests(observed: ObservedChanges): CandidateWrite[] {
     const history = this.#history;
     const { store, operations } = history;
-    const seen = new Set([...observed.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
     const unknown: number[] = [];
     for (let i = 0; i < history.length; i++)
       if (i < operations.length ? operations.isUnknown(i) && !operations.isGet(i) : history.outcome(i) === "unknown")
         unknown.push(i);
+    const seen = unknown.length === 0 ? new Set() : seenValues(history, observed);
     const classes = new Map<string, CandidateWrite>();
     for (const writer of unknown.sort((a, b) => history.startNs(a) - history.startNs(b))) {
       const { call } = history.call(writer);
@@ -186,8 +197,11 @@ export class Candidates {
     return candidate;
   }
 
+  /** A value identifies its write only if no other write has it, and none can copy it with `ignoreValue`. */
   #reserve(all: readonly CandidateWrite[], observed: ObservedChanges): void {
-    const [authors, copied] = [this.#authors, this.#copied];
+    // The candidate that puts each key and value is null if there are several.
+    const authors = new Map<string, CandidateWrite | null>();
+    const copied = new Set<string>();
     for (const candidate of all)
       for (const step of typeof candidate.action === "string" ? [] : simpleCalls(candidate.action)) {
         if (step.kind !== "put") continue;
@@ -212,6 +226,19 @@ export class Candidates {
 /** Whether the candidate is a request without a comparison. */
 export function isUnconditional({ action }: CandidateWrite): boolean {
   return typeof action !== "string" && (action.kind !== "txn" || action.compare.length === 0);
+}
+
+/** The keys and values, as results of `valueName`, that a response may have from a write of unknown outcome. */
+function seenValues(history: IndexedHistory, observed: ObservedChanges): ReadonlySet<string> {
+  const seen = new Set([...observed.pins.values()].flat().map(({ key, value }) => valueName(key, value)));
+  if (traitsOf(history.recorded.header).profile !== "kubernetes") return seen;
+  // Under this profile a prev_kv has no mod revision, so it pins no gap.
+  const { contents } = history.events;
+  for (let row = 0; row < contents.length; row++) {
+    const previous = contents.previous(row);
+    if (previous != null) seen.add(valueName(history.keyOf(contents.key.get(row)), history.valueOf(previous.value)));
+  }
+  return seen;
 }
 
 function compactedBefore(history: IndexedHistory, request: number): number {

@@ -3,7 +3,7 @@
  * the key's creation, so two responses tell exactly how many puts lie between them.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { Fact } from "../index/facts.ts";
+import { type Fact, type Field, shows, unionOf } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, UNKNOWN } from "../model/store.ts";
@@ -22,9 +22,16 @@ export interface Need {
 
 const NO_NEED: Need = { count: 0, isDelete: false, isExact: false, from: 0, to: Number.POSITIVE_INFINITY };
 
+/** How many facts that contradict the log are passed over in the search for one that confirms it. */
+const UNCONFIRMED_MAX = 8;
+
 interface TimelineLimits {
   /** Whether one request may delete the key and put it again. */
   readonly mayRecreate: boolean;
+  /** Whether the state in which the log starts the key is a guess. */
+  readonly isGuess: boolean;
+  /** Whether a lease that the history does not show may delete the key above `from` and up to `to`. */
+  mayExpire(from: number, to: number): boolean;
   /** The most unobserved writes of the key that fit above `from` and up to `to`. */
   room(from: number, to: number): number;
   /** The most unobserved puts (or deletes) of the key up to `revision`. */
@@ -51,14 +58,19 @@ export class KeyTimeline {
   /** The unobserved puts and deletes so far. */
   readonly #needed = [0, 0];
 
-  /** `facts` lists those of requests before those of events, and is reordered. */
+  /**
+   * Each of `facts` must show the state at the end of its revision. The list has those of requests before those of
+   * events, and is reordered.
+   */
   constructor(key: Key, facts: Fact[], history: IndexedHistory, limits: TimelineLimits) {
     this.key = key;
     this.#limits = limits;
-    this.#state = key.current;
+    this.#state = limits.isGuess ? null : key.current;
     this.#since = history.initialRevision;
     facts.sort((a, b) => a.modRevision - b.modRevision);
-    if (history.past !== null) this.#continue(facts, history);
+    const { modRevision = UNKNOWN, createRevision = UNKNOWN, version = UNKNOWN } = this.#state ?? {};
+    const isOlderStateShown = ![modRevision, createRevision, version].includes(UNKNOWN);
+    if (history.past !== null || isOlderStateShown) this.#continue(facts, history);
     for (let begin = 0, end = 1; end <= facts.length; end++) {
       if (end < facts.length && facts[end]?.modRevision === facts[begin]?.modRevision) continue;
       const only = end - begin === 1 && isPlain(facts[begin] as Fact, history);
@@ -71,7 +83,7 @@ export class KeyTimeline {
     }
   }
 
-  /** Makes the key's state at the cut the first anchor, which lasts for as long as responses show it. */
+  /** Makes the key's state at the initial revision the first anchor, which lasts for as long as responses show it. */
   #continue(facts: readonly Fact[], history: IndexedHistory): void {
     const { key } = this;
     const cut = history.initialRevision;
@@ -93,7 +105,9 @@ export class KeyTimeline {
   #reaches(anchor: Fact): boolean {
     const { kind, modRevision } = anchor;
     const need = this.#need(this.#state, this.#since, this.#puts - this.#anchoredPuts, this.facts.length, anchor);
-    if (need.count > 0) {
+    // A key whose older state is a guess may have existed, so its first delete needs no put.
+    const mayBeOlder = this.#limits.isGuess && this.#nextAnchor.length === 0 && kind === "delete";
+    if (need.count > 0 && !mayBeOlder) {
       const { count, isDelete, from, to } = need;
       const total = (this.#needed[isDelete ? 1 : 0] as number) + count;
       if (count > this.#limits.room(from, to) || total > this.#limits.supply(isDelete, to)) {
@@ -153,12 +167,17 @@ export class KeyTimeline {
     return this.#refuted.some(([first, last]) => first <= revision && revision <= last);
   }
 
-  /** The last revision up to `revision` at which a fact gives the key's whole state, and the log agrees; else null. */
-  lastConfirmed(revision: number): number | null {
-    for (let at = this.#countThrough(revision) - 1; at >= 0; at--) {
+  /**
+   * The last revision up to `revision` at which a fact gives the key's existence and `fields`, and the log agrees.
+   * Null if there is none.
+   */
+  lastConfirmed(revision: number, fields: readonly Field[]): number | null {
+    let unconfirmed = 0;
+    for (let at = this.#countThrough(revision) - 1; at >= 0 && unconfirmed < UNCONFIRMED_MAX; at--) {
       const fact = this.facts[at] as Fact;
-      if (isAnchor(fact) && (fact.kind !== "put" || fact.value !== UNKNOWN))
-        return holds(fact) ? Math.min(fact.until, revision) : null;
+      if (!fields.every((field) => shows(fact, field))) continue;
+      if (holds(fact)) return Math.min(fact.until, revision);
+      unconfirmed++;
     }
     return null;
   }
@@ -188,9 +207,11 @@ export class KeyTimeline {
     if (anchor.kind === "delete") return exists ? free : { ...free, count: 1 };
     if (anchor.kind === "absent" || anchor.version === 1) {
       if (!exists || (anchor.kind === "put" && this.#limits.mayRecreate)) return free;
-      return { ...free, count: 1, isDelete: true, from: Math.max(revision, this.facts[at - 1]?.until ?? 0) };
+      const from = Math.max(revision, this.facts[at - 1]?.until ?? 0);
+      return this.#limits.mayExpire(from, to) ? free : { ...free, count: 1, isDelete: true, from };
     }
-    if (anchor.createRevision > revision || state?.version === UNKNOWN) return free;
+    if (anchor.createRevision > revision || state?.version === UNKNOWN || state?.createRevision === UNKNOWN)
+      return free;
     const count = state?.createRevision === anchor.createRevision ? anchor.version - state.version - puts - 1 : -1;
     return { count: count < 0 ? Number.POSITIVE_INFINITY : count, isDelete: false, isExact: true, from: revision, to };
   }
@@ -202,8 +223,6 @@ export class KeyTimeline {
     const writer = history.writerOf(modRevision);
     const own = facts.filter((fact) => writer < 0 || fact.source === writer || fact.kind === "absent");
     const puts = own.filter(({ kind }) => kind === "put");
-    // A watch that selects only deletes does not show whether the same revision puts the key again.
-    if (writer < 0 && this.#limits.mayRecreate && facts.every(({ kind }) => kind === "delete")) return null;
     let merged =
       puts[0] ??
       own.find(({ source }) => source === writer) ??
@@ -211,7 +230,7 @@ export class KeyTimeline {
       own[0] ??
       null;
     for (const fact of facts) {
-      if (fact === merged || (merged?.kind === "put" && fact.kind === "delete" && this.#limits.mayRecreate)) continue;
+      if (fact === merged) continue;
       const union = merged === null ? null : unionOf(merged, fact);
       if (union === null) this.#refuted.push([fact.until, fact.until]);
       merged = union ?? merged;
@@ -235,8 +254,8 @@ function isPlain({ kind, modRevision, source }: Fact, history: IndexedHistory): 
 }
 
 /** Whether the fact determines the key's existence and version. */
-function isAnchor({ kind, version, createRevision }: Fact): boolean {
-  return kind !== "put" || (version !== UNKNOWN && createRevision !== UNKNOWN);
+function isAnchor(fact: Fact): boolean {
+  return shows(fact, "version");
 }
 
 /** Whether the log agrees with the fact at its revision. */
@@ -246,25 +265,4 @@ export function holds(fact: Fact): boolean {
   const [last, before] = [key.lastChange(modRevision), key.at(modRevision - 1)];
   const isVersionRight = version === UNKNOWN || before?.version === version || before?.version === UNKNOWN;
   return last?.modRevision === modRevision && fulfils(last, fact) && before !== null && isVersionRight;
-}
-
-/** One fact that says what both say, with the source of `a`, or null if they contradict each other. */
-export function unionOf(a: Fact, b: Fact): Fact | null {
-  if (a.kind !== "put" || b.kind !== "put")
-    return a.kind === "put" || b.kind === "put" ? null : b.kind === "delete" && a.kind !== "delete" ? b : a;
-  const differs = (one: unknown, other: unknown, unknown: unknown): boolean =>
-    one !== other && one !== unknown && other !== unknown;
-  if (differs(a.value, b.value, UNKNOWN) || differs(a.version, b.version, UNKNOWN)) return null;
-  if (differs(a.createRevision, b.createRevision, UNKNOWN) || differs(a.lease, b.lease, null)) return null;
-  return {
-    key: a.key,
-    kind: a.kind,
-    modRevision: a.modRevision,
-    until: Math.max(a.until, b.until),
-    value: a.value === UNKNOWN ? b.value : a.value,
-    createRevision: a.createRevision === UNKNOWN ? b.createRevision : a.createRevision,
-    version: a.version === UNKNOWN ? b.version : a.version,
-    lease: a.lease ?? b.lease,
-    source: a.source,
-  };
 }

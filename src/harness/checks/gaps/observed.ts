@@ -1,7 +1,7 @@
 /** The changes that responses and events show in gaps, and those that a watch rules out by not delivering them. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { WatchSelection } from "../../model/history.ts";
-import { creationOf, type Fact, forEachFact } from "../index/facts.ts";
+import { creationOf, type Fact, forEachFact, isEventFact } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSelected } from "../index/watch-sessions.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
@@ -11,6 +11,8 @@ export interface RevisionSpan {
   readonly first: number;
   last: number;
 }
+
+const NO_SPANS: readonly RevisionSpan[] = [];
 
 export class ObservedChanges {
   /** The changes that a gap is known to contain, one fact per key and kind. Such a gap is called pinned. */
@@ -30,11 +32,11 @@ export class ObservedChanges {
       forEachFact(
         history,
         (fact) => {
-          const { modRevision, createRevision, source } = fact;
+          const { modRevision, createRevision } = fact;
           if (this.#isGap(createRevision)) this.#pin(creationOf(fact));
           if (!this.#isGap(modRevision)) return;
           this.#pin(fact);
-          if (source >= history.length && modRevision === history.revision(source))
+          if (isEventFact(history, fact))
             this.#delivered.add(changeName(modRevision, fact.key, fact.kind === "delete"));
         },
         this.#isGap,
@@ -86,25 +88,65 @@ export class ObservedChanges {
     return Math.max(revision, Math.min(...ends) + 1);
   }
 
+  /** The spans from `first` through `last` in which no watch would have delivered a put (or delete) of `key`. */
+  *unwatched(key: Key, isDelete: boolean, first: number, last: number): Generator<RevisionSpan> {
+    const spans = this.#spansOf(key, isDelete);
+    let from = first;
+    for (let at = partitionPoint(spans, (span) => span.last < first); from <= last; at++) {
+      const watched = spans[at] ?? { first: Infinity, last: Infinity };
+      if (from < watched.first) yield { first: from, last: Math.min(last, watched.first - 1) };
+      from = watched.last + 1;
+    }
+  }
+
+  /** Whether a watch would have delivered the delete of any key at `revision`. No key is empty. */
+  areAllDeletesWatched(revision: number): boolean {
+    return [...this.#watched.values()].some(
+      ({ selects, spans }) =>
+        selects.to === null &&
+        isSelected(selects, true, "\0") &&
+        spans.some(({ first, last }) => first <= revision && revision <= last),
+    );
+  }
+
   /** The last span of watched puts (or deletes) of `key` that starts at or before `first`. */
   #spanFrom(key: Key, isDelete: boolean, first: number): RevisionSpan | undefined {
-    if (this.#watched.size === 0) return undefined;
+    const spans = this.#spansOf(key, isDelete);
+    return spans.length === 0 ? undefined : spans[partitionPoint(spans, (span) => span.first <= first) - 1];
+  }
+
+  #spansOf(key: Key, isDelete: boolean): readonly RevisionSpan[] {
+    if (this.#watched.size === 0) return NO_SPANS;
     const spansOf = (deletes: boolean): RevisionSpan[] =>
       merged(
         [...this.#watched.values()].flatMap((one) => (isSelected(one.selects, deletes, key.name) ? one.spans : [])),
       );
     const both = this.#watchedByKey.get(key) ?? [spansOf(false), spansOf(true)];
     this.#watchedByKey.set(key, both);
-    const spans = both[isDelete ? 1 : 0];
-    return spans[partitionPoint(spans, (span) => span.first <= first) - 1];
+    return both[isDelete ? 1 : 0];
   }
 
-  /** Whether a watch covered this change in a gap, but none delivered it. */
-  isUndelivered({ key, version, modRevision }: KeyChange): boolean {
-    if (!this.isWatched(key, version === 0, modRevision, modRevision)) return false;
-    // A watcher may record the delete and the put of one key as a single event.
-    const delivered = (isDelete: boolean): boolean => this.#delivered.has(changeName(modRevision, key, isDelete));
-    return !delivered(false) && !(version === 0 && delivered(true));
+  /** Whether a response shows a put in `gap` that a watch covered, but none delivered. */
+  hasUndeliveredPin(gap: number): boolean {
+    const isMissed = ({ key, kind }: Fact): boolean =>
+      kind === "put" && this.isWatched(key, false, gap, gap) && !this.#delivered.has(changeName(gap, key, false));
+    return this.pins.get(gap)?.some(isMissed) === true;
+  }
+
+  /**
+   * Whether a watch covered one of the changes of a gap, but none delivered it. A compaction to exactly that revision
+   * keeps only each key's last change, so `mayBeCompacted` is asked about any other.
+   */
+  hasUndelivered(changes: readonly KeyChange[], mayBeCompacted: (revision: number) => boolean): boolean {
+    return changes.some((change) => {
+      const { key, version, modRevision } = change;
+      if (!this.isWatched(key, version === 0, modRevision, modRevision)) return false;
+      const isDelivered = (isDelete: boolean): boolean => this.#delivered.has(changeName(modRevision, key, isDelete));
+      if (isDelivered(version === 0)) return false;
+      if (changes.findLast((one) => one.key === key) === change) return true;
+      // A watcher may record the delete and the put of one key as a single event.
+      return !(version === 0 && isDelivered(false)) && !mayBeCompacted(modRevision);
+    });
   }
 }
 

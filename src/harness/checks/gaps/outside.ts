@@ -1,65 +1,119 @@
-/** What happened outside the history: keys that existed before it, and keys that other clients wrote. */
-
-import { simpleCalls } from "../index/calls.ts";
-import { type Fact, forEachFact } from "../index/facts.ts";
+/**
+ * Tells where the model depends on a state that the history does not show: that of keys from before the history, and
+ * that of other clients' keys. The log has only a guess for it, and the search does not try other guesses. So a
+ * difference that such a state may explain proves nothing, and neither does a search that failed because of it.
+ */
+import type { KeyRange } from "../../model/calls.ts";
+import { comparisons, simpleCalls } from "../index/calls.ts";
+import { type Fact, type Field, fieldsCompared } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
-import { BEFORE_HISTORY, type Key, toValue, UNKNOWN, type Value } from "../model/store.ts";
+import type { RevisionClock } from "../index/revision-clock.ts";
+import { type Key, UNKNOWN } from "../model/store.ts";
+import type { Candidates, CandidateWrite } from "./candidates.ts";
+import type { KnownGaps } from "./known.ts";
 import type { ObservedChanges } from "./observed.ts";
+import type { OlderKeys } from "./older-keys.ts";
+import type { OtherClients } from "./other-clients.ts";
 
-/** Starts the log with the keys that existed before the history, as far as responses reveal them. Returns how many. */
-export function addOldKeys(history: IndexedHistory): number {
-  const { initialRevision, store, recorded } = history;
-  const earliest = new Map<Key, Fact>();
-  const oldest = new Map<Key, Fact>();
-  const keepEarlier = (facts: Map<Key, Fact>, fact: Fact): void => {
-    const known = facts.get(fact.key);
-    const isFuller = known?.modRevision === fact.modRevision && known.value === UNKNOWN;
-    if (known === undefined || fact.modRevision < known.modRevision || isFuller) facts.set(fact.key, fact);
-  };
-  forEachFact(history, (fact) => {
-    keepEarlier(earliest, fact);
-    const created = fact.createRevision === UNKNOWN ? fact.modRevision : fact.createRevision;
-    if (fact.kind === "put" && created > 0 && created <= initialRevision) keepEarlier(oldest, fact);
-  });
-  for (const [key, fact] of earliest)
-    if (fact.kind === "absent") oldest.delete(key);
-    else if (fact.kind === "delete" && recorded.header.run === "" && !oldest.has(key)) oldest.set(key, fact);
-  for (const [key, fact] of oldest) {
-    const { createRevision, value, modRevision, version, lease } = fact;
-    const isInitial = fact.kind === "put" && modRevision <= initialRevision;
-    const state = isInitial
-      ? { value, modRevision, version, lease }
-      : { value: UNKNOWN, modRevision: UNKNOWN, version: UNKNOWN, lease: null };
-    if (fact.kind === "put") key.firstSeen = fact;
-    key.changes.push({ key, ...state, createRevision, writer: BEFORE_HISTORY, index: -1 });
-  }
-  return [...store.loaded].filter(({ changes }) => changes.length > 0).length;
+/** The parts of `Gaps` that are built before this one. */
+interface Gaps {
+  readonly history: IndexedHistory;
+  readonly clock: RevisionClock;
+  readonly observed: ObservedChanges;
+  readonly candidates: Candidates;
+  readonly known: KnownGaps;
+  readonly olderKeys: OlderKeys;
+  readonly otherClients: OtherClients;
+  readonly hasOtherWriters: boolean;
 }
 
-/**
- * In a shared store, the keys that got a value in a gap although no request has that value. Each is mapped to whether
- * the history puts it too.
- */
-export function keysOfOthers(history: IndexedHistory, observed: ObservedChanges): Map<Key, boolean> {
-  const { operations, entries, store } = history;
-  const foreign = new Map<Key, Set<Value>>();
-  for (const { key, value } of history.isExclusive ? [] : [...observed.pins.values()].flat())
-    foreign.set(key, (foreign.get(key) ?? new Set()).add(value));
-  const ours = new Set<Key>();
-  const put = (key: Key, value: Value): void => {
-    ours.add(key);
-    foreign.get(key)?.delete(value);
-    foreign.get(key)?.delete(UNKNOWN);
-  };
-  // Any key may have had a put that has been released, and a put with `ignoreValue` repeats a carried value.
-  for (const key of history.past === null ? [] : foreign.keys()) {
-    ours.add(key);
-    for (const { value } of key.changes) put(key, value);
+export class Outside {
+  /** False if the history shows every state, so that every other answer is false too. */
+  readonly exists: boolean;
+  readonly #gaps: Gaps;
+
+  constructor(gaps: Gaps) {
+    const { olderKeys, otherClients } = gaps;
+    this.#gaps = gaps;
+    this.exists = olderKeys.mayExist || otherClients.mayBeAnywhere || otherClients.sharedKeys.size > 0;
   }
-  for (let row = 0; row < operations.length && foreign.size > 0; row++)
-    if (!operations.isGet(row) && !operations.isDelete(row))
-      put(history.keyOf(operations.key.get(row)), history.valueOf(operations.value.get(row)));
-  for (const step of entries.flatMap(({ call }) => (call === null || foreign.size === 0 ? [] : simpleCalls(call))))
-    if (step.kind === "put") put(store.key(step.key), toValue(step.value));
-  return new Map([...foreign].flatMap(([key, values]) => (values.size > 0 ? [[key, ours.has(key)] as const] : [])));
+
+  /** Whether the key's existence at `revision`, or one of `fields`, may depend on what the history does not show. */
+  hides(key: Key, revision: number, fields: readonly Field[]): boolean {
+    const { olderKeys, otherClients } = this.#gaps;
+    return otherClients.mayOwn(key) || olderKeys.hides(key, revision, fields);
+  }
+
+  /** Whether the range may have keys that no record names. */
+  mayHaveUnnamedKeys({ rangeEnd }: KeyRange): boolean {
+    const { olderKeys, otherClients } = this.#gaps;
+    return Boolean(rangeEnd) && (olderKeys.mayExist || otherClients.mayBeAnywhere);
+  }
+
+  /** Whether the true write of one of the gaps up to `revision` may be missing from the choices of the search. */
+  mayAffectGapsThrough(revision: number): boolean {
+    const { history } = this.#gaps;
+    if (!this.exists) return false;
+    for (let gap = history.initialRevision + 1; gap <= revision; gap++)
+      if (history.isGap(gap) && this.mayAffectGap(gap)) return true;
+    return false;
+  }
+
+  /** Whether the true write of `gap` may be missing from the choices of the search. */
+  mayAffectGap(gap: number): boolean {
+    const { observed, known, candidates, clock } = this.#gaps;
+    if (!this.exists) return false;
+    const pins = observed.pins.get(gap);
+    if (pins === undefined) {
+      const deadlineNs = clock.deadlineNs(gap);
+      const mayDiffer = (one: CandidateWrite): boolean => one.mayFill(gap, deadlineNs) && this.#mayDiffer(one, gap);
+      return this.#mayBeOlderLeaseEnd(gap) || candidates.requests.some(mayDiffer);
+    }
+    const mayDiffer = (one: CandidateWrite): boolean => this.#mayDiffer(one, gap);
+    return pins.some((pin) => this.#mayMisfit(pin, pins)) || known.writersOf(gap).some(mayDiffer);
+  }
+
+  /** Whether an open gap may be the end of a lease from before the history, in a way that the search does not try. */
+  #mayBeOlderLeaseEnd(gap: number): boolean {
+    const { olderKeys, observed, hasOtherWriters } = this.#gaps;
+    if (!olderKeys.mayExist || observed.areAllDeletesWatched(gap)) return false;
+    // With other writers, the search does try a gap that changes none of the keys in the log.
+    if (!hasOtherWriters) return true;
+    return [...olderKeys.states].some(
+      ([key, { isOnUnknownLease }]) =>
+        isOnUnknownLease && olderKeys.mayExpireAt(key, gap) && !observed.isWatched(key, true, gap, gap),
+    );
+  }
+
+  /** Whether the log may lack the state that a pinned change needs, although the store had it. */
+  #mayMisfit({ key, kind, modRevision, version, createRevision }: Fact, pins: readonly Fact[]): boolean {
+    const { olderKeys, otherClients } = this.#gaps;
+    // A gap that changes only other clients' keys is taken from its pins.
+    if (otherClients.sharedKeys.has(key)) return !pins.every((pin) => otherClients.sharedKeys.has(pin.key));
+    if (kind === "delete") return olderKeys.hides(key, modRevision - 1, ["lease"]);
+    // A create revision would have shown whether the key is older.
+    return version !== UNKNOWN && createRevision === UNKNOWN && olderKeys.hides(key, modRevision - 1, ["version"]);
+  }
+
+  /** Whether the candidate, as the write of `gap`, may have changed other keys in the store than it does in the log. */
+  #mayDiffer({ action, puts, deletes }: CandidateWrite, gap: number): boolean {
+    const { history, olderKeys, otherClients } = this.#gaps;
+    // A delete of a key that the log lacks changes nothing there, and leaves the key absent, as it does in the store.
+    const isGuessedToExist = (key: Key): boolean =>
+      olderKeys.stateOf(key)?.isGuess === true && key.at(history.initialRevision) !== null;
+    const mayBeWrong = (key: Key): boolean =>
+      otherClients.sharedKeys.has(key) || (isGuessedToExist(key) && olderKeys.hides(key, gap - 1, []));
+    if (puts.some(mayBeWrong) || deletes.some(mayBeWrong)) return true;
+    if (typeof action === "string") return false;
+    for (const comparison of comparisons(action)) {
+      const isHidden = (key: Key): boolean => this.hides(key, gap - 1, fieldsCompared(comparison));
+      if (this.mayHaveUnnamedKeys(comparison) || history.store.keysIn(comparison).some(isHidden)) return true;
+    }
+    return simpleCalls(action).some(
+      (step) =>
+        step.kind === "put" &&
+        (step.ignoreValue === true || step.ignoreLease === true) &&
+        this.hides(history.store.key(step.key), gap - 1, []),
+    );
+  }
 }

@@ -1,5 +1,5 @@
 /** Extracts what the responses and events of a history say about single keys. */
-import type { Call, CallResult, RangeCall, RecordedKeyValue } from "../../model/calls.ts";
+import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCompare } from "../../model/calls.ts";
 import { shownState } from "../model/difference.ts";
 import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
 import { executedCalls } from "./calls.ts";
@@ -18,7 +18,16 @@ export interface Fact extends KeyState {
   readonly source: number;
 }
 
+/**
+ * The parts of a key's state that a history can leave open one by one. `version` includes the create revision. The
+ * key's existence and its mod revision are known whenever anything is.
+ */
+export const FIELDS = ["value", "version", "lease"] as const;
+export type Field = (typeof FIELDS)[number];
+
 const NOTHING: KeyState = { value: UNKNOWN, createRevision: UNKNOWN, modRevision: 0, version: UNKNOWN, lease: null };
+
+const NO_KEYS: ReadonlyMap<Key, unknown> = new Map();
 
 /**
  * Calls `visit` with every fact: first those of requests, then those of watch events. With
@@ -125,7 +134,9 @@ class FactReader {
     const written = new Map<Key, KeyState | null>();
     for (const [step, own] of executedCalls(call, result)) {
       if (step.kind === "range") {
-        if (own?.kind === "range") this.#range(step, step.revision || before, own.kvs, own.more, written);
+        // A range at a given revision does not see the request's own writes.
+        const skipped = step.revision ? NO_KEYS : written;
+        if (own?.kind === "range") this.#range(step, step.revision || before, own.kvs, own.more, skipped);
         continue;
       }
       const previous = own?.kind === "delete" ? own.prevKvs : own?.kind === "put" && own.prevKv ? [own.prevKv] : [];
@@ -147,11 +158,12 @@ class FactReader {
     at: number,
     kvs: readonly RecordedKeyValue[],
     more: boolean,
-    skipped: Map<Key, unknown>,
+    skipped: ReadonlyMap<Key, unknown>,
   ): void {
     const { store } = this.#history;
     for (const kv of kvs) {
-      if (!this.#mentions(kv.modRevision, kv.createRevision)) continue;
+      // A key that was not requested makes the response malformed, and is no evidence.
+      if (!this.#mentions(kv.modRevision, kv.createRevision) || (!call.rangeEnd && kv.key !== call.key)) continue;
       const key = store.key(kv.key);
       if (!skipped.has(key)) this.#state(key, at, call.keysOnly ? shownState(kv, true) : stateOf(kv));
     }
@@ -203,4 +215,45 @@ export function creationOf(fact: Fact): Fact | null {
   const { kind, createRevision, modRevision } = fact;
   if (kind !== "put" || createRevision < 1 || createRevision >= modRevision) return null;
   return { ...fact, modRevision: createRevision, until: createRevision, value: UNKNOWN, version: 1, lease: null };
+}
+
+/** The kinds of fact after which a key is absent. Each says more about its revision than the one before. */
+const ABSENCES: readonly Fact["kind"][] = ["absent", "clear", "delete"];
+
+/** One fact that says what both say, or null if they contradict each other. A put keeps the source of `a`. */
+export function unionOf(a: Fact, b: Fact): Fact | null {
+  if ((a.kind === "put") !== (b.kind === "put")) return null;
+  if (a.kind !== "put") return ABSENCES.indexOf(b.kind) > ABSENCES.indexOf(a.kind) ? b : a;
+  const differs = (one: unknown, other: unknown, unknown: unknown): boolean =>
+    one !== other && one !== unknown && other !== unknown;
+  if (differs(a.value, b.value, UNKNOWN) || differs(a.version, b.version, UNKNOWN)) return null;
+  if (differs(a.createRevision, b.createRevision, UNKNOWN) || differs(a.lease, b.lease, null)) return null;
+  return {
+    key: a.key,
+    kind: a.kind,
+    modRevision: a.modRevision,
+    until: Math.max(a.until, b.until),
+    value: a.value === UNKNOWN ? b.value : a.value,
+    createRevision: a.createRevision === UNKNOWN ? b.createRevision : a.createRevision,
+    version: a.version === UNKNOWN ? b.version : a.version,
+    lease: a.lease ?? b.lease,
+    source: a.source,
+  };
+}
+
+/** Whether the fact gives this field of its key. A key that is absent has no open field. */
+export function shows({ kind, value, version, createRevision, lease }: Fact, field: Field): boolean {
+  if (kind !== "put") return true;
+  if (field === "version") return version !== UNKNOWN && createRevision !== UNKNOWN;
+  return field === "value" ? value !== UNKNOWN : lease !== null;
+}
+
+/** Whether the fact is the change that a watch event reports, and not its prev_kv or its key's creation. */
+export function isEventFact(history: IndexedHistory, { source, modRevision }: Fact): boolean {
+  return source >= history.length && modRevision === history.revision(source);
+}
+
+/** The fields that decide a comparison, besides the existence and the mod revisions of its keys. */
+export function fieldsCompared({ target }: TxnCompare): readonly Field[] {
+  return target === "mod" ? [] : [target === "create" ? "version" : target];
 }

@@ -198,6 +198,14 @@ export class IndexedHistory {
     return record === undefined || record.type === "watcher" ? "ok" : record.outcome.kind;
   }
 
+  /** The error of a request that definitely failed, or null. */
+  failure(i: number): string | null {
+    const { operations } = this;
+    if (i < operations.length) return operations.isOk(i) || operations.isUnknown(i) ? null : operations.reason(i);
+    const { record } = this.entries[i - operations.length] as Entry;
+    return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
+  }
+
   /** The request to the KV service with its response, in the general form. */
   call(i: number): Pick<Entry, "call" | "result"> {
     if (i < this.operations.length) return callOfRecord(this.operations.record(i));

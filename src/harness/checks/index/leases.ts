@@ -1,5 +1,6 @@
 /** What the history says about the lifetime of each lease that has keys. */
 import { groupBy } from "../../../base/group-by.ts";
+import { classifyError } from "../../model/etcd-errors.ts";
 import type { LeaseRecord } from "../../model/history.ts";
 import { MemberClocks } from "../member-clocks.ts";
 import type { Key } from "../model/store.ts";
@@ -21,15 +22,17 @@ export interface Lease {
   revocation: number;
   /** How many times it may have been granted. Ids can be reused, and the model follows only a single lifetime. */
   grants: number;
+  /** Whether it may have been granted before the history, and so have keys that no response shows on it. */
+  readonly isOlder: boolean;
 }
 
-/** The leases that puts name, by id. */
-export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
+/** The leases that puts name, by id. Those in `older` may have had a lifetime that began before the history. */
+export function leasesOf(history: IndexedHistory, older: ReadonlySet<string>): ReadonlyMap<string, Lease> {
   const { operations } = history;
   const leases = new Map<string, Lease>();
   const attach = (id: string, key: Key | null, put: number, isAcknowledged: boolean): void => {
     const fresh = { lastPut: 0, origin: put, grantedNs: 0, endsFromNs: 0, revocation: -1, grants: 0 };
-    const lease = leases.get(id) ?? { keys: new Set<Key>(), ...fresh };
+    const lease = leases.get(id) ?? { keys: new Set<Key>(), isOlder: older.has(id), ...fresh };
     leases.set(id, lease);
     if (key !== null) lease.keys.add(key);
     if (isAcknowledged) lease.lastPut = Math.max(lease.lastPut, history.revision(put));
@@ -41,12 +44,19 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
     for (const step of call === null ? [] : simpleCalls(call))
       if (step.kind === "put" && step.lease)
         attach(step.lease, history.store.key(step.key), operations.length + at, step === call);
-  for (const key of history.store.loaded) for (const { lease } of key.changes) if (lease) attach(lease, key, -1, false);
+  for (const key of history.store.loaded) {
+    for (const { lease } of key.changes) if (lease) attach(lease, key, -1, false);
+    for (const { lease } of key.firstSeen ?? []) if (lease) attach(lease, key, -1, false);
+  }
   for (const { id } of history.past?.leases ?? []) attach(id, null, -1, false);
   const clocks = new MemberClocks(history.recorded);
   for (const [id, own] of groupBy(history.recorded.leases, ({ lease }) => lease)) {
     const lease = leases.get(id);
-    if (lease !== undefined) addRenewals(lease, own, clocks);
+    if (lease === undefined) continue;
+    addRenewals(lease, own, clocks);
+    if (!lease.isOlder) continue;
+    lease.grantedNs = 0;
+    if (lease.grants > 0) Object.assign(lease, { grants: lease.grants + 1, endsFromNs: 0 });
   }
   for (const [at, { record, revision }] of history.entries.entries()) {
     const lease = record.type === "lease" && record.outcome.kind !== "failed" ? leases.get(record.lease) : undefined;
@@ -59,8 +69,42 @@ export function leasesOf(history: IndexedHistory): ReadonlyMap<string, Lease> {
   return leases;
 }
 
+/**
+ * The ids that may have been granted before a history which began in a used store: those of its older keys, and those
+ * that a request names before a grant of that id is acknowledged.
+ */
+export function olderLeasesOf(history: IndexedHistory): ReadonlySet<string> {
+  const { operations, entries, store, recorded } = history;
+  const isGrant = ({ action, outcome }: LeaseRecord): boolean => action === "grant" && outcome.kind === "ok";
+  const grantedNs = new Map<string, number>();
+  for (const { lease, endNs } of recorded.leases.filter(isGrant))
+    grantedNs.set(lease, Math.min(endNs, grantedNs.get(lease) ?? Infinity));
+  const older = new Set<string>();
+  const note = (id: string | null | undefined, startNs: number): void => {
+    if (id && startNs <= (grantedNs.get(id) ?? Infinity)) older.add(id);
+  };
+  for (const key of store.loaded) note(key.current?.lease, -Infinity);
+  for (const record of recorded.leases) if (!isGrant(record)) note(record.lease, record.startNs);
+  for (let row = 0; row < operations.length; row++)
+    if (!operations.isGet(row)) note(operations.lease(row), history.startNs(row));
+  for (const [at, { call }] of entries.entries())
+    for (const step of call === null ? [] : simpleCalls(call)) {
+      if (step.kind !== "put") continue;
+      note(step.lease, history.startNs(operations.length + at));
+      // After such a put, the first response with the key's lease may show the one that it had before the history.
+      const key = store.key(step.key);
+      if (step.ignoreLease && key.current?.lease == null)
+        for (const { lease } of key.firstSeen ?? []) note(lease, -Infinity);
+    }
+  return older;
+}
+
 function addRenewals(lease: Lease, own: readonly LeaseRecord[], { untilNs }: MemberClocks): void {
-  const attempts = own.filter(({ action }) => action === "grant");
+  // A grant that is refused because the lease exists is no evidence that it did not.
+  const attempts = own.filter(
+    ({ action, outcome }) =>
+      action === "grant" && !(outcome.kind === "failed" && classifyError(outcome.reason) === "lease-exists"),
+  );
   const grants = attempts.filter(({ outcome }) => outcome.kind !== "failed");
   const lowest = (times: readonly number[]): number => times.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
   lease.grants = grants.length;

@@ -177,7 +177,9 @@ export class ResponseComparison {
       const [key, state] = [this.#store.key(kv.key), shownState(kv, call.keysOnly)];
       if (change === null && isSameState(key.at(revision), state))
         return wrongField("key", kv.key, "only keys that match the request", false);
-      if (change === null || !isSameState(change, state)) return { kind: "state", key, revision, got: state };
+      // The prev_kv of a delete may be a put of the same request, which is one revision later.
+      const shownAt = Math.max(revision, change?.modRevision ?? 0);
+      if (change === null || !isSameState(change, state)) return { kind: "state", key, revision: shownAt, got: state };
       this.#matched(change);
       returned.push(change);
     }

@@ -49,12 +49,14 @@ export interface KeyChange extends KeyState {
   index: number;
 }
 
+const NO_STATES: readonly KeyState[] = [];
+
 /** One key with its changes, oldest first. */
 export class Key {
   readonly name: string;
   readonly changes: KeyChange[] = [];
-  /** For a key that existed before the history: the first state that reveals its version. */
-  firstSeen: KeyState | null = null;
+  /** For a key that may have existed before the history: the first states that reveal each of its fields. */
+  firstSeen: readonly KeyState[] | null = null;
   /** The position of the last lookup. Histories are nearly in order, so the next one is usually just after it. */
   #hint = 0;
 
@@ -91,10 +93,17 @@ export class Key {
   /** The change that a put makes to the state `old`. */
   put(old: KeyState | null, modRevision: number, value: Value, lease: string | null, writer: number): KeyChange {
     const createRevision = old === null ? modRevision : old.createRevision;
-    let version = old === null ? 1 : old.version + 1;
-    if (old?.version === UNKNOWN)
-      version = this.firstSeen?.modRevision === modRevision ? this.firstSeen.version : UNKNOWN;
-    return { key: this, value, createRevision, modRevision, version, lease, writer, index: -1 };
+    const version = old === null ? 1 : old.version === UNKNOWN ? UNKNOWN : old.version + 1;
+    const change = { key: this, value, createRevision, modRevision, version, lease, writer, index: -1 };
+    // A field that the log cannot derive is taken from the first response that shows it.
+    for (const seen of this.firstSeen ?? NO_STATES) {
+      if (seen.modRevision !== modRevision) continue;
+      if (change.value === UNKNOWN) change.value = seen.value;
+      if (change.createRevision === UNKNOWN) change.createRevision = seen.createRevision;
+      if (change.version === UNKNOWN) change.version = seen.version;
+      change.lease ??= seen.lease;
+    }
+    return change;
   }
 
   deletion(modRevision: number, writer: number): KeyChange {

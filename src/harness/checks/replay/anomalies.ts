@@ -7,7 +7,7 @@ import { AnomalyCounts, faultsOver, increase, mergeKey } from "../findings.ts";
 import { isLostClaim } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
-import { type Anomaly, type AnomalySource, type Explanation, findingOf } from "./anomaly.ts";
+import { type Anomaly, type AnomalySource, type Explanation, findingOf, type ModelCheck } from "./anomaly.ts";
 
 /** The anomalies of one check, rule and key. */
 interface Group {
@@ -41,25 +41,33 @@ export interface CheckAnomalies {
 export class Anomalies {
   /** Every anomaly of a window, of which its epoch reports a part. Empty for a whole history. */
   readonly ofWindow: Anomaly[] = [];
+  /** The checks with an anomaly that is not proven, and those where a state outside the history may explain one. */
+  readonly undecidedChecks: Set<ModelCheck> = new Set();
+  readonly outsideChecks: Set<ModelCheck> = new Set();
   readonly #history: IndexedHistory;
+  readonly #mayBeOutside: (anomaly: Anomaly) => boolean;
   readonly #groups = new Map<string, Group>();
   readonly #faultAt: (ns: number) => string;
 
-  constructor(history: IndexedHistory) {
+  /** `mayBeOutside` is asked about each anomaly that is not proven. */
+  constructor(history: IndexedHistory, mayBeOutside: (anomaly: Anomaly) => boolean = () => false) {
+    this.#mayBeOutside = mayBeOutside;
     this.#history = history;
     this.#faultAt = faultsOver(history.recorded.events);
   }
 
   /** Whether there is no anomaly, or a proven one. */
   get isDecided(): boolean {
-    return this.#groups.size === 0 || [...this.#groups.values()].some(({ first }) => first.isProven !== false);
+    return this.#groups.size === 0 || [...this.#groups.values()].some(({ first }) => first.isProven);
   }
 
   add(found: Anomaly): void {
     const anomaly = withDeviationOfSource(this.#history, found);
-    const { check, rule, key, source, signature, isProven = true, isRightWrite = false } = anomaly;
+    const { check, rule, key, source, signature, isProven, isRightWrite = false } = anomaly;
     const history = this.#history;
     if (history.continuation !== null) this.ofWindow.push(anomaly);
+    if (!isProven) this.undecidedChecks.add(check);
+    if (!isProven && this.#mayBeOutside(anomaly)) this.outsideChecks.add(check);
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
     const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${isRightWrite} ${anomaly.deviation} ${key?.name}`;
@@ -85,7 +93,7 @@ export class Anomalies {
    */
   summarize(checks: readonly string[], isRefuted: boolean): ReadonlyMap<string, CheckAnomalies> {
     const all = [...this.#groups.values()].sort((a, b) => a.atNs - b.atNs);
-    const proven = new Set(all.filter(({ first }) => first.isProven !== false));
+    const proven = new Set(all.filter(({ first }) => first.isProven));
     const promoted = all.find(({ first }) => first.key !== undefined) ?? all[0];
     if (isRefuted && proven.size === 0 && promoted !== undefined) proven.add(promoted);
     const results = new Map<string, CheckAnomalies>();
@@ -145,7 +153,7 @@ export class Anomalies {
 /** An anomaly that is not proven on its own rests on one possible log, which its reason must not state as a fact. */
 function explanationOf(anomaly: Anomaly): Explanation {
   const explanation = anomaly.explain();
-  if (anomaly.isProven !== false) return explanation;
+  if (anomaly.isProven) return explanation;
   return {
     ...explanation,
     reason: `no order of the writes of unknown outcome explains it; in the closest, ${explanation.reason}`,

@@ -5,6 +5,7 @@ import type { Deviation } from "../../model/store-traits.ts";
 import type { CounterexampleStep, Finding } from "../../model/verdict.ts";
 import type { AnomalyClass } from "../../policy/anomaly-classes.ts";
 import { sentenceOf } from "../findings.ts";
+import type { Proven } from "../gaps/proven.ts";
 import { callOfRecord } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
@@ -25,8 +26,10 @@ export interface Anomaly {
   readonly revision: number;
   /** The key whose state is wrong. */
   readonly key?: Key | undefined;
-  /** False if another choice for the gaps might remove the anomaly. */
-  readonly isProven?: boolean;
+  /** False if another choice for the gaps, or a state that the history does not show, might remove the anomaly. */
+  readonly isProven: Proven;
+  /** Whether it is the latter. Default: the history hides a part of the state of `key` before `revision`. */
+  readonly mayBeOutside?: boolean;
   /** The search does not aim to explain such a response. If it is not proven wrong, it counts as unchecked. */
   readonly isOptional?: boolean;
   /** Anomalies of one key and rule with the same signature show one deviation, and count once. */

@@ -10,6 +10,7 @@
 import { ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import type { WatcherRecord } from "../../model/history.ts";
 import { declares } from "../../model/store-traits.ts";
+import { BY_RECORDS } from "../gaps/proven.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Session } from "../index/watch-sessions.ts";
 import type { AnomalySource, Explanation } from "./anomaly.ts";
@@ -47,7 +48,16 @@ export function checkCancellation(replay: Replay, compactions: Compactions, sess
     reason: NOT_REMOVED,
     ...(isInvented ? {} : need.proof),
   });
-  const anomaly = { check: "watch", rule: "Resumable", source: record, revision: record.revision, explain } as const;
+  const { revision } = record;
+  // The watch's own events and the recorded compactions decide this, and the log plays no part.
+  const anomaly = {
+    check: "watch",
+    rule: "Resumable",
+    source: record,
+    revision,
+    isProven: BY_RECORDS,
+    explain,
+  } as const;
   const existed = compacted <= replay.gaps.clock.revisionBefore(record.atNs);
   if (isCompacted && compacted > 0) replay.anomalies.add({ ...anomaly, deviation: "shared-watches" });
   else if (isNeeded && existed && !compactions.hasOwn)

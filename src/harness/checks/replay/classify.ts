@@ -137,6 +137,11 @@ export class Classifier {
       return { ...proof, class: "future read", reason: `revision ${revision} existed before that write started` };
     if (why === "repeated")
       return { ...proof, class: "duplicate write", reason: "that write had taken effect already" };
+    // A write that makes every pinned change, but with another lease or version, is not a partial one.
+    const logged = pin.kind === "put" ? pin.key.at(revision) : null;
+    const isWhole = observed.pins.get(revision)?.every((one) => changes.some(({ key }) => key === one.key));
+    if (why === "inexact" && isWhole && logged?.modRevision === revision && !isSameState(logged, pin))
+      return this.#metadata(logged, { ...pin, version: pin.version === UNKNOWN ? logged.version : pin.version });
     if (why === "inexact")
       return {
         ...proof,
@@ -148,7 +153,7 @@ export class Classifier {
     if (
       pin.kind === "put" &&
       next !== undefined &&
-      next.version > 0 &&
+      next.version !== 0 &&
       next.writer >= 0 &&
       history.startNs(next.writer) <= clock.deadlineNs(revision)
     )

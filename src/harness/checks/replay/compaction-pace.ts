@@ -5,6 +5,7 @@
 
 import { groupBy } from "../../../base/group-by.ts";
 import { formatRoughDuration } from "../../model/format.ts";
+import { BY_RECORDS } from "../gaps/proven.ts";
 import type { Explanation } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import type { Loss, Replay } from "./replay.ts";
@@ -13,7 +14,10 @@ import type { Loss, Replay } from "./replay.ts";
 const RECENT_NS = 1e9;
 export const APART_NS = 60e9;
 
-/** Reports history under a second old that was lost to two different compactions within a minute. */
+/**
+ * Reports history under a second old that was lost to two different compactions within a minute. Each loss is an error
+ * or a cancellation that the store sent, or a missing prev_kv of a key that certainly existed.
+ */
 export function checkCompactionPace(replay: Replay, compactions: Compactions): void {
   for (const own of groupBy(replay.losses, ({ check }) => check).values()) checkLosses(replay, compactions, own);
 }
@@ -38,6 +42,6 @@ function checkLosses(replay: Replay, compactions: Compactions, losses: readonly 
     // Other clients can do that, but then the check has seen too little history to pass.
     if (compactions.isShared)
       replay.doubts.set(check, replay.doubts.get(check) ?? { cause: "other-clients", text: `${reason} of this run` });
-    else replay.anomalies.add({ check, rule, source, revision, explain });
+    else replay.anomalies.add({ check, rule, source, revision, isProven: BY_RECORDS, explain });
   }
 }

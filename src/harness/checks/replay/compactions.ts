@@ -40,8 +40,8 @@ export class Compactions {
   /** The end of each compacting fault. Its numbers are infinite while they are not known. */
   readonly healed: Past["healed"];
 
-  constructor({ history, clock, candidates, hasOtherWriters }: Gaps, unrecorded: UnrecordedCompactions) {
-    const hasMoreWrites = hasOtherWriters || history.continuation?.isLast === false;
+  constructor({ history, clock, candidates, hasOtherWriters, olderKeys }: Gaps, unrecorded: UnrecordedCompactions) {
+    const hasMoreWrites = hasOtherWriters || olderKeys.mayExist || history.continuation?.isLast === false;
     const writesMax = hasMoreWrites ? Number.POSITIVE_INFINITY : history.writes.length + candidates.startsNs.length;
     const revisionMax = Math.max(clock.lastRevision, history.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>

@@ -1,13 +1,16 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
 
+import type { KeyRange } from "../../model/calls.ts";
 import { classifyError, ETCD_MESSAGES } from "../../model/etcd-errors.ts";
+import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
+import { type Field, fieldsCompared } from "../index/facts.ts";
 import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
-import type { Key } from "../model/store.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
-import type { Explanation, ModelCheck } from "./anomaly.ts";
+import { isOnDeadLease } from "../search/choices.ts";
+import type { Anomaly, Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import { ClientSessions, initialBound, type LowerBound } from "./monotonic.ts";
 import type { Replay } from "./replay.ts";
@@ -41,7 +44,7 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
   const localBounds = boundsOfLocalErrors(history);
   for (let i = 0; i < history.length; i++) {
     const record = history.entry(i)?.record;
-    const error = stateErrorOf(failureOf(history, i));
+    const error = stateErrorOf(history.failure(i));
     if (error === undefined && (record === undefined || history.outcome(i) !== "ok")) continue;
     const check = record === undefined && operations.form(i) === "look-back" ? "lists" : checkOf(history, i);
     if (error !== undefined && check === "lists" && record?.type !== "compaction" && history.isNew(i))
@@ -54,18 +57,18 @@ export function checkErrors(replay: Replay, compactions: Compactions): void {
         : wrongError(replay, compactions, i, error, localBounds.get(i));
     if (wrong === null && isLoss) noteLoss(replay, check, i);
     if (wrong === null) continue;
-    const { isProven = true } = wrong;
-    const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isProven, isOptional: true };
+    const { isProven, mayBeOutside = false } = wrong;
+    const anomaly = { check, rule: "Errors", source: i, revision: history.revision(i), isOptional: true };
     const isCovered = error === undefined || (!compactions.hasOwn && isCompactable(replay, i, error));
     const deviation = wrong.mayBeCached ? "cached-serializable-reads" : isCovered ? "own-compaction" : undefined;
-    anomalies.add({ ...anomaly, deviation, explain: () => wrong });
+    anomalies.add({ ...anomaly, isProven, mayBeOutside, deviation, explain: () => wrong });
   }
 }
 
 /** For each serializable read with an error that depends on the state: how far its member may have lagged. */
 function boundsOfLocalErrors(history: IndexedHistory): ReadonlyMap<number, LowerBound> {
   const reads = rowsWhere(history.length, (i) => {
-    if (stateErrorOf(failureOf(history, i)) === undefined) return false;
+    if (stateErrorOf(history.failure(i)) === undefined) return false;
     const { call } = history.call(i);
     return call !== null && isSerializable(call);
   });
@@ -103,32 +106,28 @@ function noteLoss(replay: Replay, check: ModelCheck, i: number): void {
  * A compaction cannot take effect before its revision exists. Returns null unless that rules out each one that would
  * explain the error "compacted" of request `i`, which is not served locally.
  */
-function refuteCompactions(replay: Replay, compactions: Compactions, i: number): ReturnType<typeof refuteError> {
+function refuteCompactions(replay: Replay, compactions: Compactions, i: number): Refutation | null {
   const { history, gaps } = replay;
   const needed = neededCompaction(replay, i);
-  if (needed === null || gaps.hasOtherWriters) return null;
+  if (needed === null || gaps.hasOtherWriters || gaps.olderKeys.mayExist) return null;
   const endNs = history.endNs(i);
   return refuteError(replay, i, {
-    keys: [],
+    ranges: [],
+    fields: [],
     failsAt: (current) => compactions.mayHaveReached(needed, endNs, current),
     first: Math.max(gaps.clock.revisionBefore(history.startNs(i)), history.floor),
     limit: gaps.clock.revisionAfter(endNs),
   });
 }
 
-/** The error of a request that definitely failed, or null. */
-export function failureOf({ operations, entries }: IndexedHistory, i: number): string | null {
-  if (i < operations.length) return operations.isOk(i) || operations.isUnknown(i) ? null : operations.reason(i);
-  const { record } = entries[i - operations.length] as Entry;
-  return record.type !== "watcher" && record.outcome.kind === "failed" ? record.outcome.reason : null;
-}
+type Refutation = Pick<Anomaly, "isProven" | "mayBeOutside">;
 
-type Wrong = Explanation & {
-  readonly isProven?: boolean;
+interface Wrong extends Explanation, Refutation {
   /** Only the rule of monotonic reads refutes the error. */
   readonly mayBeCached?: boolean;
-};
+}
 
+/** A request that started after a compaction was acknowledged cannot see below it, whatever the log is. */
 function servedCompacted(history: IndexedHistory, compactions: Compactions, i: number): Wrong | null {
   const { call, result, record } = history.entry(i) as Entry;
   // A member that serves a request locally may lag behind a compaction.
@@ -142,6 +141,7 @@ function servedCompacted(history: IndexedHistory, compactions: Compactions, i: n
     class: "lost compaction",
     reason: `the store had been compacted to revision ${done.revision}`,
     against: done.index,
+    isProven: BY_RECORDS,
   };
 }
 
@@ -163,7 +163,12 @@ function wrongError(
   const isLocal = localBound !== undefined;
   const first = isLocal ? localBound.revision : gaps.clock.revisionBefore(startNs);
   const witness = isLocal ? localBound.against : gaps.clock.newestBefore(startNs);
-  const wrong: Explanation = {
+  // In a store that was in use, a member may still have lagged behind the writes before the history.
+  const mayLag = isLocal && witness === undefined && error === ETCD_MESSAGES.futureRevision && gaps.olderKeys.mayExist;
+  // Unless a refutation replaces this proof, only recorded revisions, compactions and lease requests decide.
+  const wrong: Wrong = {
+    isProven: !mayLag && BY_RECORDS,
+    mayBeOutside: mayLag,
     class: error === ETCD_MESSAGES.leaseNotFound ? "premature expiry" : "wrong error",
     reason: REASONS[error] as string,
     against: error === ETCD_MESSAGES.futureRevision ? witness : -1,
@@ -203,7 +208,8 @@ function wrongError(
     );
   };
   const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
-  if (keys.some((key) => replay.sharedKeys.has(key)) || (gaps.mayHaveOldKeys && call.kind === "txn")) return null;
+  const mayCompareOlderKeys = gaps.olderKeys.mayExist && call.kind === "txn";
+  if (mayCompareOlderKeys || keys.some((key) => replay.sharedKeys.has(key))) return null;
   const failsAt = (revision: number): boolean => {
     const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
@@ -213,46 +219,60 @@ function wrongError(
       ? ifTooEarly()
       : { ...wrong, mayBeCached: isLocal && failsAt(initialBound(history).revision) };
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
-  const refutation = refuteError(replay, i, { keys, failsAt, first: Math.max(first, history.floor), limit });
+  // The comparisons choose the steps, and of those only a put can fail because of its key.
+  const ranges = [...comparisons(call), ...simpleCalls(call).filter(({ kind }) => kind === "put")];
+  const fields = comparisons(call).flatMap(fieldsCompared);
+  const refutation = refuteError(replay, i, { ranges, fields, failsAt, first: Math.max(first, history.floor), limit });
   if (refutation === null) return null;
   if (!history.isReleased(first)) return { ...wrong, ...refutation };
   replay.cannotCompare(checkOf(history, i), history.member(i), first);
   return null;
 }
 
-/**
- * A failed request's keys, whether the model gives its error at a revision, and the revisions that it may have seen.
- */
 interface FailedRequest {
-  readonly keys: readonly Key[];
+  /** The keys that decide whether it fails, by their existence and by these fields. */
+  readonly ranges: readonly KeyRange[];
+  readonly fields: readonly Field[];
+  /** Whether the model gives its error at a revision. */
   readonly failsAt: (revision: number) => boolean;
+  /** The revisions that it may have seen. */
   readonly first: number;
   readonly limit: number;
 }
 
-/** Returns null if some revision explains the error of request `i`. */
-function refuteError(
-  replay: Replay,
-  i: number,
-  { keys, failsAt, first, limit }: FailedRequest,
-): { readonly isProven: boolean } | null {
+/**
+ * Returns null if some revision explains the error of request `i`. Otherwise the error is wrong in every log if its
+ * keys are certain at each revision that it may have seen, and if no choice has cut those revisions short.
+ */
+function refuteError(replay: Replay, i: number, request: FailedRequest): Refutation | null {
   const { history, gaps, prover } = replay;
+  const { ranges, fields, failsAt, first, limit } = request;
   const endNs = history.endNs(i);
   if (failsAt(first)) return null;
-  let isProven = true;
+  const isHidden = (range: KeyRange): boolean =>
+    gaps.outside.mayHaveUnnamedKeys(range) ||
+    history.store.keysIn(range).some((key) => gaps.outside.hides(key, first, [...fields, "lease"]));
+  const mayBeOutside = gaps.outside.exists && ranges.some(isHidden);
+  let isProven: Proven = BY_RECORDS;
   for (let revision = first; revision <= limit; revision++) {
     if (revision > gaps.clock.lastRevision)
-      return failsLater(replay, revision, endNs, failsAt) ? null : { isProven: false };
+      return failsLater(replay, revision, endNs, failsAt) ? null : { isProven: false, mayBeOutside };
     // The changes up to the initial revision have no writer, and finding them would scan the base.
-    if (
-      revision > Math.max(first, history.initialRevision) &&
-      history.startNs(history.store.changesAt(revision).find(({ writer }) => writer >= 0)?.writer ?? i) > endNs
-    )
-      return { isProven: isProven && !history.isGap(revision) };
+    if (revision > Math.max(first, history.initialRevision) && isWrittenAfter(replay, revision, endNs))
+      return { isProven: !history.isGap(revision) && isProven, mayBeOutside };
     if (revision > first + WINDOW_MAX || failsAt(revision)) return null;
-    isProven &&= keys.every((key) => prover.isCertain(key, revision));
+    for (const range of ranges) isProven &&= prover.isRangeCertain(range, revision, fields);
   }
-  return { isProven };
+  return { isProven, mayBeOutside };
+}
+
+/** Whether the write that the log has at `revision` cannot have taken effect by `ns`. */
+function isWrittenAfter({ history, gaps }: Replay, revision: number, ns: number): boolean {
+  const writer = history.store.changesAt(revision).find((change) => change.writer >= 0)?.writer;
+  if (writer === undefined || history.startNs(writer) <= ns) return false;
+  // The writer of a lease's end is only one of the requests that name the lease, and may be later than the end.
+  const ends = history.isGap(revision) ? [...gaps.candidates.leaseEnds.values()] : [];
+  return !ends.some(({ revisions, startsNs }) => revisions.includes(revision) && (startsNs[0] as number) <= ns);
 }
 
 /** Whether writes of unknown outcome after the end of the log can make `failsAt` true. Gives up, with true, on many. */
@@ -267,7 +287,7 @@ function failsLater(
   const extend = (revision: number): boolean =>
     candidates.some((candidate) => {
       const changes = candidate.isAvailable(ns) ? candidate.changesAt(history, revision) : [];
-      if (changes.length === 0 || changes.some((change) => gaps.isOnDeadLease(change))) return false;
+      if (changes.length === 0 || changes.some((change) => isOnDeadLease(gaps, change))) return false;
       for (const change of changes) history.store.append(change);
       candidate.revisions.push(revision);
       const fails = ++tries > WINDOW_MAX || failsAt(revision) || extend(revision + 1);

@@ -3,6 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
+import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
 import { rowsWhere } from "../rows.ts";
@@ -19,7 +20,8 @@ interface KeyList {
 }
 
 interface Mismatch {
-  readonly isProven: boolean;
+  readonly isProven: Proven;
+  readonly mayBeOutside: boolean;
   readonly reason: string;
   readonly against?: number | undefined;
 }
@@ -55,10 +57,10 @@ export function checkLeaseKeyLists(replay: Replay): void {
         if (history.isNew(source)) tolerated.add("stale-lease-view", example);
       }
     }
-    for (const { isProven, reason, against } of mismatches) {
+    for (const { isProven, mayBeOutside, reason, against } of mismatches) {
       const explain = (): Explanation => ({ class: "wrong lease keys", reason, against });
       const anomaly = { check: "linearizable", rule: "Lease", source, revision: first, isOptional: true } as const;
-      replay.anomalies.add({ ...anomaly, isProven, explain });
+      replay.anomalies.add({ ...anomaly, isProven, mayBeOutside, explain });
     }
   }
 }
@@ -73,28 +75,41 @@ function* mismatchesOf(replay: Replay, { lease, keys, first, last }: KeyList): I
   const attachable = gaps.leases.get(lease)?.keys ?? new Set<Key>();
   const names = new Set(Array.from(attachable, ({ name }) => name));
   const stranger = keys.find((name) => !names.has(name));
-  if (listed.size < keys.length) yield { isProven: true, reason: "it lists a key twice" };
-  if (stranger !== undefined) yield { isProven: true, reason: `no request attached ${stranger} to the lease` };
+  if (listed.size < keys.length) yield { isProven: BY_RECORDS, mayBeOutside: false, reason: "it lists a key twice" };
+  if (stranger !== undefined) {
+    // A lease that the history did not grant may have keys from before the history, or those of another client.
+    const isGranted = (gaps.leases.get(lease)?.grants ?? 0) > 0;
+    const mayBeOutside = gaps.olderLeases.has(lease) || (gaps.otherClients.mayBeAnywhere && !isGranted);
+    const reason = `no request attached ${stranger} to the lease`;
+    yield { isProven: !mayBeOutside && BY_RECORDS, mayBeOutside, reason };
+  }
   for (const key of last > gaps.clock.lastRevision ? [] : attachable) {
     const before = key.at(first);
     const upTo = (revision: number): number => partitionPoint(key.changes, (change) => change.modRevision <= revision);
     const changes = key.changes.slice(upTo(first), upTo(last));
     const isWrong = listed.has(key.name)
-      ? before?.lease !== lease && changes.every((change) => change.lease !== lease && change.lease !== null)
+      ? [before, ...changes].every((state) => state?.lease !== lease && state?.lease !== null)
       : before?.lease === lease && changes.length === 0;
     if (!isWrong || sharedKeys.has(key)) continue;
     const reason = listed.has(key.name)
       ? `${key.name} did not have the lease from revision ${first} to ${last}`
       : `it omits ${stateText(key.name, before)}, which had the lease`;
-    yield { isProven: isCertainThrough(replay, key, first, last), reason, against: key.lastChange(first)?.writer };
+    const isProven = isCertainThrough(replay, key, first, last);
+    const mayBeOutside = gaps.outside.hides(key, first, ["lease"]);
+    yield { isProven, mayBeOutside, reason, against: key.lastChange(first)?.writer };
   }
 }
 
-/** Whether the log is certain of `key` at each revision from `first` to `last`. Only a gap can make it less so. */
-function isCertainThrough({ history, prover }: Replay, key: Key, first: number, last: number): boolean {
-  for (let revision = first; revision <= last; revision++)
-    if ((revision === first || history.isGap(revision)) && !prover.isCertain(key, revision)) return false;
-  return true;
+/**
+ * Whether the log is certain of the key's lease at each revision from `first` to `last`. Only a gap can make it less
+ * so. A put that its own gap may undo is in no certain state, and may have been listed.
+ */
+function isCertainThrough({ history, gaps, prover }: Replay, key: Key, first: number, last: number): Proven {
+  let isCertain = prover.isCertain(key, first, ["lease"]);
+  for (let revision = first + 1; isCertain && revision <= last; revision++)
+    if (history.isGap(revision))
+      isCertain = !gaps.candidates.undone.has(key) && prover.isCertain(key, revision, ["lease"]);
+  return isCertain;
 }
 
 /**

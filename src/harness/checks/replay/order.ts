@@ -1,6 +1,7 @@
 /** Checks the log itself: its revisions against real time, and its gaps. */
 import { formatRoughDuration } from "../../model/format.ts";
 import { declares, traitsOf } from "../../model/store-traits.ts";
+import { BY_RECORDS } from "../gaps/proven.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSameState } from "../model/difference.ts";
 import { type KeyChange, live } from "../model/store.ts";
@@ -17,7 +18,9 @@ export function checkRealTime(replay: Replay): void {
   const add = (source: number, rule: string, explain: () => Explanation, isHeaderOnly = false): void => {
     const check = checkOf(history, source);
     const revision = history.revision(source);
-    anomalies.add({ check, rule: check === "watch" ? "Reliable" : rule, source, revision, isHeaderOnly, explain });
+    // These rules compare only revisions and times. The log merely helps to explain a finding.
+    const anomaly = { check, source, revision, isProven: BY_RECORDS, isHeaderOnly, explain };
+    anomalies.add({ ...anomaly, rule: check === "watch" ? "Reliable" : rule });
   };
   for (const write of history.duplicates) {
     const revision = history.revision(write);
@@ -111,8 +114,11 @@ export function checkMonotonicReads(replay: Replay): void {
       context: [missed?.writer ?? -1],
     });
     const deviation = revision >= initialBound(history).revision ? "cached-serializable-reads" : undefined;
+    // In a store that was in use, the member may still have lagged behind the writes before the history.
+    const mayBeOutside = against === undefined && replay.gaps.olderKeys.mayExist;
+    const proof = { isProven: !mayBeOutside && BY_RECORDS, mayBeOutside };
     const anomaly = { check: "serializable", rule: "Monotonic", source: read, revision } as const;
-    replay.anomalies.add({ ...anomaly, isHeaderOnly: missed === null, deviation, explain });
+    replay.anomalies.add({ ...anomaly, ...proof, isHeaderOnly: missed === null, deviation, explain });
   }
 }
 
@@ -124,7 +130,7 @@ export function checkGaps(replay: Replay): void {
   for (let i = 0; i < history.length; i++)
     highest[checkOf(history, i)] = Math.max(highest[checkOf(history, i)], history.revision(i));
   for (const gap of replay.unexplained.values()) {
-    const { revision, why, isProven = false } = gap;
+    const { revision, why, isProven } = gap;
     const pins = gaps.observed.pins.get(revision) ?? [];
     // A watch's own check reports what it did not deliver.
     if (why === "undelivered" || pins.some(({ key }) => replay.sharedKeys.has(key))) continue;
@@ -143,6 +149,7 @@ export function checkGaps(replay: Replay): void {
       revision,
       key: pin?.key,
       isProven,
+      mayBeOutside: !isProven && gaps.outside.mayAffectGap(revision),
       deviation: pin === undefined && !declares(history.recorded.header, "revision-gaps") ? "revision-gaps" : undefined,
       explain: () => classifier.gap(gap, pin?.key),
     });

@@ -3,6 +3,7 @@
 import type { Doubt } from "../../model/doubts.ts";
 import { increase } from "../findings.ts";
 import type { Gaps } from "../gaps/gaps.ts";
+import { FIELDS } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { deviationOfState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, NO_WRITER } from "../model/store.ts";
@@ -11,7 +12,7 @@ import type { Prover } from "../search/prover.ts";
 import type { Unexplained } from "../search/unexplained.ts";
 import { Tolerated } from "../tolerated.ts";
 import { Anomalies } from "./anomalies.ts";
-import type { AnomalySource, ModelCheck } from "./anomaly.ts";
+import type { Anomaly, AnomalySource, ModelCheck } from "./anomaly.ts";
 import { Classifier } from "./classify.ts";
 
 /** A response that is right only if the store had been compacted to `revision` or beyond by `atNs`. */
@@ -48,7 +49,9 @@ export class Replay {
     this.sharedKeys = oracle.sharedKeys;
     this.unexplained = unexplained;
     this.classifier = new Classifier(oracle.gaps);
-    this.anomalies = new Anomalies(oracle.history);
+    this.anomalies = new Anomalies(oracle.history, ({ mayBeOutside, key, revision }) => {
+      return mayBeOutside ?? (key !== undefined && oracle.gaps.outside.hides(key, revision - 1, FIELDS));
+    });
   }
 
   /** The deviations of Go etcd that a check has met. */
@@ -85,7 +88,7 @@ export class Replay {
     key: Key,
     revision: number,
     got: KeyState | null,
-    isProven: boolean,
+    proof: Pick<Anomaly, "isProven" | "mayBeOutside">,
   ): void {
     if (this.sharedKeys.has(key)) {
       this.skip(check, source, SHARED);
@@ -104,7 +107,7 @@ export class Replay {
       source,
       key,
       revision,
-      isProven,
+      ...proof,
       signature,
       isRightWrite,
       deviation,
@@ -123,7 +126,7 @@ export class Replay {
       return;
     }
     const rule = check === "watch" ? "Reliable" : "Contents";
-    const [isProven, signature] = [gap.isProven === true, `${modRevision}`];
+    const [isProven, signature] = [gap.isProven, `${modRevision}`];
     this.anomalies.add({
       check,
       rule,

@@ -3,6 +3,7 @@
 import { addToDigest, type Call } from "../../model/calls.ts";
 import { FINAL_PHASE, type ResponseDetails } from "../../model/history.ts";
 import { declares, traitsOf } from "../../model/store-traits.ts";
+import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import { executedCalls, isSerializable, simpleCalls } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, isSameState, wrongField } from "../model/difference.ts";
@@ -98,8 +99,9 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
     return;
   }
   const isProven = replay.prover.proves(difference, call, revision);
+  const proof = { isProven, mayBeOutside: !isProven && replay.prover.mayBeOutside(difference, call, revision) };
   if (difference.kind === "state") {
-    replay.wrongState(check, i, difference.key, difference.revision, difference.got, isProven);
+    replay.wrongState(check, i, difference.key, difference.revision, difference.got, proof);
     return;
   }
   const [range] =
@@ -119,7 +121,7 @@ function checkCall(replay: Replay, check: ModelCheck, i: number): void {
       : explanation;
   };
   const deviation = difference.kind === "field" ? difference.deviation : undefined;
-  replay.anomalies.add({ check, rule, source: i, key, revision, isProven, deviation, explain });
+  replay.anomalies.add({ check, rule, source: i, key, revision, ...proof, deviation, explain });
 }
 
 function explainField(
@@ -145,7 +147,13 @@ function checkDetails(
   { unexpected = [], range, replaced }: ResponseDetails,
 ): void {
   const revision = replay.history.revision(row);
-  const add = (difference: Difference, isProven = true, explainExactly?: () => Explanation | null): void => {
+  const key = replay.history.keyOf(replay.history.operations.key.get(row));
+  const { outside } = replay.gaps;
+  const mayBeOutside =
+    range === undefined
+      ? outside.hides(key, revision - 1, [])
+      : outside.mayHaveUnnamedKeys({ key: range.from, rangeEnd: range.to });
+  const add = (difference: Difference, isProven: Proven, explainExactly?: () => Explanation | null): void => {
     if (difference.kind !== "field") return;
     const explain = (): Explanation => explainExactly?.() ?? explainField(difference, null);
     replay.anomalies.add({
@@ -154,6 +162,7 @@ function checkDetails(
       source: row,
       revision,
       isProven,
+      mayBeOutside,
       isOptional: true,
       deviation: difference.deviation,
       explain,
@@ -163,16 +172,15 @@ function checkDetails(
   for (const { field, got, expected, isLaterRead } of unexpected) {
     const deviation = isLaterRead ? "later-txn-headers" : undefined;
     if (deviation === undefined || !declares(header, deviation))
-      add({ ...wrongField(field, got, expected), deviation });
+      add({ ...wrongField(field, got, expected), deviation }, BY_RECORDS);
   }
   if (replaced !== undefined) {
-    const key = replay.history.keyOf(replay.history.operations.key.get(row));
     const existed = key.at(revision - 1) === null ? 0 : 1;
     // The delete is open-ended, so it also counts the keys of writers that the history does not have.
-    const mayCountOthers = replaced > existed && (!replay.history.isExclusive || replay.gaps.mayHaveOldKeys);
+    const mayCountOthers = replaced > existed && (!replay.history.isExclusive || replay.gaps.olderKeys.mayExist);
     if (mayCountOthers || replay.sharedKeys.has(key)) replay.skip(check, row, SHARED);
     else if (replaced !== existed)
-      add(wrongField("deleted", replaced, existed, false), replay.prover.isCertain(key, revision - 1));
+      add(wrongField("deleted", replaced, existed, false), replay.prover.isCertain(key, revision - 1, []));
   }
   if (range === undefined || unexpected.length > 0) return;
   const { store } = replay.history;
@@ -199,17 +207,17 @@ function checkDetails(
   if (matches(digest) || matches(bare) || (mayLackVersions && matches(versionless))) return;
   const deviation = matches(versionless) ? "no-key-version" : undefined;
   const keys = store.keysIn(keyRange);
-  if (replay.gaps.mayHaveOldKeys || keys.some((key) => replay.sharedKeys.has(key))) {
+  if (replay.gaps.olderKeys.mayExist || keys.some((key) => replay.sharedKeys.has(key))) {
     replay.skip(check, row, SHARED);
     return;
   }
-  const isProven = keys.every((key) => replay.prover.isCertain(key, revision));
+  const isProven = replay.prover.isRangeCertain(keyRange, revision, ["value", "version"]);
   const lacksVersions = mayLackVersions && showsNoVersions;
   const omissions = { lacksCreateRevisions: isKubernetes, lacksVersions };
   const exact = (): Explanation | null => (isProven ? explainWrongKey(range, keys, revision, omissions) : null);
   if (total !== range.count) add(wrongField("count", range.count, total, false), isProven, exact);
   else if (isProven)
-    add({ ...wrongField("the digest of its keys", range.digest, bare, false), deviation }, true, exact);
+    add({ ...wrongField("the digest of its keys", range.digest, bare, false), deviation }, isProven, exact);
   // The search treats writes whose values no response shows as interchangeable, so it cannot refute a digest.
   else replay.skip(check, row, "unobserved writes of unknown outcome may matter");
 }
@@ -220,7 +228,7 @@ function checkFinalRead(replay: Replay, row: number, key: Key): void {
   const revision = Math.max(history.revision(row), gaps.clock.revisionBefore(history.startNs(row)));
   const got = history.stateRead(row);
   if (!isSameState(key.at(revision), got))
-    replay.wrongState("converged", row, key, revision, got, prover.provesState(key, revision));
+    replay.wrongState("converged", row, key, revision, got, { isProven: prover.provesState(key, revision, got) });
 }
 
 /** The parts of the API that a successful call used. */

@@ -6,6 +6,8 @@ import type { Doubt } from "../../model/doubts.ts";
 import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
+import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
+import { FIELDS } from "../index/facts.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { deviationOfState, isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
@@ -230,11 +232,11 @@ class SessionCheck {
     const earlier = (this.#deliveredBy[at - this.#begin] as number) - 1;
     if (earlier >= 0) {
       const against = history.eventIndex(earlier);
-      this.#add("Unique", source, revision, {
-        class: "duplicate event",
-        reason: "it had been delivered already",
-        against,
-      });
+      const explanation = { class: "duplicate event", reason: "it had been delivered already", against } as const;
+      // A request that deletes a key, puts it and deletes it again has two equal events, if the key existed.
+      const { candidates } = this.#replay.gaps;
+      const mayBeTwice = isDelete && candidates.recreated.has(key) && candidates.undone.has(key);
+      this.#add("Unique", source, revision, explanation, mayBeTwice ? this.#isOrderCertain(revision) : BY_RECORDS);
       return;
     }
     this.#deliveredBy[at - this.#begin] = row + 1;
@@ -243,8 +245,10 @@ class SessionCheck {
     const deletion = this.#expected[at - 1];
     const isRewrite = deletion?.key === key && deletion.modRevision === revision && at > this.#begin;
     if (isRewrite && events.recreatesKey(row)) this.#deliveredBy[at - 1 - this.#begin] = row + 1;
-    else if (events.recreatesKey(row))
+    else if (events.recreatesKey(row)) {
+      this.#altered.add(revision);
       this.#wrong("IsCreate", row, key, "that revision did not delete the key first", change.writer);
+    }
     this.#order(row, at);
     if (this.#matches[content] !== change) this.#contents(row, change);
     else if (events.contents.hasPrevious(content)) this.#uses.PrevKV++;
@@ -298,7 +302,7 @@ class SessionCheck {
       });
     }
     if (at < this.#position) {
-      const isProven = events.revision.get(this.#row) !== revision || !history.isGap(revision);
+      const isProven = events.revision.get(this.#row) === revision ? this.#isOrderCertain(revision) : BY_RECORDS;
       this.#add(
         "Ordered",
         source,
@@ -316,6 +320,19 @@ class SessionCheck {
     }
     this.#position = at;
     this.#row = row;
+  }
+
+  /**
+   * Whether the order of the changes within a revision is certain. An acknowledged request gives that order, except
+   * that a delete event may belong to either of two deletes of its key.
+   */
+  #isOrderCertain(revision: number): Proven {
+    const { history, gaps, prover } = this.#replay;
+    if (history.isGap(revision)) return false;
+    let isCertain = BY_RECORDS;
+    for (const { key } of history.store.changesAt(revision))
+      if (gaps.candidates.undone.has(key)) isCertain &&= prover.areChangesCertain(key, revision);
+    return isCertain;
   }
 
   #contents(row: number, change: KeyChange): void {
@@ -356,7 +373,7 @@ class SessionCheck {
       return;
     }
     if (previous === null && this.#compactions.mayHaveReached(modRevision, atNs)) {
-      const isLoss = this.#replay.prover.isCertain(key, modRevision - 1) && !this.#replay.sharedKeys.has(key);
+      const isLoss = this.#replay.prover.isCertain(key, modRevision - 1, []) && !this.#replay.sharedKeys.has(key);
       if (isLoss)
         this.#replay.losses.push({ check: "watch", source: history.eventIndex(row), revision: modRevision, atNs });
       return;
@@ -443,20 +460,30 @@ class SessionCheck {
   }
 
   #miss(rule: string, source: AnomalySource, change: KeyChange, kind: Pick<Explanation, "class" | "shape">): void {
-    const { history, prover, gaps, unexplained, sharedKeys, anomalies } = this.#replay;
+    const { sharedKeys, anomalies } = this.#replay;
     const { key, modRevision: revision, version, writer } = change;
     if (sharedKeys.has(key)) return;
-    const isPinned =
-      gaps.observed.pins.get(revision)?.some((pin) => pin.key === key) || unexplained.get(revision)?.isProven;
-    const isProven = history.isGap(revision)
-      ? isPinned || (gaps.candidates.reserved.has(revision) && !gaps.candidates.coupled.has(key))
-      : version > 0 ||
-        (writer >= 0 && writer < history.operations.length && history.operations.isDelete(writer)) ||
-        prover.isCertain(key, revision - 1);
+    const isProven = this.#isChangeCertain(change);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
     const explain = (): Explanation => ({ ...kind, reason: `it never received ${what}`, against: writer, context });
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
+  }
+
+  /**
+   * Whether the true log has this change too. An acknowledged request or a pin may show it. The delete of a range
+   * changes only the keys that existed, and a request that undoes its put may delete a key once or twice.
+   */
+  #isChangeCertain({ key, modRevision: revision, version, writer }: KeyChange): Proven {
+    const { history, prover, gaps, unexplained } = this.#replay;
+    const isDelete = version === 0;
+    if (history.isGap(revision)) {
+      const isAmbiguous = isDelete && gaps.candidates.undone.has(key);
+      const isPinned = !isAmbiguous && gaps.known.hasChange(key, revision, isDelete ? "delete" : "put");
+      return isPinned || unexplained.get(revision)?.isProven || prover.areChangesCertain(key, revision);
+    }
+    const hasDeleted = writer >= 0 && writer < history.operations.length && history.operations.isDelete(writer);
+    return !isDelete || hasDeleted ? BY_RECORDS : prover.areChangesCertain(key, revision);
   }
 
   /** Reports an event that differs from the log's state of its key. `shown` is the pair that differs, if any. */
@@ -474,9 +501,14 @@ class SessionCheck {
       return;
     }
     const revision = at ?? history.events.revision.get(row);
+    // A pair that the event shows is compared with the key's state, and any other event with the revision's changes.
+    const mayBeUndone = rule !== "PrevKV" && this.#replay.gaps.candidates.undone.has(key);
     const isProven =
-      prover.provesState(key, revision) &&
-      (rule === "PrevKV" || prover.provesState(key, revision - 1) || prover.isRefuted(key, revision));
+      rule === "PrevKV" || (shown !== null && !mayBeUndone)
+        ? prover.provesState(key, revision, shown)
+        : prover.isRefuted(key, revision) ||
+          (prover.areChangesCertain(key, revision) &&
+            prover.isCertain(key, revision - 1, shown === null ? ["version"] : FIELDS));
     const explain = (): Explanation => ({
       class: rule === "PrevKV" ? "wrong prev_kv" : "wrong event",
       reason,
@@ -489,7 +521,16 @@ class SessionCheck {
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, deviation, explain });
   }
 
-  #add(rule: string, source: AnomalySource, revision: number, explanation: Explanation, isProven = true): void {
-    this.#replay.anomalies.add({ check: "watch", rule, source, revision, isProven, explain: () => explanation });
+  /** By default, the rule compares only the watch's own records: its request, its events and its notifications. */
+  #add(
+    rule: string,
+    source: AnomalySource,
+    revision: number,
+    explanation: Explanation,
+    isProven: Proven = BY_RECORDS,
+  ): void {
+    const { anomalies, gaps } = this.#replay;
+    const mayBeOutside = gaps.outside.exists && !this.#replay.history.isGap(revision);
+    anomalies.add({ check: "watch", rule, source, revision, isProven, mayBeOutside, explain: () => explanation });
   }
 }

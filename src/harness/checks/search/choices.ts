@@ -4,9 +4,10 @@ import { type CandidateWrite, isUnconditional } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import type { KeyTimeline, Need } from "../gaps/key-timeline.ts";
 import { fulfils } from "../gaps/observed.ts";
-import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
+import type { Fact } from "../index/facts.ts";
+import { type Key, type KeyChange, live, NO_WRITER, UNKNOWN } from "../model/store.ts";
 
-/** One way to fill a gap. Without a candidate, another client wrote a key that the history does not have. */
+/** One way to fill a gap. Without a candidate, the write is one that the history does not have. */
 export interface Choice {
   readonly candidate: CandidateWrite | null;
   readonly changes: readonly KeyChange[];
@@ -40,6 +41,8 @@ interface Start {
 export class Choices {
   /** How many candidates have been tried for a gap. */
   tries = 0;
+  /** Whether the store may have been compacted to exactly this revision. */
+  readonly mayBeCompacted: (revision: number) => boolean;
   readonly #gaps: Gaps;
   /** The needs of all keys by deadline, and the lowest `from` of each suffix of this list. */
   readonly #needs: readonly KeyNeed[];
@@ -52,7 +55,8 @@ export class Choices {
   /** The keys that a choice may have given a need that their facts alone do not imply. */
   readonly #raised = new Set<Key>();
 
-  constructor(gaps: Gaps) {
+  constructor(gaps: Gaps, mayBeCompacted: (revision: number) => boolean) {
+    this.mayBeCompacted = mayBeCompacted;
     this.#gaps = gaps;
     const candidates = [...new Set([...gaps.candidates.byKey.values()].flat())];
     this.#byStart = candidates
@@ -69,17 +73,17 @@ export class Choices {
 
   /** The log must end just before `revision` whenever the generator runs. */
   *at(revision: number, trustsWatches = true): Generator<Choice> {
-    const { observed, candidates } = this.#gaps;
-    const pin = observed.pins.get(revision)?.[0];
-    if (pin === undefined) {
+    const { observed, known, otherClients } = this.#gaps;
+    const pins = observed.pins.get(revision);
+    if (pins === undefined) {
       yield* this.#open(revision, trustsWatches);
       return;
     }
-    const reserved = candidates.reserved.get(revision);
-    for (const candidate of reserved === undefined ? (candidates.byKey.get(pin.key) ?? []) : [reserved]) {
+    for (const candidate of known.writersOf(revision)) {
       const changes = this.#fit(candidate, revision, trustsWatches);
       if (changes !== null) yield { candidate, changes };
     }
+    if (pins.every(({ key }) => otherClients.sharedKeys.has(key))) yield { candidate: null, changes: changesOf(pins) };
   }
 
   /** From now on, `key` comes before the keys that were not promoted, or were promoted earlier, up to `revision`. */
@@ -122,7 +126,7 @@ export class Choices {
       // The key's last delete would end its chance to take puts.
       const isEarly = isPostponed && version === 0 && effect < 0 && !isSpare;
       const isHarmless = effect < 0 || (effect === 0 && isSpare);
-      const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version > 0, revision);
+      const isUndoable = effect > 0 && isSpare && this.#canUndo(key, version !== 0, revision);
       const isPair = isUndoable && isPostponed && urgentUntil === 0;
       if (isPair) this.#raised.add(key);
       // Deletes are scarce, and versions do not show every need for one, so a put that does as well comes first.
@@ -212,7 +216,7 @@ export class Choices {
     let [needed, room] = [0, 0];
     const isTight = (deadline: number, count: number): boolean => {
       needed += count;
-      if (needed + 1 >= room) room = this.#gaps.openBetween(revision - 1, deadline);
+      if (needed + 1 >= room) room = this.#gaps.known.openBetween(revision - 1, deadline);
       return needed + 1 >= room;
     };
     // The needs are in order already, so the due keys are merged into them.
@@ -311,7 +315,10 @@ export class Choices {
     });
   }
 
-  /** The candidate's changes as the write of `revision`, or null if it cannot be that write. */
+  /**
+   * The candidate's changes as the write of `revision`, or null if it cannot be that write. The search proves a
+   * violation by trying every choice, so each condition here must be one that the true write meets.
+   */
   #fit(candidate: CandidateWrite, revision: number, trustsWatches: boolean): readonly KeyChange[] | null {
     const { clock, observed, timelines, history, leases } = this.#gaps;
     if ((candidate.onlyAt || revision) !== revision || !candidate.isAvailable(clock.deadlineNs(revision))) return null;
@@ -322,11 +329,28 @@ export class Choices {
       return null;
     const ended = typeof candidate.action === "string" ? leases.get(candidate.action) : undefined;
     if (ended !== undefined && ended.grants <= 1 && ended.lastPut > revision) return null;
+    if (changes.some((change) => isOnDeadLease(this.#gaps, change))) return null;
     const last = new Map<Key, KeyChange>(changes.map((change) => [change.key, change]));
-    for (const change of last.values())
-      if (this.#gaps.isOnDeadLease(change) || timelines.get(change.key)?.allows(change) === false) return null;
-    return trustsWatches && changes.some((change) => observed.isUndelivered(change)) ? null : changes;
+    for (const change of last.values()) if (timelines.get(change.key)?.allows(change) === false) return null;
+    return trustsWatches && observed.hasUndelivered(changes, this.mayBeCompacted) ? null : changes;
   }
+}
+
+/** The changes that the pins of a gap show, without a writer. The log must end just before that gap. */
+export function changesOf(pins: readonly Fact[]): KeyChange[] {
+  return pins.map(({ key, kind, modRevision, value, lease }) =>
+    kind === "delete"
+      ? key.deletion(modRevision, NO_WRITER)
+      : key.put(key.current, modRevision, value, lease, NO_WRITER),
+  );
+}
+
+/** Whether a put attaches its key to a lease that does not exist at its revision, in the log as it stands. */
+export function isOnDeadLease({ history, known, leases, candidates }: Gaps, change: KeyChange): boolean {
+  const { lease: id, modRevision, writer } = change;
+  if (!id || (leases.get(id)?.grants ?? Infinity) > 1) return false;
+  if (known.isLeaseDead(id, modRevision, history.startNs(writer))) return true;
+  return (candidates.leaseEnds.get(id)?.revisions[0] ?? modRevision) < modRevision;
 }
 
 /** Whether a compare-and-swap can succeed, and change its key, once that key has changed at `revision`. */

@@ -4,8 +4,8 @@
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Budget } from "../budget.ts";
-import type { CandidateWrite } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
+import type { Proven } from "../gaps/proven.ts";
 import { Execution } from "../model/execute.ts";
 import type { Key } from "../model/store.ts";
 import { type Choice, Choices } from "./choices.ts";
@@ -19,6 +19,8 @@ export interface Constraint {
   /** The work of one call of `isMet`, in steps. Default: 1. */
   readonly cost?: number;
   isMet(): boolean;
+  /** Called if it is not met: whether a state that the history does not show may be the reason. Default: false. */
+  mayBeOutside?(): boolean;
 }
 
 interface SearchOptions {
@@ -26,7 +28,11 @@ interface SearchOptions {
   readonly constraints: readonly Constraint[];
   readonly budget: Budget;
   /** Whether a gap for which there is no choice is a violation whatever earlier gaps contain. */
-  isHopeless(gap: Unexplained): boolean;
+  isHopeless(gap: Unexplained): Proven;
+  /** Called for each key that a guess which does not fit the responses may have left wrong. */
+  onGuess(key: Key, revision: number): void;
+  /** Whether the store may have been compacted to exactly this revision. */
+  mayBeCompacted(revision: number): boolean;
 }
 
 /** The steps that backtracking may spend on one conflict, and the number of gaps that it can go back. */
@@ -34,10 +40,10 @@ const CONFLICT_STEPS = 100_000;
 const DEPTH_MAX = 4096;
 const RETRIES_MAX = 8;
 
-/** The candidates in the log, as a list that later choices extend without copying it. */
+/** The choices in the log, as a list that later choices extend without copying it. */
 interface Path {
   readonly revision: number;
-  readonly candidate: CandidateWrite | null;
+  readonly choice: Choice;
   readonly before: Path | null;
 }
 
@@ -55,18 +61,25 @@ export class LogSearch {
   readonly unexplained: Map<number, Unexplained> = new Map();
   /** How often the search has changed its mind. */
   rewinds = 0;
-  /** True if the search tried every choice in vain, which proves a violation. */
+  /**
+   * True if the search tried every choice in vain. That proves a violation: the true log is one sequence of choices,
+   * and would have met every constraint. A state from outside the history can break that argument, and then the search
+   * is only exhausted.
+   */
   isRefuted = false;
+  isExhausted = false;
   readonly #choices: Choices;
   readonly #gaps: Gaps;
   readonly #options: SearchOptions;
   #stack: { readonly revision: number; readonly choices: Iterator<Choice>; isSwapped?: boolean }[] = [];
   /** Whether the stack holds every choice so far. */
   #isComplete = true;
+  /** Whether the search has passed over a log that a write or a state from outside the history may have made right. */
+  #mayHaveMissedOutside = false;
   #path: Path | null = null;
   #conflict: Conflict | null = null;
   /** After the search has given up on a conflict: the choices that lead back to it, and its position. */
-  #script = new Map<number, CandidateWrite | null>();
+  #script = new Map<number, Choice>();
   #acceptedUntil = 0;
   readonly #retries = new Map<number, number>();
   #revision: number;
@@ -76,7 +89,7 @@ export class LogSearch {
   constructor(gaps: Gaps, options: SearchOptions) {
     this.#gaps = gaps;
     this.#options = options;
-    this.#choices = new Choices(gaps);
+    this.#choices = new Choices(gaps, options.mayBeCompacted);
     this.#revision = gaps.history.initialRevision + 1;
   }
 
@@ -123,12 +136,10 @@ export class LogSearch {
 
   /** Returns false if there is no choice and backtracking may help. */
   #fillGap(): boolean {
-    const { history } = this.#gaps;
     const revision = this.#revision;
     const scripted = this.#script.get(revision);
     this.#script.delete(revision);
-    if (scripted !== undefined)
-      return this.#apply({ candidate: scripted, changes: scripted?.changesAt(history, revision) ?? [] });
+    if (scripted !== undefined) return this.#apply(scripted);
     const surplus = this.#surplus(revision);
     const choices = this.#choices.at(revision);
     const first = surplus > 0 ? null : choices.next();
@@ -139,6 +150,8 @@ export class LogSearch {
       return this.#apply(first.value);
     }
     if (surplus > 0 && this.#gaps.hasOtherWriters) {
+      // The candidates keep only the last gaps of this run, although one of them may have needed an earlier one.
+      this.#mayHaveMissedOutside ||= this.#gaps.candidates.byKey.size > 0;
       this.#revision += surplus;
       return true;
     }
@@ -151,9 +164,8 @@ export class LogSearch {
     const isBaseless = gap.why === "undelivered" && !isHopeless && !this.isRefuted;
     const guess: Unexplained = isBaseless ? { ...gap, why: "empty", candidate: null, changes: [] } : gap;
     // A guess can be wrong by what it changes, and by a pinned change that it leaves out.
-    const { guessedFrom, observed } = this.#gaps;
-    for (const { key } of isHopeless ? [] : [...guess.changes, ...(observed.pins.get(revision) ?? [])])
-      guessedFrom.set(key, guessedFrom.get(key) ?? revision);
+    for (const { key } of isHopeless ? [] : [...guess.changes, ...(this.#gaps.observed.pins.get(revision) ?? [])])
+      this.#options.onGuess(key, revision);
     this.unexplained.set(revision, { ...guess, isProven: isHopeless });
     this.#apply(guess);
     this.#revision = revision + gap.count;
@@ -171,11 +183,12 @@ export class LogSearch {
     return Math.max(0, next - revision - candidates.startsNs.length);
   }
 
-  #apply({ candidate, changes }: Choice): true {
+  #apply(choice: Choice): true {
+    const { candidate, changes } = choice;
     for (const change of changes) this.#gaps.history.store.append(change);
     candidate?.revisions.push(this.#revision);
     if (candidate !== null || this.#stack.length > 0)
-      this.#path = { revision: this.#revision, candidate, before: this.#path };
+      this.#path = { revision: this.#revision, choice, before: this.#path };
     this.#revision++;
     this.#steps++;
     return true;
@@ -188,7 +201,9 @@ export class LogSearch {
       const next = constraints[this.#nextConstraint] as Constraint;
       if (next.revision >= this.#revision) break;
       if (this.#conflict !== null) this.#steps += next.cost ?? 1;
-      if (position > this.#acceptedUntil && !next.isMet()) return false;
+      if (position <= this.#acceptedUntil || next.isMet()) continue;
+      if (this.#isComplete) this.#mayHaveMissedOutside ||= next.mayBeOutside?.() === true;
+      return false;
     }
     return true;
   }
@@ -215,10 +230,14 @@ export class LogSearch {
       }
       this.#stack.pop();
     }
-    if (this.#stack.length === 0 && this.#isComplete) this.isRefuted = true;
+    if (this.#stack.length === 0 && this.#isComplete) {
+      this.isExhausted = true;
+      this.isRefuted =
+        !this.#mayHaveMissedOutside && !this.#gaps.outside.mayAffectGapsThrough(Math.floor(conflict.position / 2));
+    }
     this.#script = new Map();
     for (let step = conflict.path; step !== null && step.revision >= conflict.undone; step = step.before)
-      this.#script.set(step.revision, step.candidate);
+      this.#script.set(step.revision, step.choice);
     this.#rewind(Math.min(conflict.undone, this.#revision));
     this.#forget(0);
     this.#acceptedUntil = conflict.position;
@@ -274,7 +293,7 @@ export class LogSearch {
 
   #rewind(revision: number): void {
     for (; this.#path !== null && this.#path.revision >= revision; this.#path = this.#path.before)
-      this.#path.candidate?.revisions.pop();
+      this.#path.choice.candidate?.revisions.pop();
     this.#gaps.history.store.truncate(revision);
     this.#revision = revision;
     this.rewinds++;

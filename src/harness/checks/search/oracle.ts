@@ -3,7 +3,6 @@ import type { Call, CallResult } from "../../model/calls.ts";
 import { declares } from "../../model/store-traits.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import { holds } from "../gaps/key-timeline.ts";
-import { keysOfOthers } from "../gaps/outside.ts";
 import { executedCalls, rangesOf } from "../index/calls.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { type Difference, ResponseComparison, wrongField } from "../model/difference.ts";
@@ -27,7 +26,7 @@ export class Oracle {
     this.history = gaps.history;
     this.gaps = gaps;
     this.prover = prover;
-    this.sharedKeys = keysOfOthers(gaps.history, gaps.observed);
+    this.sharedKeys = gaps.otherClients.sharedKeys;
     this.#shared = new KeySet(this.sharedKeys.keys());
     this.#snapshots = new Snapshots(gaps.history.store);
   }
@@ -77,7 +76,7 @@ export class Oracle {
       if ((("revision" in range && (range.revision as number)) || revision) < initialRevision)
         return initialRevision > 1;
       if (this.#shared.someIn(range)) return true;
-      if (!this.gaps.mayHaveOldKeys || difference.kind === "state") return false;
+      if (!this.gaps.olderKeys.mayExist || difference.kind === "state") return false;
       return Boolean(range.rangeEnd) || store.key(range.key).lastChange(revision) === null;
     });
   }
@@ -89,7 +88,7 @@ export class Oracle {
     const constraints: Constraint[] = [];
     // Every choice keeps the facts about its keys possible, so only the writes that those need can be left undone.
     for (const [key, timeline] of timelines)
-      for (const { from, to, anchor } of this.sharedKeys.has(key) ? [] : timeline.needs) {
+      for (const { from, to, anchor } of gaps.otherClients.mayOwn(key) ? [] : timeline.needs) {
         // An infinite need follows from an earlier anomaly, and no choice can meet it.
         const isMet = (): boolean =>
           anchor.modRevision === to
@@ -112,7 +111,9 @@ export class Oracle {
           prover.proves(difference, call, this.executedAt(i))
         );
       };
-      if (revision > history.initialRevision) constraints.push({ revision, isMet });
+      const mayBeOutside = (): boolean =>
+        prover.mayBeOutside(this.difference(i, call, result) as Difference, call, this.executedAt(i));
+      if (revision > history.initialRevision) constraints.push({ revision, isMet, mayBeOutside });
     }
     return constraints.sort((a, b) => a.revision - b.revision);
   }

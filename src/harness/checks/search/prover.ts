@@ -1,139 +1,212 @@
 /**
  * Tells which differences between a response and the log prove a violation: those that no other choice for the gaps
  * would remove.
+ *
+ * Each argument here assumes that some log explains the history, and shows that this true log would have the same
+ * difference, which is a contradiction. `KnownGaps` says what all logs share. The search makes only choices that fit
+ * the pins and the watches, except for the guesses that it reports to `noteGuess`.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
-import type { Call } from "../../model/calls.ts";
+import type { Call, KeyRange } from "../../model/calls.ts";
 import type { CandidateWrite } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
-import { comparisons, rangesOf } from "../index/calls.ts";
+import { type Proven, proven } from "../gaps/proven.ts";
+import { comparisons, executedCalls } from "../index/calls.ts";
+import { FIELDS, type Field } from "../index/facts.ts";
 import type { Difference } from "../model/difference.ts";
 import { KeySet } from "../model/key-set.ts";
-import { inRange, type Key } from "../model/store.ts";
+import { inRange, type Key, type KeyState } from "../model/store.ts";
+import { type Dependency, dependenciesOf, differingField } from "./dependencies.ts";
 import type { Unexplained } from "./unexplained.ts";
 
 export class Prover {
   /** The keys that have a timeline. */
   readonly timelineKeys: KeySet;
   readonly #gaps: Gaps;
+  readonly #guessedFrom = new Map<Key, number>();
 
   constructor(gaps: Gaps) {
     this.#gaps = gaps;
     this.timelineKeys = new KeySet(gaps.timelines.keys());
   }
 
-  /** Whether every log that explains the other responses gives the key the same state at `revision`. */
-  isCertain(key: Key, revision: number): boolean {
-    const { timelines, history, observed, candidates, clock } = this.#gaps;
-    if ((this.#gaps.guessedFrom.get(key) ?? Number.POSITIVE_INFINITY) <= revision) return false;
+  /** The keys that a guess which does not fit the responses may have left wrong, each with the first such revision. */
+  get guessedFrom(): ReadonlyMap<Key, number> {
+    return this.#guessedFrom;
+  }
+
+  noteGuess(key: Key, revision: number): void {
+    if (!this.#guessedFrom.has(key)) this.#guessedFrom.set(key, revision);
+  }
+
+  /**
+   * Whether the true log agrees with this one on the key's existence and mod revision at `revision`, and on `fields`.
+   * Both agree with a fact that confirms the log, or else start in the same state, and every later change is known. A
+   * field that is UNKNOWN in the log agrees with anything.
+   */
+  isCertain(key: Key, revision: number, fields: readonly Field[] = FIELDS): Proven {
+    const { timelines, history, known, olderKeys, otherClients } = this.#gaps;
+    if ((this.#guessedFrom.get(key) ?? Infinity) <= revision || otherClients.mayOwn(key)) return false;
     const timeline = timelines.get(key);
-    if (timeline === undefined || revision <= history.initialRevision) return true;
-    const deadlineNs = clock.deadlineNs(revision);
-    if (!candidates.byKey.get(key)?.some(({ startsNs }) => (startsNs[0] as number) <= deadlineNs)) return true;
-    const since = timeline.lastConfirmed(revision) ?? history.initialRevision;
-    const isWatched = (first: number, last: number): boolean =>
-      observed.isWatched(key, false, first, last) && observed.isWatched(key, true, first, last);
-    if (isWatched(since + 1, revision)) return true;
-    if (this.#gaps.openBetween(since, revision) > 0) return false;
-    return observed.pinned.slice(observed.pinnedThrough(since), observed.pinnedThrough(revision)).every((gap) => {
-      const own = observed.pins.get(gap)?.findLast((pin) => pin.key === key);
-      if (own !== undefined) return !this.#gaps.isVague(own);
-      const reserved = candidates.reserved.get(gap);
-      if (reserved !== undefined) return !reserved.puts.includes(key) && !reserved.deletes.includes(key);
-      return !candidates.coupled.has(key) || isWatched(gap, gap);
-    });
+    const startsWithGuess = olderKeys.stateOf(key)?.isGuess === true;
+    if (timeline === undefined || revision <= history.initialRevision) return proven(!startsWithGuess);
+    const open = known.mayHaveLease(key) ? fields : fields.filter((field) => field !== "lease");
+    const since = timeline.lastConfirmed(revision, open) ?? (startsWithGuess ? null : history.initialRevision);
+    return since !== null && known.areChangesKnown(key, since, revision, open);
   }
 
-  /** Whether a response that shows `key` at `revision` in another state than the log's is certainly wrong. */
-  provesState(key: Key, revision: number): boolean {
-    return this.isRefuted(key, revision) || this.isCertain(key, revision);
+  /** Like `isCertain`, for every key of a range. That includes the keys that no record names. */
+  isRangeCertain(range: KeyRange, revision: number, fields: readonly Field[]): Proven {
+    return proven(!this.#gaps.outside.mayHaveUnnamedKeys(range) && this.#areAllCertain(range, revision, fields));
   }
 
-  /** Whether the responses about `key` at `revision` contradict others, whatever the gaps contain. */
-  isRefuted(key: Key, revision: number): boolean {
-    return this.#gaps.timelines.get(key)?.isRefutedAt(revision) === true;
+  /** Whether a response that shows `key` as `got` at `revision`, unlike the log, is certainly wrong. */
+  provesState(key: Key, revision: number, got: KeyState | null): Proven {
+    const expected = key.at(revision);
+    const isRefuted = this.isRefuted(key, revision) || (got !== null && this.isRefuted(key, got.createRevision));
+    return isRefuted || this.isCertain(key, revision, differingField(expected, got) ?? FIELDS);
   }
 
-  /** Whether the lease that the log ends at `revision` is the only explanation of a delete that is pinned there. */
-  isLeaseEnd(revision: number): boolean {
-    const { history, observed, candidates, clock } = this.#gaps;
-    if (revision <= history.initialRevision) return true;
-    const mayDelete = ({ action, deletes, startsNs, revisions }: CandidateWrite, key: Key): boolean =>
-      typeof action === "string"
-        ? !revisions.includes(revision) && !this.isCertain(key, revision - 1)
-        : deletes.includes(key) && (startsNs[0] as number) <= clock.deadlineNs(revision);
-    return (observed.pins.get(revision) ?? []).some(
-      ({ key, kind }) => kind === "delete" && !candidates.byKey.get(key)?.some((one) => mayDelete(one, key)),
+  /** Whether the facts about `key` at `revision` contradict others. A timeline uses no choice, so no log has them all. */
+  isRefuted(key: Key, revision: number): Proven {
+    const { timelines, otherClients } = this.#gaps;
+    return proven(timelines.get(key)?.isRefutedAt(revision) === true && !otherClients.mayOwn(key));
+  }
+
+  /**
+   * Whether the true log has the same puts and deletes of `key` at `revision`, in the same order. The state before it
+   * decides whether a delete changes anything. The state after it then tells the rest, unless a put may be undone.
+   */
+  areChangesCertain(key: Key, revision: number): Proven {
+    const { history, candidates } = this.#gaps;
+    if (!history.isGap(revision)) return this.isCertain(key, revision - 1, []);
+    const fields: readonly Field[] = candidates.recreated.has(key) ? ["version"] : [];
+    return (
+      !candidates.undone.has(key) && this.isCertain(key, revision - 1, []) && this.isCertain(key, revision, fields)
     );
+  }
+
+  /**
+   * Whether the true log ends the same lease at `revision` as this one. A delete is pinned there that no request can
+   * have made. It is then the end of the lease that the key had, and either the key can have had only one, or its
+   * lease is certain.
+   */
+  isLeaseEnd(revision: number): Proven {
+    const { history, observed, known, olderKeys } = this.#gaps;
+    // An earlier epoch keeps an end only if it is certain, unless this attempt is repeated without the others.
+    if (revision <= history.initialRevision) return proven(true);
+    const pins = observed.pins.get(revision) ?? [];
+    if (pins.length === 0) return false;
+    const writers = known.writersOf(revision);
+    if (writers.some(({ action }) => typeof action !== "string")) return false;
+    const isOnlyLease = writers.length === 1 && writers[0]?.revisions.includes(revision) === true;
+    const identifies = (key: Key): boolean =>
+      (isOnlyLease && !olderKeys.hides(key, revision - 1, ["lease"])) ||
+      (this.isCertain(key, revision - 1, ["lease"]) && key.at(revision) === null);
+    return proven(pins.some(({ key }) => identifies(key)));
   }
 
   /** Whether `difference` in the response to `call`, executed at `revision`, is certainly wrong. */
-  proves(difference: Difference, call: Call, revision: number): boolean {
-    if (difference.kind === "field" && difference.isMalformed) return true;
+  proves(difference: Difference, call: Call, revision: number): Proven {
+    if (difference.kind === "field" && difference.isMalformed) return proven(true);
     if (difference.kind === "state") {
       const { key, got } = difference;
-      const at = Math.min(difference.revision, revision);
-      if (this.isRefuted(key, at) || (got !== null && got.modRevision > difference.revision)) return true;
-      // Whether a key is omitted can depend on the other keys, through sorting and limits.
-      if (got !== null) return this.isCertain(key, at);
+      // No store returns a write from a later revision than the one that it read.
+      if (got !== null && got.modRevision > difference.revision) return proven(true);
+      if (this.isRefuted(key, Math.min(difference.revision, revision))) return proven(true);
+      if (got !== null && (this.isRefuted(key, got.createRevision) || this.#isOtherWrite(key, got.modRevision)))
+        return proven(true);
     }
-    const ranges = difference.kind === "branch" ? difference.txn.compare : rangesOf(call);
-    return ranges.every((range) => {
-      const at = ("revision" in range && (range.revision as number)) || revision;
-      if (!range.rangeEnd) return this.isCertain(this.#gaps.history.store.key(range.key), at);
-      // A key is certain unless it has a timeline or a guess.
-      if (this.timelineKeys.someIn(range, (key) => !this.isCertain(key, at))) return false;
-      for (const key of this.#gaps.guessedFrom.keys())
-        if (inRange(key.name, range) && !this.isCertain(key, at)) return false;
-      return true;
-    });
-  }
-
-  /** Whether no choice for earlier gaps can give this gap a write. The log must end just before it. */
-  isHopeless(gap: Unexplained): boolean {
-    const { history, candidates, observed, clock, timelines } = this.#gaps;
-    const { revision, count, why } = gap;
-    const last = revision + count - 1;
-    const started = partitionPoint(candidates.startsNs, (ns) => ns <= clock.deadlineNs(last));
-    if (!this.#gaps.hasOtherWriters && history.gapsBetween(history.initialRevision, last) > started) return true;
-    const pins = observed.pins.get(revision);
-    if (pins === undefined) {
-      const isWatched = (key: Key): boolean =>
-        [false, true].every((kind) => observed.isWatched(key, kind, revision, revision));
-      return [...timelines.keys()].every(isWatched) || this.#exceedsVersions(revision);
-    }
-    const reserved = candidates.reserved.get(revision);
-    // A write that is pinned to this gap alone is in the log already only if a guess took it.
-    const isTaken = reserved?.onlyAt === revision && reserved.puts.some((key) => this.#gaps.guessedFrom.has(key));
-    if (reserved !== undefined && (why === "early" || (why === "repeated" && !isTaken))) return true;
-    if (pins.some((pin) => pin.kind === "put" && !candidates.mayPut(pin.key, pin.value))) return true;
-    const possible = reserved === undefined ? pins.flatMap(({ key }) => candidates.byKey.get(key) ?? []) : [reserved];
-    return possible.every((candidate) => this.#behavesCertainly(candidate, revision));
-  }
-
-  #behavesCertainly(candidate: CandidateWrite, revision: number): boolean {
-    const { history, leases } = this.#gaps;
-    const { action, puts, deletes, used, onlyAt } = candidate;
-    if (onlyAt !== 0 && onlyAt !== revision) return true;
-    const compared =
-      typeof action === "string" ? [] : comparisons(action).flatMap((range) => history.store.keysIn(range));
-    const isLeased = [...leases.values()].some(({ keys }) => puts.some((key) => keys.has(key)));
-    const isUsedByChoice = used > 0 && candidate.changesAt(history, revision).length > 0;
-    return (
-      !isLeased &&
-      !isUsedByChoice &&
-      [...puts, ...deletes, ...compared].every((key) => this.isCertain(key, revision - 1))
+    const dependencies = dependenciesOf(difference, call, revision);
+    return proven(
+      dependencies.every(
+        (one) => this.#areAllCertain(one.range, one.revision, one.fields) && !this.#needsHiddenState(one),
+      ),
     );
   }
 
-  /** Whether the versions of all keys account for fewer writes around `revision` than there are gaps. */
+  /** Whether a state that the history does not show may explain a difference that is not proven. */
+  mayBeOutside(difference: Difference, call: Call, revision: number): boolean {
+    const { outside, history } = this.#gaps;
+    const isHidden = ({ range, revision: at, fields }: Dependency): boolean =>
+      history.store.keysIn(range).some((key) => outside.hides(key, at - 1, fields));
+    return (
+      outside.exists &&
+      dependenciesOf(difference, call, revision).some((one) => this.#needsHiddenState(one) || isHidden(one))
+    );
+  }
+
+  /** Whether an acknowledged request wrote `revision` without a put of `key`. Its puts are the same in every log. */
+  #isOtherWrite(key: Key, revision: number): boolean {
+    const { history } = this.#gaps;
+    const writer = history.writerOf(revision);
+    const { call, result } = writer < 0 ? { call: null, result: null } : history.call(writer);
+    if (call === null || result === null) return false;
+    return !executedCalls(call, result).some(([step]) => step.kind === "put" && step.key === key.name);
+  }
+
+  #areAllCertain(range: KeyRange, revision: number, fields: readonly Field[]): boolean {
+    const { history, outside } = this.#gaps;
+    const isCertain = (key: Key): boolean => this.isCertain(key, revision, fields);
+    if (!range.rangeEnd || outside.exists) return history.store.keysIn(range).every(isCertain);
+    // A key is certain unless it has a timeline or a guess.
+    if (this.timelineKeys.someIn(range, (key) => !isCertain(key))) return false;
+    return [...this.#guessedFrom.keys()].every((key) => !inRange(key.name, range) || isCertain(key));
+  }
+
+  /** Whether the model's response may rest on a key that it does not have, or on an UNKNOWN field taken as a number. */
+  #needsHiddenState({ range, revision, fields, isOrdered, countsUnreturnedKeys }: Dependency): boolean {
+    const { outside, history } = this.#gaps;
+    if (!outside.exists) return false;
+    if (countsUnreturnedKeys && outside.mayHaveUnnamedKeys(range)) return true;
+    return isOrdered && history.store.keysIn(range).some((key) => outside.hides(key, revision, fields));
+  }
+
+  /** Whether no choice for earlier gaps can give this gap a write. The log must end just before it. */
+  isHopeless({ revision, count }: Unexplained): Proven {
+    const { history, candidates, observed, clock, known, outside, olderKeys, hasOtherWriters } = this.#gaps;
+    const last = revision + count - 1;
+    // Each gap takes one write, which must have started before its revision was seen.
+    const started = partitionPoint(candidates.startsNs, (ns) => ns <= clock.deadlineNs(last));
+    const hasAllWrites = !hasOtherWriters && !olderKeys.mayExist;
+    if (hasAllWrites && history.gapsBetween(history.initialRevision, last) > started) return proven(true);
+    // Whichever write made the put, a watch has missed it.
+    if (observed.hasUndeliveredPin(revision)) return proven(true);
+    if (outside.mayAffectGap(revision)) return false;
+    if (observed.pins.has(revision))
+      return proven(known.writersOf(revision).every((candidate) => this.#failsInEveryLog(candidate, revision)));
+    // A write changes some key, and a watch of that key would have pinned the gap.
+    const isWatched = (key: Key): boolean =>
+      [false, true].every((isDelete) => observed.isWatched(key, isDelete, revision, revision));
+    return proven([...candidates.byKey.keys()].every(isWatched) || this.#exceedsVersions(revision));
+  }
+
+  /**
+   * Whether a candidate that does not fit a pinned gap in this log fits it in no other. It makes the same changes if
+   * its keys are certain. Two reasons depend on choices all the same: that its lease has ended, and that it is used up.
+   */
+  #failsInEveryLog(candidate: CandidateWrite, revision: number): boolean {
+    const { history, leases } = this.#gaps;
+    const { action, puts, deletes, used } = candidate;
+    const compared: readonly KeyRange[] = typeof action === "string" ? [] : comparisons(action);
+    const isLeased = [...leases.values()].some(({ keys }) => puts.some((key) => keys.has(key)));
+    const isUsedByChoice = used > 0 && candidate.changesAt(history, revision).length > 0;
+    const keys = [...puts, ...deletes, ...compared.flatMap((range) => history.store.keysIn(range))];
+    return !isLeased && !isUsedByChoice && keys.every((key) => this.isCertain(key, revision - 1));
+  }
+
+  /**
+   * Whether the versions of all keys that a candidate can change account for fewer writes around `revision` than there
+   * are open gaps. A version counts every put, and shows that there was no delete.
+   */
   #exceedsVersions(revision: number): boolean {
+    const { candidates, timelines, known } = this.#gaps;
     let [from, to, writes] = [0, Number.POSITIVE_INFINITY, 0];
-    for (const timeline of this.#gaps.timelines.values()) {
-      const need = timeline.plannedAt(revision);
-      if (!need.isExact) return false;
+    for (const key of candidates.byKey.keys()) {
+      const need = timelines.get(key)?.plannedAt(revision);
+      if (!need?.isExact) return false;
       [from, to, writes] = [Math.max(from, need.from), Math.min(to, need.to), writes + need.count];
     }
-    return this.#gaps.openBetween(from, to) > writes;
+    return from < revision && revision <= to && known.openBetween(from, to) > writes;
   }
 }

@@ -2,8 +2,8 @@
 
 import type { Gaps } from "../gaps/gaps.ts";
 import { fulfils } from "../gaps/observed.ts";
-import { NO_WRITER } from "../model/store.ts";
-import type { Choice, Choices } from "./choices.ts";
+import type { Proven } from "../gaps/proven.ts";
+import { type Choice, type Choices, changesOf } from "./choices.ts";
 
 export interface Unexplained extends Choice {
   /** The first of `count` consecutive gaps. */
@@ -17,15 +17,15 @@ export interface Unexplained extends Choice {
    */
   readonly why: "undelivered" | "inexact" | "early" | "repeated" | "unwritten" | "empty";
   /** Whether it is a violation whatever other gaps contain. */
-  readonly isProven?: boolean;
+  readonly isProven: Proven;
 }
 
 /** The log must end just before `revision`. */
 export function bestGuess(gaps: Gaps, choices: Choices, revision: number, count: number): Unexplained {
   const { observed, candidates, history, clock } = gaps;
-  const gap = { revision, count, candidate: null, changes: [] };
+  const gap = { revision, count, candidate: null, changes: [], isProven: false } as const;
   const [undelivered] = count > 1 || history.sessions.length === 0 ? [] : choices.at(revision, false);
-  if (undelivered?.changes.some((change) => observed.isUndelivered(change)))
+  if (undelivered !== undefined && observed.hasUndelivered(undelivered.changes, choices.mayBeCompacted))
     return { ...gap, ...undelivered, why: "undelivered" };
   const pins = observed.pins.get(revision) ?? [];
   if (pins.length === 0) return { ...gap, why: "empty" };
@@ -44,8 +44,5 @@ export function bestGuess(gaps: Gaps, choices: Choices, revision: number, count:
     const { used, writers } = identified.candidate;
     return { ...gap, ...identified, why: used < writers.length ? "early" : "repeated" };
   }
-  const changes = pins.map(({ key, kind, value, lease }) =>
-    kind === "delete" ? key.deletion(revision, NO_WRITER) : key.put(key.current, revision, value, lease, NO_WRITER),
-  );
-  return { ...gap, changes, why: "unwritten" };
+  return { ...gap, changes: changesOf(pins), why: "unwritten" };
 }

@@ -1,0 +1,144 @@
+/**
+ * The keys of a store that was not empty when the history began.
+ *
+ * A key that a response shows with an older create revision did exist, and the log starts with it. The fields that no
+ * response shows are UNKNOWN there. For every other key, the start of the log is a guess, because the key may have had
+ * an older state that was overwritten or deleted before any response showed it.
+ */
+import { type Fact, FIELDS, type Field, forEachFact, isEventFact, shows, unionOf } from "../index/facts.ts";
+import type { IndexedHistory } from "../index/history.ts";
+import { BEFORE_HISTORY, type Key, UNKNOWN } from "../model/store.ts";
+
+/** What the facts say about the state in which the history found one key. */
+interface OlderState {
+  /** Whether no response shows if the key existed. */
+  readonly isGuess: boolean;
+  /** Whether the log has the key, at some revision, with a lease that it does not know. */
+  readonly isOnUnknownLease: boolean;
+  /** The last revision at which a response shows that the older key had not been deleted yet. */
+  readonly survivedThrough: number;
+  /** The revision from which the key's existence, or one of its fields, no longer depends on the older state. */
+  readonly shownFrom: Readonly<Record<"existence" | Field, number>>;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+const NEVER_SHOWN: OlderState = {
+  isGuess: true,
+  isOnUnknownLease: false,
+  survivedThrough: 0,
+  shownFrom: { existence: NEVER, value: NEVER, version: NEVER, lease: NEVER },
+};
+
+/** The earliest facts about one key: of any kind, with each field, and of the key that existed before the history. */
+interface EarliestFacts extends Partial<Record<Field, Fact>> {
+  existence: Fact;
+  older?: Fact;
+  survivedThrough: number;
+  hasPutWithoutLease: boolean;
+}
+
+export class OlderKeys {
+  /** The number of keys with which the log starts. */
+  readonly count: number = 0;
+  /** Whether any key may have existed before the history, including keys that no record names. */
+  readonly mayExist: boolean = false;
+  /** The keys about which there is a fact. Empty unless `mayExist`. */
+  readonly states: Map<Key, OlderState> = new Map();
+
+  /** Adds the older keys to the history's store. */
+  constructor(history: IndexedHistory) {
+    if (history.past !== null || history.initialRevision <= 1) return;
+    // faultline does not start a run if its keys exist, so only a history without a run must assume that they did.
+    const isForeign = history.recorded.header.run === "";
+    const all = earliestFacts(history);
+    for (const [key, facts] of all) if (startLog(key, facts, history.initialRevision, isForeign)) this.count++;
+    this.mayExist = isForeign || this.count > 0;
+    for (const [key, facts] of this.mayExist ? all : []) {
+      const first = [facts.older, ...FIELDS.map((field) => facts[field])];
+      key.firstSeen = first.flatMap((fact) => (fact?.kind === "put" ? fact : []));
+      this.states.set(key, stateOf(key, facts, history));
+    }
+  }
+
+  /** Null if the key is known to have been absent. */
+  stateOf(key: Key): OlderState | null {
+    return this.mayExist ? (this.states.get(key) ?? NEVER_SHOWN) : null;
+  }
+
+  /** Whether the key's existence at `revision`, or one of `fields`, may depend on what no response has shown yet. */
+  hides(key: Key, revision: number, fields: readonly Field[]): boolean {
+    const shownFrom = this.stateOf(key)?.shownFrom;
+    if (shownFrom === undefined) return false;
+    return revision < shownFrom.existence || fields.some((field) => revision < shownFrom[field]);
+  }
+
+  /** Whether the end of a lease that no response shows may have deleted the key at `revision`. */
+  mayExpireAt(key: Key, revision: number): boolean {
+    const { above, through } = this.expirySpan(key);
+    return above < revision && revision <= through;
+  }
+
+  /** The revisions at which the end of a lease that no response shows may have deleted the key. */
+  expirySpan(key: Key): { readonly above: number; readonly through: number } {
+    const state = this.stateOf(key);
+    return { above: state?.survivedThrough ?? 0, through: state?.shownFrom.lease ?? 0 };
+  }
+}
+
+function earliestFacts(history: IndexedHistory): ReadonlyMap<Key, EarliestFacts> {
+  const { initialRevision } = history;
+  const all = new Map<Key, EarliestFacts>();
+  const earlier = (known: Fact | undefined, fact: Fact): Fact => {
+    if (known === undefined || fact.modRevision < known.modRevision) return fact;
+    return fact.modRevision === known.modRevision ? (unionOf(known, fact) ?? known) : known;
+  };
+  forEachFact(history, (fact) => {
+    // The revision of such an event may have changed the key again, and its write is not in the history.
+    if (fact.modRevision <= initialRevision && isEventFact(history, fact)) return;
+    const facts = all.get(fact.key) ?? { existence: fact, survivedThrough: 0, hasPutWithoutLease: false };
+    all.set(fact.key, facts);
+    facts.existence = earlier(facts.existence, fact);
+    for (const field of FIELDS) if (shows(fact, field)) facts[field] = earlier(facts[field], fact);
+    if (fact.kind !== "put") return;
+    facts.hasPutWithoutLease ||= fact.lease === null;
+    const created = fact.createRevision === UNKNOWN ? fact.modRevision : fact.createRevision;
+    if (created <= 0 || created > initialRevision) return;
+    facts.older = earlier(facts.older, fact);
+    facts.survivedThrough = Math.max(facts.survivedThrough, fact.until);
+  });
+  return all;
+}
+
+/** Returns whether the log starts with the key. A key whose first fact is a delete is guessed to have existed. */
+function startLog(key: Key, facts: EarliestFacts, initialRevision: number, isForeign: boolean): boolean {
+  const { existence: first, older } = facts;
+  if (first.kind === "absent") return false;
+  const fact = older ?? (first.kind === "delete" && isForeign ? first : undefined);
+  if (fact === undefined) return false;
+  const { createRevision, value, modRevision, version, lease } = fact;
+  const state =
+    fact.kind === "put" && modRevision <= initialRevision
+      ? { value, modRevision, version, lease }
+      : { value: UNKNOWN, modRevision: UNKNOWN, version: UNKNOWN, lease: null };
+  key.changes.push({ key, ...state, createRevision, writer: BEFORE_HISTORY, index: -1 });
+  return true;
+}
+
+function stateOf(key: Key, facts: EarliestFacts, { initialRevision }: IndexedHistory): OlderState {
+  const { existence, older, survivedThrough, hasPutWithoutLease } = facts;
+  const hasExisted = older !== undefined && key.current !== null;
+  const from = (fact: Fact | undefined): number => fact?.modRevision ?? NEVER;
+  const shownFrom = {
+    existence: from(existence),
+    value: from(facts.value),
+    version: from(facts.version),
+    lease: from(facts.lease),
+  };
+  return {
+    isGuess: !hasExisted && shownFrom.existence > initialRevision,
+    isOnUnknownLease: key.current === null ? hasPutWithoutLease && from(facts.lease) > from(existence) : true,
+    survivedThrough,
+    shownFrom,
+  };
+}

@@ -1,0 +1,39 @@
+/**
+ * `faultline check` on correct histories that 0.7.0 reported as violations. `npm run test:checker` generated and shrank
+ * them. Those in a store that was not empty need a state that no response shows, so they cannot be decided.
+ */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { test } from "node:test";
+import { faultline } from "../../support/faultline.ts";
+
+const FOLDER = "test/harness/checks/once-accused";
+const DECIDED = [
+  ...["delete-of-other-clients-key", "delete-of-rewritten-key", "equal-values", "equal-values-on-different-leases"],
+  ...["guessed-writer", "lease-already-exists", "lease-granted-again", "put-then-delete", "value-only-in-prev-kv"],
+  "value-read-after-own-put",
+];
+const UNDECIDED = ["lagging-member", "older-key", "older-lease"];
+
+test("every history in the folder has an expected result", () => {
+  deepEqual(
+    readdirSync(FOLDER)
+      .map((file) => basename(file, ".jsonl"))
+      .sort(),
+    [...DECIDED, ...UNDECIDED].sort(),
+  );
+});
+
+for (const name of DECIDED)
+  test(`${name} passes`, async () => {
+    const { code, stdout, stderr } = await faultline("check", join(FOLDER, `${name}.jsonl`));
+    equal(code, 0, stdout + stderr);
+  });
+
+for (const name of UNDECIDED)
+  test(`${name} is inconclusive, and the result says why`, async () => {
+    const { code, stdout, stderr } = await faultline("check", join(FOLDER, `${name}.jsonl`));
+    equal(code, 3, stdout + stderr);
+    match(stdout.replace(/\s+/g, " "), /depend on the store's state before the history/);
+  });
