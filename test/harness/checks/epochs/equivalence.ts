@@ -44,8 +44,14 @@ export const MODEL_OPTIONS: RunChecksOptions = {
   nowMs: () => 0,
 };
 
-export function compare({ history, epochs, margins, delayed, options }: Case): Compared {
-  const wholeResults = runChecks(history, { ...MODEL_OPTIONS, ...options }).checks;
+export function compare(given: Case): Compared {
+  const wholeResults = runChecks(given.history, { ...MODEL_OPTIONS, ...given.options }).checks;
+  const checked = checkInEpochs(given);
+  return { whole: outcomeOf(wholeResults), inEpochs: outcomeOf(checked.results), wholeResults, ...checked };
+}
+
+export function checkInEpochs(given: Case): Omit<Compared, "whole" | "inEpochs" | "wholeResults"> {
+  const { history, epochs, margins, delayed, options } = given;
   const archive: ArchiveEntry[] = [];
   const read = (wanted: number): ArchiveEntry[] => archive.filter(({ partition }) => partition === wanted);
   const cuts = new Set([history.header.initialRevision]);
@@ -63,8 +69,7 @@ export function compare({ history, epochs, margins, delayed, options }: Case): C
     cuts.add(past?.cut ?? history.header.initialRevision);
     floors.add(past?.floor ?? history.header.initialRevision);
   }
-  const outcomes = { whole: outcomeOf(wholeResults), inEpochs: outcomeOf(results) };
-  return { ...outcomes, wholeResults, results, lastResults, cuts: cuts.size - 1, floors: floors.size - 1, archive };
+  return { results, lastResults, cuts: cuts.size - 1, floors: floors.size - 1, archive };
 }
 
 /** A carry as it is after being written and read, and its size. */

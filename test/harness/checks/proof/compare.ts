@@ -2,6 +2,7 @@
 
 import { runChecks } from "../../../../src/harness/checks/run-checks.ts";
 import type { RunRecords } from "../../../../src/harness/history/run-history.ts";
+import type { HistoryHeader } from "../../../../src/harness/model/history.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { isLegal } from "./brute-force.ts";
 import { FAMILIES, type Family } from "./cases.ts";
@@ -20,7 +21,7 @@ export interface Tally {
   readonly disagreements: readonly Disagreement[];
 }
 
-const CHECKS = ["linearizable", "serializable", "watch", "lists", "lease"];
+export const CHECKS = ["linearizable", "serializable", "watch", "lists", "lease"];
 
 /** Compares `count` cases, with seeds from `firstSeed`. */
 export function compareCases(family: Family, firstSeed: number, count: number): Tally {
@@ -39,16 +40,21 @@ export function compareCases(family: Family, firstSeed: number, count: number): 
 /** The command that repeats the case, the checks' results, and the shrunk history as `faultline check` reads it. */
 export function explain({ family, seed, kind, change }: Disagreement): string {
   const history = shrink(FAMILIES[family](seed).history, kind);
-  const { header, ...lists } = recordsOf(history);
-  const timeOf = (record: object): number => Number(Reflect.get(record, "startNs") ?? Reflect.get(record, "atNs"));
-  const records = [...lists.operations, ...history.filter(({ type }) => type !== "operation")];
   return [
     `${kind} (change: ${change}); run it again: npm run test:checker -- --${family} 1 --seed ${seed}`,
     ...check(history)
       .filter(({ verdict }) => verdict !== "valid")
       .map(({ check, verdict, summary, findings }) => `${check} is ${verdict}: ${findings[0]?.text ?? summary}`),
-    ...[header, ...records.sort((a, b) => timeOf(a) - timeOf(b))].map((record) => JSON.stringify(record)),
+    fileOf(history),
   ].join("\n");
+}
+
+/** The history as `faultline check` reads it. */
+export function fileOf(history: SmallHistory, fields: Partial<HistoryHeader> = {}): string {
+  const { header, operations } = recordsOf(history, fields);
+  const timeOf = (record: SmallHistory[number]): number => (isRequest(record) ? record.startNs : record.atNs);
+  const records = [...operations, ...history.filter(({ type }) => type !== "operation")];
+  return [header, ...records.sort((a, b) => timeOf(a) - timeOf(b))].map((record) => JSON.stringify(record)).join("\n");
 }
 
 function disagreementOn(history: SmallHistory, expectedLegal: boolean): Disagreement["kind"] | null {
@@ -64,7 +70,7 @@ function check(history: SmallHistory): readonly CheckResult[] {
   return runChecks(recordsOf(history), { ...options, hasUnrecordedCompactions: false }).checks;
 }
 
-export function recordsOf(history: SmallHistory): RunRecords {
+export function recordsOf(history: SmallHistory, header: Partial<HistoryHeader> = {}): RunRecords {
   const requests = history.filter(isRequest);
   const byEnd = [...requests].sort((a, b) => a.endNs - b.endNs);
   const watchers = history.filter((record) => record.type === "watcher");
@@ -78,6 +84,7 @@ export function recordsOf(history: SmallHistory): RunRecords {
       watchers: new Set(watchers.filter(({ what }) => what === "opened").map(({ watcher }) => watcher)).size,
       implementation: "other",
       watchEventsLost: 0,
+      ...header,
     },
     operations: requests
       .filter((record) => record.type === "operation")

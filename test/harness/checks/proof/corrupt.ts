@@ -2,9 +2,10 @@
 import type { Prng } from "../../../../src/base/prng.ts";
 import type { RecordedKeyValue } from "../../../../src/harness/model/calls.ts";
 import { CANCELED_PREFIX, type WatchEventRecord } from "../../../../src/harness/model/history.ts";
-import { LOAD_START_NS, NO_LEADER, TICK_NS, TIMEOUT } from "./generate.ts";
+import { LOAD_START_NS, NO_LEADER, TIMEOUT } from "./generate.ts";
 import { chance, KEYS, LEASES } from "./random-calls.ts";
 import { isRequest, type RequestRecord, type SmallHistory, withoutKey } from "./records.ts";
+import { TICK_NS } from "./shape.ts";
 import { ERRORS, isSerializable } from "./store.ts";
 
 export interface Corrupted {

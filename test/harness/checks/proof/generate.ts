@@ -1,25 +1,31 @@
 /**
- * Generates small legal histories from the naive store: overlapping requests of every kind, errors, timeouts, lagging
- * members and watches. The clock is coarse, so that calls and returns often coincide.
+ * Generates legal histories: it runs a script against the naive store, and records only what clients would know. They
+ * have overlapping requests of every kind, errors, timeouts, lagging members and watches.
  */
-import type { Prng } from "../../../../src/base/prng.ts";
+import { Prng } from "../../../../src/base/prng.ts";
 import type { Call, CallResult, RecordedKeyValue } from "../../../../src/harness/model/calls.ts";
-import {
-  CANCELED_PREFIX,
-  DEADLINE_REASON,
-  type WatcherRecord,
-  type WatchSelection,
-} from "../../../../src/harness/model/history.ts";
-import { chance, KEYS, LEASES, RandomCalls } from "./random-calls.ts";
+import { DEADLINE_REASON, type HistoryHeader } from "../../../../src/harness/model/history.ts";
+import { chance, RandomCalls, type Vocabulary } from "./random-calls.ts";
 import {
   callOfList,
   callOfOperation,
-  eventsOf,
   type RequestRecord,
   responseOfOperation,
   type SmallHistory,
   type WatchRecord,
 } from "./records.ts";
+import {
+  BEFORE_HISTORY_NS,
+  type Envelope,
+  type Fate,
+  LOAD_START_TICKS,
+  type Member,
+  type Script,
+  type Step,
+  smallScript,
+  type WatchPlan,
+} from "./script.ts";
+import { type Shape, smallShape, TICK_NS } from "./shape.ts";
 import {
   compact,
   EMPTY_STORE,
@@ -27,35 +33,30 @@ import {
   execute,
   grant,
   isSerializable,
+  kvsOf,
   revisionOf,
   revoke,
   type Store,
 } from "./store.ts";
+import { Watcher } from "./watcher.ts";
 
-export const TICK_NS = 1e6;
-/** The leases are granted before this time, and the other requests start from it. */
-export const LOAD_START_NS = 2 * TICK_NS;
+/** In a small history, the leases are granted before this time, and the other requests start from it. */
+export const LOAD_START_NS = LOAD_START_TICKS * TICK_NS;
 export const NO_LEADER = { kind: "failed", reason: "unavailable: etcdserver: no leader" } as const;
 export const TIMEOUT = { kind: "unknown", reason: DEADLINE_REASON } as const;
 
-const MEMBERS = ["n1", "n2"] as const;
-type Member = (typeof MEMBERS)[number];
-/** Far longer than any history, so that no lease expires. */
-const TTL_SECONDS = 3600;
+const LEASE_EXISTS = "failed precondition: etcdserver: lease already exists";
+/** Far longer than any history, so that the lease does not expire. */
+const LONG_TTL_SECONDS = 3600;
 
-/** `applied` and `lost` are timeouts, with and without an effect. */
-type Fate = "served" | "rejected" | "applied" | "lost";
-
-interface Envelope {
-  readonly client: number;
-  readonly member: Member;
-  readonly startNs: number;
-  readonly endNs: number;
+export interface Generated {
+  readonly records: SmallHistory;
+  readonly header: Pick<HistoryHeader, "run" | "initialRevision" | "exclusive" | "traits">;
 }
 
 /** A history of `length` requests (default: 2 to 10), besides the lease grants, and up to two watches. */
 export function generate(prng: Prng, length?: number): SmallHistory {
-  return new Generator(prng, false).run(length);
+  return new Execution(smallScript(prng, smallShape(prng, false, length)), prng).records;
 }
 
 /**
@@ -63,43 +64,62 @@ export function generate(prng: Prng, length?: number): SmallHistory {
  * revisions, and renewals. It is separate from `generate`, because tests pin seeds of that.
  */
 export function generateSessions(prng: Prng): SmallHistory {
-  return new Generator(prng, true).run(6 + prng.below(5));
+  return new Execution(smallScript(prng, smallShape(prng, true)), prng).records;
 }
 
-class Generator {
-  readonly #prng: Prng;
-  readonly #hasSessions: boolean;
-  readonly #leases: readonly string[];
-  readonly #calls: RandomCalls;
-  readonly #records: (RequestRecord | WatchRecord)[] = [];
-  readonly #agenda: { readonly atNs: number; readonly action: () => void }[] = [];
-  /** Every state so far, and the index of the one that each member has reached. */
-  readonly #states: Store[];
-  readonly #applied: Record<Member, number> = { n1: 0, n2: 0 };
+/** The history of a script of `drawScript`, and the request of each step that is recorded as a call. */
+export function perform(script: Script): Generated & { readonly calls: ReadonlyMap<Step, Call> } {
+  const { records, initialRevision, calls } = new Execution(script, new Prng(0));
+  const run = script.shape.features.has("run") ? "proof" : "";
+  const isShared = script.steps.some(({ kind, atNs }) => kind === "outside-write" && atNs !== BEFORE_HISTORY_NS);
+  return { records, header: { run, initialRevision, ...(isShared ? { exclusive: false } : {}) }, calls };
+}
 
-  constructor(prng: Prng, hasSessions: boolean) {
+class Execution {
+  readonly #shape: Shape;
+  readonly #vocabularyOfTimeouts: Vocabulary;
+  readonly #records: (RequestRecord | WatchRecord)[] = [];
+  readonly #olderGrants: (RequestRecord | WatchRecord)[] = [];
+  readonly calls = new Map<Step, Call>();
+  readonly initialRevision: number;
+  /** Every state so far, and the index of the one that each member has reached. */
+  readonly #states: Store[] = [EMPTY_STORE];
+  readonly #applied: Record<Member, number> = { n1: 0, n2: 0 };
+  /** The TTL of each lease's latest grant, and the time after which the lease may expire. */
+  readonly #lifetimes = new Map<string, { readonly ttlSeconds: number; untilNs: number }>();
+  readonly #watchers = new Map<WatchPlan, Watcher>();
+  /** The ids in the script of the watchers that have a turn. A history numbers its watchers without a gap. */
+  readonly #watcherIds: readonly number[];
+  /** The lowest revision that a request may name. */
+  #lowest = 1;
+  #prng: Prng;
+  #calls: RandomCalls;
+  #nowNs = 0;
+
+  /** `prng` serves the steps that have no random stream of their own. */
+  constructor({ shape, steps }: Script, prng: Prng) {
+    this.#shape = shape;
+    const { features, vocabulary } = shape;
+    const writes = vocabulary.operations.filter((kind) => kind !== "get");
+    this.#vocabularyOfTimeouts = features.has("write-timeouts")
+      ? { ...vocabulary, reads: 5, operations: writes }
+      : vocabulary;
     this.#prng = prng;
-    this.#hasSessions = hasSessions;
-    this.#leases = LEASES.slice(0, prng.pick([0, 0, 1, 2]));
-    this.#calls = new RandomCalls(prng, this.#leases);
-    this.#states = [this.#leases.reduce(grant, EMPTY_STORE)];
+    this.#calls = new RandomCalls(prng, vocabulary);
+    const ids = new Set(steps.flatMap((step) => (step.kind === "turn" ? step.plan.watcher : [])));
+    this.#watcherIds = [...ids].sort((a, b) => a - b);
+    for (const step of steps) if (step.atNs === BEFORE_HISTORY_NS) this.#run(step);
+    this.initialRevision = revisionOf(this.#store);
+    // A store at revision 1 counts as new, so its history has every grant.
+    if (this.initialRevision === 1) this.#records.push(...this.#olderGrants);
+    if (!features.has("old-revisions")) {
+      this.#states.splice(0, this.#states.length - 1);
+      this.#lowest = this.initialRevision;
+    }
+    for (const step of steps) if (step.atNs !== BEFORE_HISTORY_NS) this.#run(step);
   }
 
-  run(length?: number): SmallHistory {
-    const prng = this.#prng;
-    const outcome = { kind: "ok", ttlSeconds: TTL_SECONDS } as const;
-    for (const lease of this.#leases)
-      this.#records.push({ type: "lease", lease, action: "grant", member: "n1", startNs: 0, endNs: TICK_NS, outcome });
-    const requests = length ?? Math.min(10, 2 + prng.below(12));
-    const ticks = requests * prng.pick([1, 2, 4]);
-    const timeouts = prng.pick([0, 15, 30, 30, 55]);
-    const operationsOnly = chance(prng, 20);
-    for (let i = 0; i < requests; i++) this.#schedule(ticks, timeouts, operationsOnly);
-    const watchers = prng.pick(this.#hasSessions ? [1, 2] : [0, 0, 1, 1, 2]);
-    for (let watcher = watchers - 1; watcher >= 0; watcher--) this.#watch(watcher, ticks);
-    // The fraction of a tick orders simultaneous actions at random.
-    const agenda = this.#agenda.map(({ atNs, action }) => ({ order: atNs + prng.float(), action }));
-    for (const { action } of agenda.sort((a, b) => a.order - b.order)) action();
+  get records(): SmallHistory {
     return this.#records;
   }
 
@@ -107,50 +127,122 @@ class Generator {
     return this.#states.at(-1)!;
   }
 
-  #ticks(bound: number): number {
-    return this.#prng.below(bound) * TICK_NS;
+  #run(step: Step): void {
+    this.#nowNs = Math.max(0, step.atNs);
+    if (step.own !== undefined) {
+      this.#prng = new Prng(step.own.seed);
+      const isTimeout = step.kind === "request" && (step.fate === "applied" || step.fate === "lost");
+      const vocabulary = isTimeout ? this.#vocabularyOfTimeouts : this.#shape.vocabulary;
+      this.#calls = new RandomCalls(new Prng(step.own.requestSeed), vocabulary, this.#lowest, step.own.id * 100);
+    }
+    switch (step.kind) {
+      case "request": {
+        if (step.call !== undefined) this.#call(step.envelope, step.fate, step.call);
+        else this.#request(step.envelope, step.fate);
+        const record = this.#records.at(-1);
+        if (record?.type === "call") this.calls.set(step, record.request);
+        break;
+      }
+      case "turn":
+        this.#turn(step.plan, step.isLast === true);
+        break;
+      case "expiry": {
+        const overdue = this.#store.leases.filter((lease) => this.#isOverdue(lease));
+        if (overdue.length > 0) this.#commit(revoke(this.#store, this.#prng.pick(overdue)));
+        break;
+      }
+      case "outside-write":
+        this.#commit(execute(this.#store, this.#calls.plainWrite(step.key, step.leases)).store);
+        break;
+      case "outside-compaction":
+        // A store at revision 1 counts as new, so nobody has compacted it.
+        if (revisionOf(this.#store) > 1) this.#commit(compact(this.#store, revisionOf(this.#store)));
+        break;
+      case "first-grant": {
+        const envelope = { client: 0, member: "n1", startNs: 0, endNs: this.#shape.tickNs } as const;
+        this.#grant(envelope, "served", step.lease);
+        this.#applied.n1 = 0;
+        if (!step.isRecorded) this.#olderGrants.push(this.#records.pop()!);
+      }
+    }
   }
 
-  #schedule(ticks: number, timeouts: number, operationsOnly: boolean): void {
-    const prng = this.#prng;
-    const startNs = LOAD_START_NS + this.#ticks(ticks);
-    const servedNs = startNs + this.#ticks(3);
-    const endNs = servedNs + this.#ticks(3);
-    const client = prng.below(3);
-    const member = chance(prng, 85) ? MEMBERS[client % MEMBERS.length]! : prng.pick(MEMBERS);
-    const timeout = chance(prng, 70) ? "applied" : "lost";
-    const fate = chance(prng, timeouts) ? timeout : chance(prng, 5) ? "rejected" : "served";
-    const atNs = fate === "applied" && chance(prng, 40) ? endNs + this.#ticks(ticks) : servedNs;
-    const action = (): void => {
-      const envelope = { client, member, startNs, endNs };
-      const roll = operationsOnly ? 0 : prng.below(100);
-      if (this.#hasSessions && chance(prng, 65)) this.#sessionRequest(envelope, fate);
-      else if (roll < 35) this.#operation(envelope, fate);
-      else if (roll < 43) this.#list(envelope, fate);
-      else if (roll < 50) this.#compaction(envelope, fate);
-      else if (roll < 60 && this.#leases.length > 0) this.#revocation(envelope, fate);
-      else this.#call(envelope, fate);
-    };
-    this.#agenda.push({ atNs, action });
+  #request(envelope: Envelope, fate: Fate): void {
+    const kind = this.#calls.kind(this.#shape.mix);
+    if (this.#shape.hasSessions && chance(this.#prng, 65)) this.#sessionRequest(envelope, fate);
+    else if (kind === "operation") this.#operation(envelope, fate);
+    else if (kind === "list") this.#list(envelope, fate);
+    else if (kind === "compaction") this.#compaction(envelope, fate);
+    else if (kind === "revocation") this.#revocation(envelope, fate);
+    else if (kind === "grant") this.#grant(envelope, fate, this.#prng.pick(this.#shape.vocabulary.leases));
+    else if (kind === "lease-query") this.#leaseQuery(envelope, fate);
+    else this.#call(envelope, fate);
   }
 
   #sessionRequest(envelope: Envelope, fate: Fate): void {
+    const { keys, leases } = this.#shape.vocabulary;
     const roll = this.#prng.below(100);
-    const key = this.#prng.pick(KEYS);
+    const key = this.#prng.pick(keys);
     const revision = this.#calls.revision(this.#store);
     if (roll < 25) this.#compaction(envelope, fate);
     else if (roll < 50) this.#call(envelope, fate, { kind: "range", key, revision, serializable: true });
-    else if (roll < 65 && this.#leases.length > 0) this.#leaseQuery(envelope, fate);
+    else if (roll < 65 && leases.length > 0) this.#leaseQuery(envelope, fate);
     else this.#call(envelope, fate, { kind: "put", key, value: `s${this.#records.length}` });
   }
 
+  #turn(plan: WatchPlan, isLast: boolean): void {
+    // The events of the initial revision are from before the history, unless the store is new.
+    const lowest = this.#lowest === 1 ? 1 : this.#lowest + 1;
+    const watcher =
+      this.#watchers.get(plan) ??
+      new Watcher({ ...plan, watcher: this.#watcherIds.indexOf(plan.watcher) }, lowest, this.initialRevision);
+    this.#watchers.set(plan, watcher);
+    if (isLast) this.#applied[plan.member] = this.#states.length - 1;
+    const records = watcher.turn(this.#prng, this.#lagging(plan.member), this.#nowNs);
+    this.#records.push(...(this.#shape.features.has("bare-events") ? records.map(bare) : records));
+  }
+
+  #grant({ client: _, ...envelope }: Envelope, fate: Fate, lease: string): void {
+    const { features, vocabulary } = this.#shape;
+    const ttlSeconds = features.has("expiries") ? this.#prng.pick([1, 1, 1, 2, 5, 20]) : LONG_TTL_SECONDS;
+    const before = this.#store;
+    const failure = this.#settle(
+      before.leases.includes(lease) ? LEASE_EXISTS : grant(before, lease),
+      envelope.member,
+      fate,
+    );
+    if (this.#store !== before) this.#lifetimes.set(lease, { ttlSeconds, untilNs: this.#nowNs + ttlSeconds * 1e9 });
+    const header = vocabulary.client === "robustness" ? { revision: revisionOf(before) } : {};
+    const outcome = failure ?? { kind: "ok", ttlSeconds, ...header };
+    this.#records.push({ type: "lease", lease, action: "grant", ...envelope, outcome });
+  }
+
+  #isOverdue(lease: string): boolean {
+    return this.#lifetimes.get(lease)!.untilNs < this.#nowNs;
+  }
+
   #leaseQuery({ client: _, ...envelope }: Envelope, fate: Fate): void {
-    const lease = this.#prng.pick(this.#leases);
+    const lease = this.#prng.pick(this.#shape.vocabulary.leases);
     const action = this.#prng.pick(["keepalive", "time-to-live"] as const);
-    const notFound = action === "keepalive" ? 0 : -1;
-    const ttlSeconds = this.#store.leases.includes(lease) ? TTL_SECONDS : notFound;
-    const outcome = this.#settle(this.#store, envelope.member, fate) ?? { kind: "ok", ttlSeconds };
+    // etcd renews no lease whose TTL has passed: it waits for the revocation.
+    if (this.#store.leases.includes(lease) && this.#isOverdue(lease)) this.#commit(revoke(this.#store, lease));
+    const lifetime = this.#store.leases.includes(lease) ? this.#lifetimes.get(lease) : undefined;
+    let response: { ttlSeconds: number; keys?: string[] } = { ttlSeconds: action === "keepalive" ? 0 : -1 };
+    if (lifetime !== undefined && (action === "keepalive" || this.#shape.hasSessions)) {
+      if (fate === "served" || fate === "applied") lifetime.untilNs = this.#nowNs + lifetime.ttlSeconds * 1e9;
+      response = { ttlSeconds: lifetime.ttlSeconds };
+    } else if (lifetime !== undefined) {
+      const keys = kvsOf(this.#store).flatMap((kv) => (kv.lease === lease ? kv.key : []));
+      const ttlSeconds = Math.floor((lifetime.untilNs - this.#nowNs) / 1e9);
+      response = chance(this.#prng, 50) ? { ttlSeconds, keys } : { ttlSeconds };
+    }
+    const outcome = this.#settle(this.#store, envelope.member, fate) ?? { kind: "ok", ...response };
     this.#records.push({ type: "lease", lease, action, ...envelope, outcome });
+  }
+
+  /** Makes `after` the store's state, unless it is an error. */
+  #commit(after: Store | string): void {
+    if (typeof after !== "string" && after !== this.#store) this.#states.push(after);
   }
 
   /** Lets the member apply some of the states that it lacks, and returns the one that it reaches. */
@@ -163,7 +255,7 @@ class Generator {
   /** Commits `after` if the request takes effect. Returns the request's outcome, or null if it succeeded. */
   #settle(after: Store | string, member: Member, fate: Fate, isLocal = false) {
     if (fate === "rejected") return NO_LEADER;
-    if (fate !== "lost" && !isLocal && typeof after !== "string" && after !== this.#store) this.#states.push(after);
+    if (fate !== "lost" && !isLocal) this.#commit(after);
     if (fate !== "served") return TIMEOUT;
     if (!isLocal) this.#applied[member] = this.#states.length - 1;
     return typeof after === "string" ? ({ kind: "failed", reason: after } as const) : null;
@@ -187,7 +279,13 @@ class Generator {
     const { key, condition } = request;
     const recorded =
       response.kind === "get" && condition ? ({ kind: "get", key, serializable: false, condition } as const) : request;
-    this.#records.push({ ...record, request: recorded, outcome: { kind: "ok", response } });
+    const [deletion] = result.kind === "txn" && this.#shape.features.has("rewrites") ? result.responses : [];
+    const replaced = deletion?.kind === "delete" && response.kind === "put" ? { replaced: deletion.deleted } : {};
+    this.#records.push({
+      ...record,
+      request: recorded,
+      outcome: { kind: "ok", response: { ...response, ...replaced } },
+    });
     if (request.kind !== "put" || request.at === undefined || result.kind !== "txn") return;
     const read = { from: key, to: `${key}\0`, limit: 0, revision: request.at, countOnly: false, stream: false };
     const { client: _, ...times } = envelope;
@@ -217,7 +315,7 @@ class Generator {
   }
 
   #revocation({ client: _, ...envelope }: Envelope, fate: Fate): void {
-    const lease = this.#prng.pick(this.#leases);
+    const lease = this.#prng.pick(this.#shape.vocabulary.leases);
     const failure = this.#settle(revoke(this.#store, lease), envelope.member, fate);
     const outcome = failure ?? { kind: "ok", ttlSeconds: 0, revision: revisionOf(this.#store) };
     this.#records.push({ type: "lease", lease, action: "revoke", ...envelope, outcome });
@@ -248,81 +346,15 @@ class Generator {
       }
     }
   }
-
-  /** Schedules a watcher. A turn opens its watch, ends it, or delivers whatever its member has applied. */
-  #watch(watcher: number, ticks: number): void {
-    const prng = this.#prng;
-    const member = prng.pick(MEMBERS);
-    const wantsPrevious = chance(prng, 50);
-    const selects: WatchSelection = {
-      from: prng.pick(["a", "a", "b"]),
-      to: prng.pick([null, null, "d", "c"]),
-      kinds: prng.pick(["all", "all", "all", "puts", "deletes"] as const),
-    };
-    let next: number | null = null;
-    let response = 0;
-    /** Like etcd's `minRev`, this passes only the revisions of events. */
-    let needed = 0;
-    const turn = (atNs: number): void => {
-      const store = this.#lagging(member);
-      const revision = revisionOf(store);
-      const common = { watcher, member, atNs };
-      const notice = { type: "watcher", ...common, reason: "" } as const;
-      if (next === null) {
-        const fromNow = chance(prng, 30);
-        next = fromNow ? revision + 1 : Math.max(store.compacted, 1 + prng.below(revision + 2));
-        if (this.#hasSessions && !fromNow && chance(prng, 30)) next = 1 + prng.below(revision);
-        if (next < store.compacted && response > 0 && chance(prng, 70)) {
-          this.#records.push({ ...notice, what: "refused", revision: next, ...compactedAt(store) });
-          next = null;
-          return;
-        }
-        needed = next;
-        const start = { revision: next, ...(fromNow ? { fromNow } : {}) };
-        this.#records.push({ ...notice, what: "opened", ...start, response: response++, selects });
-        return;
-      }
-      const end = this.#hasSessions ? this.#endOfWatch(store, needed) : [];
-      for (const part of end) this.#records.push({ ...notice, revision: next - 1, ...part });
-      if (end.length > 0) {
-        next = null;
-        return;
-      }
-      const events = eventsOf(store, next, selects);
-      for (const [i, { previous, ...event }] of events.entries()) {
-        const extra = wantsPrevious ? { previous: event.revision <= store.compacted ? null : previous } : {};
-        this.#records.push({ type: "event", ...common, ...event, ...extra, response });
-        needed = event.revision + 1;
-        const following = events[i + 1];
-        if (following === undefined || (following.revision > event.revision && chance(prng, 60))) response++;
-      }
-      if (revision >= next && chance(prng, 35))
-        this.#records.push({ ...notice, what: "progress", revision, response: response++ });
-      if (this.#hasSessions && chance(prng, 20))
-        this.#records.push({ ...notice, what: "progress-requested", revision });
-      next = Math.max(next, revision + 1);
-    };
-    const times = [chance(prng, 70) ? 0 : this.#ticks(ticks)];
-    for (let turns = (this.#hasSessions ? 4 : 1) + prng.below(5); turns > 0; turns--)
-      times.push(LOAD_START_NS + this.#ticks(ticks + 6));
-    // Only time separates one watch of a watcher from the next.
-    for (const atNs of this.#hasSessions ? new Set(times) : times)
-      this.#agenda.push({ atNs, action: () => turn(atNs) });
-  }
-
-  /** The records with which a watch ends now, if it does. */
-  #endOfWatch(store: Store, needed: number): Pick<WatcherRecord, "what" | "compactRevision">[] {
-    if (needed < store.compacted && chance(this.#prng, 70)) return [{ what: "closed", ...compactedAt(store) }];
-    if (!chance(this.#prng, 15)) return [];
-    return chance(this.#prng, 50) ? [{ what: "cancel-requested" }, { what: "closed" }] : [{ what: "closed" }];
-  }
-}
-
-function compactedAt({ compacted }: Store): Pick<WatcherRecord, "reason" | "compactRevision"> {
-  return { reason: CANCELED_PREFIX, compactRevision: compacted };
 }
 
 function listOutcome(expected: Expected) {
   const { revision, count, more, choices } = expected as Extract<Expected, { kind: "range" }>;
   return { kind: "ok", revision, count, more, kvs: choices.flat() } as const;
+}
+
+function bare({ response: _, ...record }: WatchRecord): WatchRecord {
+  if (record.type === "watcher") return record;
+  const { createRevision, ...event } = record;
+  return event;
 }

@@ -13,14 +13,14 @@ import type {
   WatcherRecord,
   WatchSelection,
 } from "../../../../src/harness/model/history.ts";
-import type { Expected, Store } from "./store.ts";
+import { type Expected, kvsOf, type Store } from "./store.ts";
 
 export type RequestRecord = OperationRecord | CallRecord | ListRecord | CompactionRecord | LeaseRecord;
 export type WatchRecord = WatchEventRecord | WatcherRecord;
 
 /**
- * The history of an exclusive store that starts empty at revision 1. A watcher has one watch at a time, and its records
- * stand in the order of their arrival.
+ * Without a header that says otherwise, the history of an exclusive store that starts empty at revision 1. A watcher has
+ * one watch at a time, and its records stand in the order of their arrival.
  */
 export type SmallHistory = readonly (RequestRecord | WatchRecord)[];
 
@@ -89,10 +89,12 @@ export function eventsOf(store: Store, start: number, selects?: WatchSelection):
       const kind = kv === null ? "delete" : "put";
       const event = { kind, key, value, revision, version, createRevision, ...(lease ? { lease } : {}) } as const;
       const last = events.at(-1);
-      // A history records a delete and a put of one key in one revision as a single event.
-      if (last?.revision === revision && last.key === key)
+      // etcd reads a prev_kv from the revision before, so that of a delete ignores a put of the same request.
+      const old = kv === null ? (kvsOf(store, revision - 1).find((one) => one.key === key) ?? null) : previous;
+      // A history records a delete and the put of that key which follows it in one revision as a single event.
+      if (last?.revision === revision && last.key === key && kv !== null)
         events[events.length - 1] = { ...event, anew: true, previous: last.previous };
-      else events.push({ ...event, previous: withoutKey(previous) });
+      else events.push({ ...event, previous: withoutKey(old) });
     }
   }
   return events;

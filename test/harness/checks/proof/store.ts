@@ -1,5 +1,5 @@
 /**
- * A naive etcd 3.7 for tiny histories, which keeps a full copy of the keys for every revision. It shares no code with
+ * A naive etcd 3.7 for a few keys, which keeps a full copy of the keys for every revision. It shares no code with
  * the checker's reference model or with the server, so that it can serve as evidence about them.
  */
 import type {
