@@ -70,7 +70,8 @@ export function simulateLease(
   { ttlSeconds, lateMs, requests }: LeaseScene,
   dropMs: number = Number.POSITIVE_INFINITY,
 ): readonly LeaseRecord[] {
-  let callMs = 0;
+  // The client learns the id from the grant, which ends at time 0.
+  let callMs = 1;
   const calls = requests.map((each) => {
     callMs += each.gapMs;
     return {

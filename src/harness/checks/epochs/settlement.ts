@@ -5,6 +5,9 @@
  * from each gap at which a candidate, however old, may have changed it unseen: no watch covered the key, and the gap is
  * not pinned to a write that cannot involve it. The doubt ends where a response shows the key's whole state. There is
  * none between two such responses whose versions leave no room for another write.
+ *
+ * A watch may later start in the past, so the changes of a revision must be settled as well. They follow from the states,
+ * except for a put that its own request deletes. A gap that may have one unseen is in doubt, whatever follows.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { KeyRange } from "../../model/calls.ts";
@@ -20,6 +23,9 @@ import type { Replay } from "../replay/replay.ts";
 export interface ArchivedKeys {
   readonly single: readonly string[];
   readonly coupled: readonly KeyRange[];
+  /** The keys that they may put and then delete, and those that they may put on a lease. Absent up to 0.7.0. */
+  readonly undone?: readonly string[];
+  readonly leased?: readonly string[];
 }
 
 /** A span throughout which responses show a key's whole state. `state` is null if it is absent. */
@@ -45,8 +51,15 @@ export class Settlement {
     const { history, gaps } = replay;
     const hasGaps = history.gapsBetween(history.initialRevision, gaps.clock.lastRevision) > 0;
     const suspects = hasGaps ? suspectsOf(replay, archived) : new Map<Key, NextGap>();
-    for (const [key, shown] of shownStates(replay, suspects.keys()))
-      this.#doubts.set(key, this.#doubtsOf(key, shown, suspects.get(key) as NextGap));
+    const undone = new Set([
+      ...gaps.candidates.undone,
+      ...(archived.undone ?? []).map((name) => history.store.key(name)),
+    ]);
+    for (const [key, shown] of shownStates(replay, suspects.keys())) {
+      const nextGap = suspects.get(key) as NextGap;
+      const doubts = this.#doubtsOf(key, shown, nextGap);
+      this.#doubts.set(key, undone.has(key) ? withEveryGap(doubts, nextGap, history.initialRevision) : doubts);
+    }
     this.#unsettled = merged([...this.#doubts.values()].flat());
   }
 
@@ -105,6 +118,14 @@ export class Settlement {
 /** Returns the first gap from `revision` on that may change a key unseen; infinite if there is none. */
 type NextGap = (revision: number) => number;
 
+/** Adds a doubt for each gap above `revision` that `nextGap` finds, and that none of `doubts` covers. */
+function withEveryGap(doubts: readonly Doubt[], nextGap: NextGap, revision: number): Doubt[] {
+  const all = [...doubts];
+  for (let gap = nextGap(revision + 1); Number.isFinite(gap); gap = nextGap(gap + 1))
+    if ((spanFrom(doubts, gap)?.first ?? Infinity) > gap) all.push({ first: gap, last: gap, isCounted: false });
+  return all.sort((a, b) => a.first - b.first);
+}
+
 /** The keys that a gap may change unseen, by a write of the window or of the archive. */
 function suspectsOf({ history, gaps, prover, unexplained }: Replay, archived: ArchivedKeys): Map<Key, NextGap> {
   const { store, initialRevision } = history;
@@ -114,6 +135,7 @@ function suspectsOf({ history, gaps, prover, unexplained }: Replay, archived: Ar
   for (const { key, rangeEnd } of archived.coupled) if (!rangeEnd) store.key(key);
   const oldCoupled = new Set(archived.coupled.flatMap((range) => store.keysIn(range)));
   const old = new Set([...oldSingle, ...oldCoupled]);
+  const oldLeased = new Set(archived.leased);
   const anyGaps = spansBetween(history.writeRevisions, initialRevision, clock.lastRevision);
   const explained = Float64Array.from([...history.writeRevisions, ...observed.pinned]).sort();
   const openGaps = spansBetween(explained, initialRevision, clock.lastRevision);
@@ -134,7 +156,10 @@ function suspectsOf({ history, gaps, prover, unexplained }: Replay, archived: Ar
     const spans = isGuessed || oldCoupled.has(key) || candidates.coupled.has(key) ? anyGaps : openGaps;
     const own = known.pinnedByKey.get(key) ?? [];
     // Even a watch may leave a change open, as its lease is if the events do not have one.
-    const vague = own.filter((gap) => !known.isChangeKnown(key, gap));
+    const mayHaveOtherLease = oldLeased.has(key.name) || (old.has(key) && known.mayHaveLease(key));
+    const lacksLease = (gap: number): boolean =>
+      observed.pins.get(gap)?.some((pin) => pin.key === key && !shows(pin, "lease")) === true;
+    const vague = own.filter((gap) => !known.isChangeKnown(key, gap) || (mayHaveOtherLease && lacksLease(gap)));
     const nextGap: NextGap = (revision) => {
       for (let from = Math.max(revision, Math.min(possibleFrom, nextOf(vague, revision))); ; ) {
         const gap = Math.min(nextOf(own, from), Math.max(from, spanFrom(spans, from)?.first ?? Infinity));

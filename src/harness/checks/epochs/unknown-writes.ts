@@ -3,6 +3,7 @@
  */
 import { groupBy } from "../../../base/group-by.ts";
 import type { Call, KeyRange, PutCall } from "../../model/calls.ts";
+import { effectsOf } from "../gaps/effects.ts";
 import { callOfRecord, type SimpleCall, simpleCalls } from "../index/calls.ts";
 import { inRange, type Key, toValue, UNKNOWN } from "../model/store.ts";
 import type { Replay } from "../replay/replay.ts";
@@ -54,13 +55,20 @@ export function partitionOf(write: UnknownWrite): number {
 export function withKeysOf(writes: readonly UnknownWrite[], archived: ArchivedKeys): ArchivedKeys {
   const single = new Set(archived.single);
   const ranges = [...archived.coupled];
+  const undone = new Set(archived.undone);
+  const leased = new Set(archived.leased);
   for (const write of writes) {
+    for (const step of changingSteps(write)) {
+      if (step.kind !== "put") continue;
+      if (step.lease || step.ignoreLease) leased.add(step.key);
+      if (effectsOf([callOf(write)], step.key).undoes) undone.add(step.key);
+    }
     const key = onlyKeyOf(write);
     if (key === null) ranges.push(...changingSteps(write));
     else single.add(key);
   }
   const coupled = new Map(ranges.map(({ key, rangeEnd = "" }) => [JSON.stringify([key, rangeEnd]), { key, rangeEnd }]));
-  return { single: [...single], coupled: [...coupled.values()] };
+  return { single: [...single], coupled: [...coupled.values()], undone: [...undone], leased: [...leased] };
 }
 
 /** The writes that the log contains, each with its revision. */

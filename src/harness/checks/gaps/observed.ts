@@ -1,7 +1,7 @@
 /** The changes that responses and events show in gaps, and those that a watch rules out by not delivering them. */
 import { partitionPoint } from "../../../base/partition-point.ts";
 import type { WatchSelection } from "../../model/history.ts";
-import { creationOf, type Fact, forEachFact, isEventFact } from "../index/facts.ts";
+import { creationOf, type Fact, FIELDS, forEachFact, isEventFact, shows, unionOf } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import { isSelected } from "../index/watch-sessions.ts";
 import { type Key, type KeyChange, UNKNOWN } from "../model/store.ts";
@@ -62,8 +62,13 @@ export class ObservedChanges {
     const pins = this.pins.get(fact.modRevision) ?? [];
     this.pins.set(fact.modRevision, pins);
     const at = pins.findIndex(({ key, kind }) => key === fact.key && kind === fact.kind);
-    if (at < 0) pins.push(fact);
-    else if (pins[at]?.value === UNKNOWN && fact.value !== UNKNOWN) pins[at] = fact;
+    const pin = pins[at];
+    if (pin === undefined) pins.push(fact);
+    else if (!FIELDS.every((field) => shows(pin, field))) {
+      // The pin has every field that any fact shows, and the source of the first fact with the value.
+      const [first, second] = pin.value === UNKNOWN && fact.value !== UNKNOWN ? [fact, pin] : [pin, fact];
+      pins[at] = unionOf(first, second) ?? first;
+    }
   }
 
   /** The number of pinned gaps up to `revision`. */
