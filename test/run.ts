@@ -12,6 +12,7 @@ import { setMaxListeners } from "node:events";
 import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
+import { exitAfterOutput, exitNow } from "../src/env/node/exit.ts";
 import { deadlineMsOf } from "./support/runner/deadlines.ts";
 import { runGroups } from "./support/runner/processes.ts";
 import { groupsOf, hasNightlyCases } from "./support/runner/sources.ts";
@@ -64,8 +65,7 @@ function selectedFiles(): readonly string[] {
     if (words.length === 0) throw new Error(`name paths under test/, or tiers (${TIERS.join(", ")})`);
     return selectTests(files.sort(), words).filter((file) => !isNightly || hasNightlyCases(file));
   } catch (error) {
-    console.error((error as Error).message);
-    process.exit(NONE_SELECTED);
+    return exitNow(NONE_SELECTED, (error as Error).message);
   }
 }
 
@@ -158,3 +158,4 @@ else if (summary.count("passed") + summary.count("skipped") === 0) {
   console.error(`"${[...words, ...options].join(" ")}" selects no test`);
   process.exitCode = NONE_SELECTED;
 }
+await exitAfterOutput();

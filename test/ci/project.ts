@@ -14,7 +14,7 @@ import { log } from "./log.js";
 export const PASSES = 'test("passes", () => {});';
 
 /** Runs a project with a file test/NAME.test.ts for each entry. Files in one process see the same array `log`. */
-export function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {}) {
+export function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {}, nodeOptions: string[] = []) {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-tests-"));
   removeOnExit(cwd);
   for (const folder of ["test", "dist/test"]) mkdirSync(join(cwd, folder), { recursive: true });
@@ -26,7 +26,7 @@ export function run(files: Readonly<Record<string, string>>, args = ["unit"], en
     writeFileSync(join(cwd, `test/${name}.test.ts`), IMPORTS + text);
     writeFileSync(join(cwd, `dist/test/${name}.test.js`), IMPORTS + text.replaceAll('.ts"', '.js"'));
   }
-  const { status, stdout } = spawnSync(process.execPath, [resolve("dist/test/run.js"), ...args], {
+  const { status, stdout } = spawnSync(process.execPath, [...nodeOptions, resolve("dist/test/run.js"), ...args], {
     cwd,
     env: { PATH: process.env["PATH"], ...env },
     encoding: "utf8",

@@ -16,7 +16,7 @@ export function listHandlesOnSignal(): void {
   process.on(HANDLES_SIGNAL, () => send({ kind: "handles", handles: openHandles() }));
 }
 
-function openHandles(): readonly string[] {
+export function openHandles(): readonly string[] {
   const handles: readonly Handle[] = Reflect.get(process, "_getActiveHandles").call(process);
   const isStandardStream = ({ fd }: Handle): boolean => fd === 1 || fd === 2;
   const timersAndRequests = process.getActiveResourcesInfo().filter((type) => /^(Timeout|Immediate)$|Req/.test(type));

@@ -139,7 +139,7 @@ async function run(folder: string): Promise<void> {
 
 checkPrograms();
 const folder = mkdtempSync(join(tmpdir(), "faultline-kubeadm-"));
-run(folder).then(
+await run(folder).then(
   () => {
     process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
     process.exit(0);
