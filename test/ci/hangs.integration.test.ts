@@ -59,6 +59,13 @@ test("a file that has finished but leaves something open passes with a warning",
   assert.match(stdout, /^warning: test\/c\.integration.*\n {2}open handles: Server on 127\.0\.0\.1:\d+$/m);
 });
 
+test("a file that is still loading when its last test ends does not wait for its deadline", () => {
+  const loads = `await test("passes", () => {}); await new Promise((resolve) => setTimeout(resolve, 100));`;
+  const { status, stdout } = run({ "a.integration": LISTEN + loads }, ["integration"], fastClock());
+  assert.equal(status, 0, stdout);
+  assert.match(stdout, /^warning: test\/a\.integration\.test\.ts had not ended/m);
+});
+
 test("a file that hangs in its exit passes with a warning, unless its exit code is a failure", () => {
   const hangs = `${PASSES} process.on("exit", () => { ${BLOCK} });`;
   const files = {

@@ -30,8 +30,8 @@ function argumentsFor(files: readonly string[], { nodeOptions }: Launch): readon
   const built = files.map((file) => `dist/${file.replace(/ts$/, "js")}`);
   const hasPattern = nodeOptions.some((option) => option.startsWith("--test-name-pattern"));
   const patterns = hasPattern ? [`--test-name-pattern=^${ALWAYS_SELECTED}$`] : [];
-  const main = files.length > 1 ? [...patterns, SHARED_MAIN] : [SINGLE_MAIN];
-  return [`--test-reporter=${REPORTER}`, ...nodeOptions, ...main, ...built];
+  const main = files.length > 1 ? SHARED_MAIN : SINGLE_MAIN;
+  return [`--test-reporter=${REPORTER}`, ...nodeOptions, ...patterns, main, ...built];
 }
 
 export class FileProcess {

@@ -10,7 +10,7 @@ export const HANDLES_SIGNAL = "SIGUSR2";
 export const FILE_SUITE = "§";
 
 /**
- * The name of an empty suite inside each file's suite, which is selected along with any name pattern. Newer releases of
+ * The name of an empty suite that is added to each file, and is selected along with any name pattern. Newer releases of
  * Node drop a suite in which nothing matches, and do not wait for its file to load.
  */
 export const ALWAYS_SELECTED = "¶";
