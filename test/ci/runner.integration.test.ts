@@ -128,6 +128,16 @@ test("--short and named steps ignore the week, and are not deferred", () => {
   assert.equal(simulate(".ci/nightly", ["monday", name]).status, 64);
 });
 
+test("a second day is refused instead of replacing the first", () => {
+  assert.equal(simulate(".ci/nightly", ["monday", "tuesday"]).status, 64);
+});
+
+test("the summary names a test file that had to be killed, although its step has passed", () => {
+  const { status, stdout } = scriptWith({ "first 1m": "echo 'warning: test/a.test.ts had not ended'" }).run();
+  assert.equal(status, 0);
+  assert.match(stdout, /^===== summary\nfirst warned: test\/a\.test\.ts had not ended$/m);
+});
+
 test("a step that finishes early leaves its time to the next, and --failed runs a deferred step", () => {
   // Seven long steps fill one night each, so that Monday also gets the first and the eighth of the short ones.
   const steps = Object.fromEntries(
