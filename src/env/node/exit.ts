@@ -13,7 +13,7 @@ const fs = process.getBuiltinModule("node:fs");
 /** How long a program that has finished waits for a reader of its standard error that takes nothing. */
 const STDERR_STALL_TIMEOUT_MS = 10_000;
 const RETRY_INTERVAL_MS = 10;
-const SIGNAL_EXITS = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
+export const SIGNAL_EXITS = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 /** The commands of fcntl, which are the same on Linux, macOS and the BSDs. */
 const F_GETFL = 3;
 const F_SETFL = 4;

@@ -3,7 +3,7 @@
  */
 
 import { TextError } from "../../base/text.ts";
-import { exitAfterOutput, exitNow } from "../../env/node/exit.ts";
+import { exitAfterOutput, exitNow, SIGNAL_EXITS } from "../../env/node/exit.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
 import { nodeTrace } from "../../env/node/trace.ts";
 import type { Trace } from "../../env/trace.ts";
@@ -23,7 +23,6 @@ import { startFields } from "./startup-log.ts";
 const EXIT_USAGE = 64;
 const EXIT_ENVIRONMENT = 69;
 const EXIT_BUG = 70;
-const SIGNAL_EXITS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
  * Runs the command line. Takes over the process, including its signals and exit. `hooks` inject deliberate bugs for
