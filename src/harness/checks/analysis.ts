@@ -10,14 +10,14 @@ import { plural } from "../model/format.ts";
 import { traitsOf } from "../model/store-traits.ts";
 import type { CheckResult, Finding, VerdictKind } from "../model/verdict.ts";
 import type { Budget } from "./budget.ts";
-import { type CheckLabels, Findings } from "./findings.ts";
+import { type CheckLabels, Findings, sentenceOf } from "./findings.ts";
 import { Gaps } from "./gaps/gaps.ts";
 import { IndexedHistory } from "./index/history.ts";
 import type { Continuation } from "./index/past.ts";
 import { withComparisonsAsReads } from "./kubernetes-view.ts";
 import type { CheckProgress } from "./progress.ts";
 import type { Anomalies, CheckAnomalies } from "./replay/anomalies.ts";
-import { MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
+import { type Anomaly, MODEL_CHECKS, type ModelCheck } from "./replay/anomaly.ts";
 import { checkCompactionPace } from "./replay/compaction-pace.ts";
 import { Compactions, type UnrecordedCompactions } from "./replay/compactions.ts";
 import { checkErrors } from "./replay/errors.ts";
@@ -30,6 +30,7 @@ import { checkWatches } from "./replay/watches.ts";
 import { LogSearch } from "./search/log-search.ts";
 import { Oracle } from "./search/oracle.ts";
 import { Prover } from "./search/prover.ts";
+import { stepOf } from "./steps.ts";
 
 /** The size of the largest history that is compared with more than one complete log. */
 const REPEATED_RECORDS_MAX = 20_000;
@@ -76,14 +77,39 @@ type CheckTotals = Record<"uses" | "skipped" | "unproven", Readonly<Record<strin
 /** Finds the log of a history, or with `continuation` of a window, and compares every response with it. */
 export function compareWithModel(
   recorded: RunHistory,
-  { budgetFor, unrecorded, progress }: AnalysisOptions,
+  options: AnalysisOptions,
   continuation: Continuation | null = null,
 ): Comparison {
+  const first = compareOnce(recorded, options, continuation, false);
+  const { gaps, anomalies } = first.replay;
+  const hasOutsideDoubt = first.isExhausted || anomalies.firstOutside.size > 0;
+  if (hasViolation(first) ? !gaps.assumesNewLeases : !hasOutsideDoubt) return first;
+  // The log had to guess a state that the history does not show. A violation must remain with the other guesses.
+  const second = gaps.outside.exists ? compareOnce(recorded, options, continuation, true) : first;
+  if (hasViolation(second)) return second;
+  const result = hasViolation(first) ? second : first;
+  const doubted = hasViolation(first) || first.isExhausted ? anomalies.first : anomalies.firstOutside;
+  // A later epoch may show more of that state.
+  for (const [check, anomaly] of continuation?.isLast === false ? [] : doubted)
+    if (!result.replay.doubts.has(check)) result.replay.doubts.set(check, outsideDoubt(gaps, anomaly));
+  return result;
+}
+
+export function hasViolation({ isRefuted, anomalies }: Comparison): boolean {
+  return isRefuted || anomalies.hasProven;
+}
+
+function compareOnce(
+  recorded: RunHistory,
+  { budgetFor, unrecorded, progress }: AnalysisOptions,
+  continuation: Continuation | null,
+  isSpeculative: boolean,
+): Comparison & Pick<LogSearch, "isExhausted"> {
   progress?.startStage("indexing");
   const indexed = new IndexedHistory(recorded, continuation);
   const history = traitsOf(recorded.header).profile === "kubernetes" ? withComparisonsAsReads(indexed) : indexed;
   progress?.startStage("ordering");
-  const gaps = new Gaps(history);
+  const gaps = new Gaps(history, isSpeculative);
   const prover = new Prover(gaps);
   const oracle = new Oracle(gaps, prover);
   const compactions = new Compactions(gaps, unrecorded);
@@ -99,7 +125,7 @@ export function compareWithModel(
     revision: gaps.clock.lastRevision,
     cost,
     isMet: () => cost > REPEATED_RECORDS_MAX || replayed().anomalies.isDecided,
-    mayBeOutside: () => replayed().anomalies.outsideChecks.size > 0,
+    mayBeOutside: () => replayed().anomalies.firstOutside.size > 0,
   };
   const search: LogSearch = new LogSearch(gaps, {
     constraints: [...oracle.constraints().filter(({ revision }) => revision <= whole.revision), whole],
@@ -111,19 +137,17 @@ export function compareWithModel(
   search.run();
   progress?.startStage("replaying");
   const replay = replayed();
-  if (!search.isRefuted && continuation?.isLast !== false) doubtOutside(replay, search.isExhausted);
-  return { replay, compactions, anomalies: replay.anomalies, isRefuted: search.isRefuted };
+  const { isRefuted, isExhausted } = search;
+  return { replay, compactions, anomalies: replay.anomalies, isRefuted, isExhausted };
 }
 
-/**
- * Keeps a check from passing if a state that the history does not show is needed to explain it. After an exhausted
- * search, that holds for every anomaly.
- */
-function doubtOutside({ anomalies, doubts, gaps }: Replay, isExhausted: boolean): void {
-  const cause = gaps.olderKeys.mayExist ? "the store's state before the history" : "the writes of other clients";
-  const text = `some responses could not be decided, because they depend on ${cause}`;
-  for (const check of isExhausted ? anomalies.undecidedChecks : anomalies.outsideChecks)
-    if (!doubts.has(check)) doubts.set(check, { cause: "other-clients", text });
+function outsideDoubt({ history, olderKeys }: Gaps, { source, key }: Anomaly): Doubt {
+  const older = olderKeys.mayExist ? ["the store's state before the history"] : [];
+  const cause = [...older, ...(older.length > 0 && history.isExclusive ? [] : ["the writes of other clients"])].join(
+    " or ",
+  );
+  const example = sentenceOf(stepOf(typeof source === "number" ? history.record(source) : source, key?.name));
+  return { cause: "other-clients", text: `some responses depend on ${cause}, and could not be decided: ${example}` };
 }
 
 export class Analysis {
@@ -158,7 +182,7 @@ export class Analysis {
     for (const finding of [...(own?.findings ?? []), ...others]) findings.addFinding(finding);
     for (const found of own?.kinds ?? []) findings.addKind(found);
     const total = (own?.total ?? 0) + others.length;
-    const ownDoubt = this.#doubt(kind.name, own?.undecided ?? 0);
+    const ownDoubt = this.#doubt(kind.name, own?.unresolved ?? 0);
     const missing: Doubt | null = presentation.doubt ? { cause: "missing-data", text: presentation.doubt } : null;
     // A later epoch may bring the missing data, but does not repeat the model's doubt.
     const doubt = this.replay.history.continuation === null ? (missing ?? ownDoubt) : (ownDoubt ?? missing);
@@ -196,19 +220,19 @@ export class Analysis {
     const all = [...anomalies.summarize(checks, isRefuted).values()];
     return all.some(({ total }) => total > 0)
       ? "invalid"
-      : all.some(({ undecided }) => undecided > 0)
+      : all.some(({ unresolved }) => unresolved > 0)
         ? "unknown"
         : "valid";
   }
 
-  #doubt(check: ModelCheck, undecided: number): Doubt | null {
+  #doubt(check: ModelCheck, unresolved: number): Doubt | null {
     const doubt = this.replay.doubts.get(check);
     if (doubt !== undefined) return doubt;
     const [overwritten] = [...this.replay.sharedKeys].find(([, isOursToo]) => isOursToo) ?? [];
     if (overwritten !== undefined && this.replay.unchecked[check].has(SHARED))
       return { cause: "other-clients", text: `another client wrote ${overwritten.name}, which the history writes too` };
-    if (undecided === 0) return null;
-    const text = `${plural(undecided, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
+    if (unresolved === 0) return null;
+    const text = `${plural(unresolved, "response")} could not be decided: the search found no order for the writes of unknown outcome, and no proof that there is none`;
     return { cause: "checker-budget", text };
   }
 

@@ -81,7 +81,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning:
       "Requests that the history does not contain, from other clients or from before it began, may explain what the store returned.",
     advice:
-      "Give the run keys that no other client writes, or include every client in an imported history. If the store was not empty, begin the history with a read of its keys.",
+      "If the store was not empty, begin your history with a read of all its keys. If it has other clients, use keys that they do not write, or record their requests too.",
   },
   "store-failed": {
     meaning: "An application broke its rules in a run in which the store failed too.",

@@ -1,6 +1,6 @@
 /**
- * `faultline check` on correct histories that 0.7.0 reported as violations. `npm run test:checker` generated and shrank
- * them. Those in a store that was not empty need a state that no response shows, so they cannot be decided.
+ * `faultline check` on correct histories that 0.7.0 reported as violations. Most were generated and
+ * shrunk by `npm run test:checker`. Those in a store that was not empty need a state that no response shows, so they cannot be decided.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -10,11 +10,18 @@ import { faultline } from "../../support/faultline.ts";
 
 const FOLDER = "test/harness/checks/once-accused";
 const DECIDED = [
+  ...["compacted-for-other-clients", "deleted-twice-at-compaction"],
   ...["delete-of-other-clients-key", "delete-of-rewritten-key", "equal-values", "equal-values-on-different-leases"],
   ...["guessed-writer", "lease-already-exists", "lease-granted-again", "put-then-delete", "value-only-in-prev-kv"],
   "value-read-after-own-put",
 ];
-const UNDECIDED = ["lagging-member", "older-key", "older-lease"];
+const UNDECIDED = [
+  "lagging-member",
+  "older-key",
+  "older-lease",
+  "older-lease-with-two-keys",
+  "other-clients-older-key",
+];
 
 test("every history in the folder has an expected result", () => {
   deepEqual(

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
 import type { Call, CallResult } from "../../../src/harness/model/calls.ts";
-import type { CallRecord } from "../../../src/harness/model/history.ts";
+import type { CallRecord, LeaseRecord } from "../../../src/harness/model/history.ts";
 import { HistoryBuilder, kv } from "./builder.ts";
 import { checkSome, type PartialHistory } from "./check-one.ts";
 
@@ -69,4 +69,46 @@ test("an error that an older key may explain does not pass as unchecked", () => 
   const [withoutRun, ofRun] = resultsOf({ ...history, calls: [failed] });
   equal(withoutRun, "unknown");
   equal(ofRun, "valid");
+});
+
+const ALL_KEYS = { kind: "range", key: "\0", rangeEnd: "\0" } as const;
+const FIRST_READ = {
+  ...call(ALL_KEYS, { kind: "range", revision: 10, kvs: [], count: 0, more: false }),
+  startNs: 0,
+  endNs: 1,
+};
+
+test("a first read of all keys leaves no older state to guess", () => {
+  const skipped = new HistoryBuilder().put("b", "2", 12, { at: [2, 3] });
+  deepEqual(resultsOf({ ...skipped, calls: [FIRST_READ] }), ["unexplained revision", "unexplained revision"]);
+  const version = comparing({ key: "a", target: "version", result: "=", operand: 5 }, 11);
+  deepEqual(resultsOf({ ...afterPut(), calls: [FIRST_READ, version] }), ["wrong comparison", "wrong comparison"]);
+});
+
+test("a violation stands if it remains in both branches of a comparison of older keys", () => {
+  const compare = [{ key: "a", rangeEnd: "z", target: "create", result: "!=", operand: 0 }] as const;
+  const request: Call = { kind: "txn", compare, success: [{ kind: "put", key: "b", value: "1" }], failure: [] };
+  const outcome = { kind: "unknown", reason: "timeout" } as const;
+  const calls: CallRecord[] = [{ type: "call", client: 9, member: "n1", startNs: 0, endNs: 1, request, outcome }];
+  const reading = (version: number): HistoryBuilder =>
+    new HistoryBuilder().get("b", kv("1", 11, version), 11, { at: [2, 3] });
+  equal(resultsOf({ ...reading(1), calls })[0], "unknown");
+  equal(resultsOf({ ...reading(2), calls })[0], "duplicate write");
+});
+
+test("a put before its lease's grant may be on an older lease, but one after the revocation may not", () => {
+  const leaseAt = (action: "grant" | "revoke", ms: number): LeaseRecord => {
+    const outcome = { kind: "ok", ttlSeconds: action === "grant" ? 60 : 0, revision: 10 } as const;
+    return { type: "lease", lease: "7", action, member: "n1", startNs: ms * 1e6, endNs: ms * 1e6 + 1, outcome };
+  };
+  const calls = [call({ kind: "put", key: "a", value: "1", lease: "7" }, { kind: "put", revision: 11 })];
+  const late = { ...leaseAt("grant", 30), outcome: { kind: "ok", ttlSeconds: 60 } } as const;
+  deepEqual(resultsOf({ calls, leases: [late] }), ["unknown", "put on a dead lease"]);
+  const ended = [leaseAt("grant", 1), leaseAt("revoke", 2)];
+  deepEqual(resultsOf({ calls, leases: ended }), ["put on a dead lease", "put on a dead lease"]);
+});
+
+test("a run guesses nothing about its other keys because a response shows one older key", () => {
+  const history = new HistoryBuilder().get("a", kv("1", 4), 10, { at: [0, 1] }).put("b", "2", 12, { at: [2, 3] });
+  deepEqual(resultsOf(history), ["unknown", "unexplained revision"]);
 });

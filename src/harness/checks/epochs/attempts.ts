@@ -18,7 +18,7 @@
  * or a released write that was applied again. That too is INCONCLUSIVE.
  */
 import type { LeaseRecord } from "../../model/history.ts";
-import { type AnalysisOptions, type Comparison, compareWithModel } from "../analysis.ts";
+import { type AnalysisOptions, type Comparison, compareWithModel, hasViolation } from "../analysis.ts";
 import type { Past, PastLease } from "../index/past.ts";
 import { Anomalies } from "../replay/anomalies.ts";
 import { type Anomaly, MODEL_CHECKS } from "../replay/anomaly.ts";
@@ -79,16 +79,13 @@ export function compareWindow(inputs: Inputs): Attempt {
   return { ...result, anomalies: new Anomalies(history), isRefuted: false, awaitsGrants: true };
 }
 
-function hasViolation({ isRefuted, anomalies }: Comparison): boolean {
-  return isRefuted || anomalies.ofWindow.some(({ isProven }) => isProven);
-}
-
 function bestAttempt(inputs: Inputs): Attempt {
   const { window, past, recent, archive } = inputs;
   const first = attempt(inputs, recent, "recent");
   if (past === null || isExplained(first)) return first;
   const all = [...recallWrites(archive, first.unarchived, first.replay), ...recent];
-  if (all.length === recent.length && first.replay.gaps.leases.size === 0) return first;
+  const hasLeases = first.replay.gaps.leases.size > 0 || first.replay.history.recorded.leases.length > 0;
+  if (all.length === recent.length && !hasLeases) return first;
   const lenient = attempt(inputs, all, "lenient");
   if (!isExplained(lenient)) {
     // A later search may remove an anomaly that is not proven, and the log that is released now must then be valid.

@@ -48,13 +48,13 @@ export class CandidateWrite {
     return (this.startsNs[this.used] ?? Number.NaN) <= ns;
   }
 
-  /** What it would change as the write of `revision`, with the log ending just before. Empty if nothing. */
-  changesAt(history: IndexedHistory, revision: number): readonly KeyChange[] {
-    const { action } = this;
+  /** What it would change as the write of `revision`, with the log ending just before. A `variant` replaces its request. */
+  changesAt(history: IndexedHistory, revision: number, variant?: Call): readonly KeyChange[] {
+    const action = variant ?? this.action;
     const writer = this.writers[Math.min(this.used, this.writers.length - 1)] as number;
     if (typeof action === "string")
       return this.deletes.flatMap((key) => (key.current?.lease === action ? key.deletion(revision, writer) : []));
-    if (this.requires !== UNKNOWN) {
+    if (this.requires !== UNKNOWN && variant === undefined) {
       const current = (this.puts[0] ?? this.deletes[0])?.current?.modRevision ?? 0;
       if (current !== this.requires && current !== UNKNOWN) return [];
     }
@@ -77,7 +77,7 @@ export class Candidates {
   readonly reserved: Map<number, CandidateWrite> = new Map();
   readonly leaseEnds: Map<string, CandidateWrite> = new Map();
   /** The ends of the leases from before the history. They may also delete keys whose lease no response shows. */
-  readonly olderLeaseEnds: readonly CandidateWrite[];
+  readonly olderLeaseEnds: ReadonlySet<CandidateWrite>;
   /** The keys that one request may delete and put again. */
   readonly recreated: Set<Key> = new Set();
   /** The keys that one request may put and then delete. */
@@ -101,7 +101,7 @@ export class Candidates {
     const reserved = new Set(this.reserved.values());
     const isOlderLease = ({ action }: CandidateWrite): boolean =>
       typeof action === "string" && leases.get(action)?.isOlder === true;
-    this.olderLeaseEnds = all.filter(isOlderLease);
+    this.olderLeaseEnds = new Set(all.filter(isOlderLease));
     for (const candidate of all.sort((a, b) => Number(isUnconditional(a)) - Number(isUnconditional(b)))) {
       const keys = new Set([...candidate.puts, ...candidate.deletes]);
       for (const key of keys) {

@@ -21,8 +21,12 @@ import { Outside } from "./outside.ts";
 export class Gaps {
   readonly history: IndexedHistory;
   readonly olderKeys: OlderKeys;
-  /** The ids of the leases that may have been granted before the history. */
+  /** The ids of the leases that are taken to have been granted before the history. */
   readonly olderLeases: ReadonlySet<string>;
+  /** Whether other ids may have been granted before the history too. No violation is then proven yet. */
+  readonly assumesNewLeases: boolean;
+  /** See `Outside`. */
+  readonly isSpeculative: boolean;
   readonly clock: RevisionClock;
   readonly observed: ObservedChanges;
   readonly leases: ReadonlyMap<string, Lease>;
@@ -35,10 +39,13 @@ export class Gaps {
   /** A timeline for each key whose state may differ between logs. Empty if responses reveal every gap. */
   readonly timelines: Map<Key, KeyTimeline> = new Map();
 
-  constructor(history: IndexedHistory) {
+  constructor(history: IndexedHistory, isSpeculative: boolean) {
     this.history = history;
+    this.isSpeculative = isSpeculative;
     this.olderKeys = new OlderKeys(history);
-    this.olderLeases = this.olderKeys.mayExist ? olderLeasesOf(history) : new Set();
+    const { likely = [], possible = [] } = this.olderKeys.isGuessed ? olderLeasesOf(history) : {};
+    this.olderLeases = new Set([...likely, ...(isSpeculative ? possible : [])]);
+    this.assumesNewLeases = !isSpeculative && possible.length > 0;
     this.clock = new RevisionClock(history);
     this.observed = new ObservedChanges(history, this.clock.lastRevision);
     this.leases = leasesOf(history, this.olderLeases);
@@ -54,7 +61,8 @@ export class Gaps {
     this.known = new KnownGaps(this);
     const mayDelete = [...this.candidates.byKey.values()].flat().some(({ deletes }) => deletes.length > 0);
     const maySkip = declares(history.recorded.header, "revision-gaps");
-    this.hasOtherWriters = maySkip || !history.isExclusive || (this.olderKeys.mayExist && mayDelete);
+    this.hasOtherWriters =
+      maySkip || !history.isExclusive || (mayDelete && this.olderKeys.mayHaveUnnamed(history.initialRevision));
     this.outside = new Outside(this);
     this.#addTimelines(compared);
   }
@@ -69,13 +77,8 @@ export class Gaps {
     for (const [key, gaps] of known.pinnedByKey)
       if (!keys.has(key) && !gaps.every((gap) => known.isChangeKnown(key, gap))) keys.add(key);
     for (const [key, { isGuess }] of olderKeys.states)
-      if (isGuess || this.#mayExpire(key, history.initialRevision, clock.lastRevision)) keys.add(key);
+      if (isGuess || known.mayExpire(key, history.initialRevision, clock.lastRevision)) keys.add(key);
     return keys;
-  }
-
-  #mayExpire(key: Key, from: number, to: number): boolean {
-    const { above, through } = this.olderKeys.expirySpan(key);
-    return this.history.gapsBetween(Math.max(from, above), Math.min(to, through, this.clock.lastRevision)) > 0;
   }
 
   /**
@@ -129,7 +132,7 @@ export class Gaps {
       const timeline = new KeyTimeline(key, own, history, {
         mayRecreate: candidates.recreated.has(key),
         isGuess: olderKeys.stateOf(key)?.isGuess === true,
-        mayExpire: (from, to) => olderKeys.mayExist && this.#mayExpire(key, from, to),
+        mayExpire: (from, to) => olderKeys.mayExist && known.mayExpire(key, from, to),
         room: this.#roomOf(key),
         supply: (isDelete, revision) =>
           partitionPoint(isDelete ? deletes : puts, (ns) => ns <= clock.deadlineNs(revision)),

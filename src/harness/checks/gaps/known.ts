@@ -38,7 +38,7 @@ interface Reach {
   readonly fixed: readonly number[];
 }
 
-const NO_ORDER: Effects = { updates: true, rewrites: false, undoes: false };
+const PLAIN_PUT: Effects = { updates: true, rewrites: false, undoes: false };
 
 export class KnownGaps {
   readonly leaseEnds: ReadonlyMap<string, LeaseEnd>;
@@ -47,6 +47,7 @@ export class KnownGaps {
   readonly #evidence: Evidence;
   readonly #leasedKeys = new Set<Key>();
   readonly #writers = new Map<number, readonly CandidateWrite[]>();
+  readonly #effects = new Map<string, Effects>();
   readonly #reaches = new Map<Key, readonly [puts: Reach, deletes: Reach]>();
 
   constructor(evidence: Evidence) {
@@ -70,25 +71,42 @@ export class KnownGaps {
     return history.gapsBetween(from, last) - observed.pinnedThrough(last) + observed.pinnedThrough(from);
   }
 
+  /** A list that has every possible writer of a pinned gap, and is cheap to get. */
+  candidatesFor(gap: number): readonly CandidateWrite[] {
+    const { observed, candidates, olderKeys } = this.#evidence;
+    const reserved = candidates.reserved.get(gap);
+    if (reserved !== undefined) return [reserved];
+    const [{ key, kind }] = observed.pins.get(gap) as [Fact];
+    const own = candidates.byKey.get(key) ?? [];
+    const mayExpire = kind === "delete" && olderKeys.mayExpireAt(key, gap);
+    return mayExpire ? [...new Set([...own, ...candidates.olderLeaseEnds])] : own;
+  }
+
   /** The candidates that may have filled a pinned gap: they had started, and have a step for each of its pins. */
   writersOf(gap: number): readonly CandidateWrite[] {
     const { observed, candidates, clock, olderKeys } = this.#evidence;
     let writers = this.#writers.get(gap);
     if (writers !== undefined) return writers;
     const pins = observed.pins.get(gap) ?? [];
-    const reserved = candidates.reserved.get(gap);
     const deadlineNs = clock.deadlineNs(gap);
-    const { olderLeaseEnds } = candidates;
     const mayMake = (candidate: CandidateWrite, pin: Fact): boolean => {
-      if (pin.kind === "put") return putsMatching(candidate, pin).length > 0;
+      if (pin.kind === "put") return candidate.puts.includes(pin.key) && putsMatching(candidate, pin).length > 0;
       if (candidate.deletes.includes(pin.key)) return true;
-      return olderKeys.mayExpireAt(pin.key, gap) && olderLeaseEnds.includes(candidate);
+      return candidates.olderLeaseEnds.has(candidate) && olderKeys.mayExpireAt(pin.key, gap);
     };
-    const ofKey = reserved === undefined ? (candidates.byKey.get((pins[0] as Fact).key) ?? []) : [reserved];
-    const all = olderLeaseEnds.length === 0 ? ofKey : [...new Set([...ofKey, ...olderLeaseEnds])];
-    writers = all.filter((one) => one.mayFill(gap, deadlineNs) && pins.every((pin) => mayMake(one, pin)));
+    writers = this.candidatesFor(gap).filter(
+      (one) => one.mayFill(gap, deadlineNs) && pins.every((pin) => mayMake(one, pin)),
+    );
     this.#writers.set(gap, writers);
     return writers;
+  }
+
+  /** Whether a gap above `from` and up to `to` may be the end of a lease that no response shows on the key. */
+  mayExpire(key: Key, from: number, to: number): boolean {
+    const { history, clock, olderKeys } = this.#evidence;
+    const { above, through } = olderKeys.expirySpan(key);
+    const first = Math.max(from, above, history.initialRevision);
+    return history.gapsBetween(first, Math.min(to, through, clock.lastRevision)) > 0;
   }
 
   /** Whether a response or event shows that `gap` put the key, or that it deleted the key. */
@@ -98,7 +116,7 @@ export class KnownGaps {
 
   /** Whether any request, or the state from before the history, may have attached the key to a lease. */
   mayHaveLease(key: Key): boolean {
-    return this.#leasedKeys.has(key) || this.#evidence.olderKeys.mayExist;
+    return this.#leasedKeys.has(key) || this.#evidence.olderKeys.stateOf(key) !== null;
   }
 
   /**
@@ -141,11 +159,9 @@ export class KnownGaps {
    * An acknowledged write has the same effect in both, so only the gaps in between matter.
    */
   areChangesKnown(key: Key, from: number, to: number, fields: readonly Field[]): Proven {
-    const { history, clock, olderKeys } = this.#evidence;
-    const last = Math.min(to, clock.lastRevision);
+    const last = Math.min(to, this.#evidence.clock.lastRevision);
     if (last <= from) return proven(true);
-    const { above, through } = olderKeys.expirySpan(key);
-    if (history.gapsBetween(Math.max(from, above, history.initialRevision), Math.min(last, through)) > 0) return false;
+    if (this.mayExpire(key, from, last)) return false;
     if (this.#mayChangeUnseen(key, false, from, last) || this.#mayChangeUnseen(key, true, from, last)) return false;
     const own = this.pinnedByKey.get(key) ?? [];
     for (let at = partitionPoint(own, (gap) => gap <= from); (own[at] ?? Infinity) <= last; at++)
@@ -186,7 +202,7 @@ export class KnownGaps {
   /** What the write of `revision` may do to the key: an acknowledged write, or any writer of a pinned gap. */
   effectsAt(key: Key, revision: number): Effects {
     const { history, candidates, observed } = this.#evidence;
-    if (!candidates.hasTwoChanges(key)) return NO_ORDER;
+    if (!candidates.hasTwoChanges(key)) return PLAIN_PUT;
     const writer = history.writerOf(revision);
     if (writer >= history.operations.length) {
       const { call, result } = history.call(writer);
@@ -194,15 +210,21 @@ export class KnownGaps {
       return effectsOf(steps, key.name);
     }
     if (writer >= 0)
-      return history.operations.recreatesKey(writer) ? { updates: false, rewrites: true, undoes: false } : NO_ORDER;
-    const all = (observed.pins.has(revision) ? this.writersOf(revision) : []).flatMap(({ action }) =>
-      typeof action === "string" ? [] : effectsOf([action], key.name),
+      return history.operations.recreatesKey(writer) ? { updates: false, rewrites: true, undoes: false } : PLAIN_PUT;
+    // Every watcher's event asks again, and a gap of a hot key may have thousands of writers.
+    const name = `${revision} ${key.name}`;
+    let effects = this.#effects.get(name);
+    if (effects !== undefined) return effects;
+    const all = (observed.pins.has(revision) ? this.writersOf(revision) : []).flatMap(({ action, puts }) =>
+      typeof action === "string" || !puts.includes(key) ? [] : effectsOf([action], key.name),
     );
-    return {
+    effects = {
       updates: all.some(({ updates }) => updates),
       rewrites: all.some(({ rewrites }) => rewrites),
       undoes: all.some(({ undoes }) => undoes),
     };
+    this.#effects.set(name, effects);
+    return effects;
   }
 
   /**

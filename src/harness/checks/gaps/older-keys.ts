@@ -5,9 +5,12 @@
  * response shows are UNKNOWN there. For every other key, the start of the log is a guess, because the key may have had
  * an older state that was overwritten or deleted before any response showed it.
  */
+
+import type { KeyRange } from "../../model/calls.ts";
+import { executedCalls, rangesOf } from "../index/calls.ts";
 import { type Fact, FIELDS, type Field, forEachFact, isEventFact, shows, unionOf } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
-import { BEFORE_HISTORY, type Key, UNKNOWN } from "../model/store.ts";
+import { BEFORE_HISTORY, type Key, precedes, UNKNOWN } from "../model/store.ts";
 
 /** What the facts say about the state in which the history found one key. */
 interface OlderState {
@@ -30,6 +33,14 @@ const NEVER_SHOWN: OlderState = {
   shownFrom: { existence: NEVER, value: NEVER, version: NEVER, lease: NEVER },
 };
 
+interface CoveredRange extends KeyRange {
+  readonly revision: number;
+}
+
+const ALL_KEYS: KeyRange = { key: "", rangeEnd: "\0" };
+/** Further ranges are ignored, which can only leave more anomalies undecided. */
+const COVERED_MAX = 256;
+
 /** The earliest facts about one key: of any kind, with each field, and of the key that existed before the history. */
 interface EarliestFacts extends Partial<Record<Field, Fact>> {
   existence: Fact;
@@ -41,29 +52,47 @@ interface EarliestFacts extends Partial<Record<Field, Fact>> {
 export class OlderKeys {
   /** The number of keys with which the log starts. */
   readonly count: number = 0;
-  /** Whether any key may have existed before the history, including keys that no record names. */
+  /** Whether any key may have existed before the history. */
   readonly mayExist: boolean = false;
-  /** The keys about which there is a fact. Empty unless `mayExist`. */
+  /**
+   * Whether that is so for the keys that no response shows, too. faultline does not start a run if its keys exist, so
+   * only a history without a run must assume that they did.
+   */
+  readonly isGuessed: boolean = false;
+  /** The keys that may have existed, and about which there is a fact. */
   readonly states: Map<Key, OlderState> = new Map();
+  /** The ranges of which a response has shown or deleted every key, each with the first such revision. */
+  readonly #covered: readonly CoveredRange[] = [];
 
   /** Adds the older keys to the history's store. */
   constructor(history: IndexedHistory) {
     if (history.past !== null || history.initialRevision <= 1) return;
-    // faultline does not start a run if its keys exist, so only a history without a run must assume that they did.
-    const isForeign = history.recorded.header.run === "";
+    this.isGuessed = history.recorded.header.run === "";
+    // A read of a range yields a fact only about the absent keys that the store knows by name.
+    for (const { call } of this.isGuessed ? history.entries : [])
+      for (const range of call === null ? [] : rangesOf(call)) if (!range.rangeEnd) history.store.key(range.key);
     const all = earliestFacts(history);
-    for (const [key, facts] of all) if (startLog(key, facts, history.initialRevision, isForeign)) this.count++;
-    this.mayExist = isForeign || this.count > 0;
-    for (const [key, facts] of this.mayExist ? all : []) {
+    for (const [key, facts] of all) if (startLog(key, facts, history.initialRevision, this.isGuessed)) this.count++;
+    this.mayExist = this.isGuessed || this.count > 0;
+    if (!this.mayExist) return;
+    this.#covered = coveredRanges(history);
+    for (const [key, facts] of all) {
+      if (!this.isGuessed && key.current === null) continue;
       const first = [facts.older, ...FIELDS.map((field) => facts[field])];
       key.firstSeen = first.flatMap((fact) => (fact?.kind === "put" ? fact : []));
       this.states.set(key, stateOf(key, facts, history));
     }
   }
 
+  /** Whether the range may have an older key at `revision` that no record names. Default: the whole store. */
+  mayHaveUnnamed(revision: number, range: KeyRange = ALL_KEYS): boolean {
+    if (!this.mayExist || !range.rangeEnd) return false;
+    return !this.#covered.some((covered) => covered.revision <= revision && contains(covered, range));
+  }
+
   /** Null if the key is known to have been absent. */
   stateOf(key: Key): OlderState | null {
-    return this.mayExist ? (this.states.get(key) ?? NEVER_SHOWN) : null;
+    return this.states.get(key) ?? (this.isGuessed ? NEVER_SHOWN : null);
   }
 
   /** Whether the key's existence at `revision`, or one of `fields`, may depend on what no response has shown yet. */
@@ -86,16 +115,57 @@ export class OlderKeys {
   }
 }
 
+/** The history writes only the keys that it names, so a range without other keys stays without them. */
+function coveredRanges({ entries, initialRevision }: IndexedHistory): CoveredRange[] {
+  const earliest = new Map<string, CoveredRange>();
+  for (const { call, result, revision: own } of entries)
+    for (const [step, response] of call === null || result === null ? [] : executedCalls(call, result)) {
+      if (step.kind === "put" || !step.rangeEnd) continue;
+      const isPartial =
+        step.kind === "range" &&
+        (response?.kind !== "range" || response.more || response.kvs.length !== response.count);
+      const revision = (step.kind === "range" && step.revision) || own;
+      const name = JSON.stringify([step.key, step.rangeEnd]);
+      if (isPartial || revision < initialRevision || revision >= (earliest.get(name)?.revision ?? Infinity)) continue;
+      if (earliest.has(name) || earliest.size < COVERED_MAX)
+        earliest.set(name, { key: step.key, rangeEnd: step.rangeEnd, revision });
+    }
+  return [...earliest.values()];
+}
+
+/** Both ranges have an end. No key is empty, so the first possible key is "\0". */
+function contains(outer: KeyRange, inner: KeyRange): boolean {
+  const [outerEnd = "", innerEnd = ""] = [outer.rangeEnd, inner.rangeEnd];
+  if (precedes(inner.key || "\0", outer.key)) return false;
+  return outerEnd === "\0" || (innerEnd !== "\0" && !precedes(outerEnd, innerEnd));
+}
+
+/**
+ * Whether a watch event at the initial revision shows the state in which the history found its key. The write of that
+ * revision is not in the history, and may have deleted the key again, unless a watch of both kinds shows otherwise.
+ */
+function isInitialState(history: IndexedHistory, { kind, key, modRevision, source }: Fact): boolean {
+  const { events, sessions } = history;
+  const row = source - history.length;
+  const own = kind === "put" ? sessions.find((session) => session.events.includes(row)) : undefined;
+  const isDelete = (other: number): boolean =>
+    events.isDelete(other) &&
+    events.revision.get(other) === modRevision &&
+    history.keyOf(events.key.get(other)) === key;
+  return own?.selects.kinds === "all" && !own.events.some(isDelete);
+}
+
 function earliestFacts(history: IndexedHistory): ReadonlyMap<Key, EarliestFacts> {
   const { initialRevision } = history;
   const all = new Map<Key, EarliestFacts>();
   const earlier = (known: Fact | undefined, fact: Fact): Fact => {
     if (known === undefined || fact.modRevision < known.modRevision) return fact;
-    return fact.modRevision === known.modRevision ? (unionOf(known, fact) ?? known) : known;
+    if (fact.modRevision > known.modRevision) return known;
+    // Of two facts that contradict each other, the log takes the put, and the other one is then reported.
+    return unionOf(known, fact) ?? (known.kind === "put" ? known : fact);
   };
   forEachFact(history, (fact) => {
-    // The revision of such an event may have changed the key again, and its write is not in the history.
-    if (fact.modRevision <= initialRevision && isEventFact(history, fact)) return;
+    if (fact.modRevision <= initialRevision && isEventFact(history, fact) && !isInitialState(history, fact)) return;
     const facts = all.get(fact.key) ?? { existence: fact, survivedThrough: 0, hasPutWithoutLease: false };
     all.set(fact.key, facts);
     facts.existence = earlier(facts.existence, fact);
@@ -111,10 +181,10 @@ function earliestFacts(history: IndexedHistory): ReadonlyMap<Key, EarliestFacts>
 }
 
 /** Returns whether the log starts with the key. A key whose first fact is a delete is guessed to have existed. */
-function startLog(key: Key, facts: EarliestFacts, initialRevision: number, isForeign: boolean): boolean {
+function startLog(key: Key, facts: EarliestFacts, initialRevision: number, mayGuess: boolean): boolean {
   const { existence: first, older } = facts;
   if (first.kind === "absent") return false;
-  const fact = older ?? (first.kind === "delete" && isForeign ? first : undefined);
+  const fact = older ?? (first.kind === "delete" && mayGuess ? first : undefined);
   if (fact === undefined) return false;
   const { createRevision, value, modRevision, version, lease } = fact;
   const state =

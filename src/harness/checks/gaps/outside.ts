@@ -2,8 +2,11 @@
  * Tells where the model depends on a state that the history does not show: that of keys from before the history, and
  * that of other clients' keys. The log has only a guess for it, and the search does not try other guesses. So a
  * difference that such a state may explain proves nothing, and neither does a search that failed because of it.
+ *
+ * A **speculative** comparison tries the other guesses that are cheap to try: both branches of a write that compares
+ * such a state, and an earlier lifetime of a lease. It shows that a violation remains, and never lets a check pass.
  */
-import type { KeyRange } from "../../model/calls.ts";
+import type { Call, KeyRange, TxnCompare } from "../../model/calls.ts";
 import { comparisons, simpleCalls } from "../index/calls.ts";
 import { type Fact, type Field, fieldsCompared } from "../index/facts.ts";
 import type { IndexedHistory } from "../index/history.ts";
@@ -25,7 +28,11 @@ interface Gaps {
   readonly olderKeys: OlderKeys;
   readonly otherClients: OtherClients;
   readonly hasOtherWriters: boolean;
+  readonly isSpeculative: boolean;
 }
+
+/** A write with more variants than this is not tried in all of them. */
+const VARIANTS_MAX = 32;
 
 export class Outside {
   /** False if the history shows every state, so that every other answer is false too. */
@@ -44,10 +51,43 @@ export class Outside {
     return otherClients.mayOwn(key) || olderKeys.hides(key, revision, fields);
   }
 
-  /** Whether the range may have keys that no record names. */
-  mayHaveUnnamedKeys({ rangeEnd }: KeyRange): boolean {
+  /** Whether the range may have keys at `revision` that no record names. */
+  mayHaveUnnamedKeys(range: KeyRange, revision: number): boolean {
     const { olderKeys, otherClients } = this.#gaps;
-    return Boolean(rangeEnd) && (olderKeys.mayExist || otherClients.mayBeAnywhere);
+    if (olderKeys.isGuessed && olderKeys.mayHaveUnnamed(revision, range)) return true;
+    return Boolean(range.rangeEnd) && otherClients.mayBeAnywhere;
+  }
+
+  /**
+   * The other requests that a candidate may amount to as the write of `gap`, if its comparisons of hidden states come
+   * out differently than in the log. Empty unless the comparison is speculative.
+   */
+  variantsOf({ action }: CandidateWrite, gap: number): readonly Call[] {
+    if (!this.#gaps.isSpeculative || typeof action === "string" || !this.#comparesHidden(action, gap)) return [];
+    return this.#variants(action, gap);
+  }
+
+  #comparesHidden(call: Call, gap: number): boolean {
+    return comparisons(call).some((comparison) => this.#isHidden(comparison, gap));
+  }
+
+  #isHidden(comparison: TxnCompare, gap: number): boolean {
+    const isHidden = (key: Key): boolean => this.hides(key, gap - 1, fieldsCompared(comparison));
+    return this.mayHaveUnnamedKeys(comparison, gap - 1) || this.#gaps.history.store.keysIn(comparison).some(isHidden);
+  }
+
+  /** Either all hidden comparisons of a transaction hold, or it fails. The list ends early above `VARIANTS_MAX`. */
+  #variants(call: Call, gap: number): readonly Call[] {
+    if (call.kind !== "txn") return [call];
+    const product = <A, B, Both>(some: readonly A[], others: readonly B[], join: (a: A, b: B) => Both): Both[] =>
+      some.flatMap((a) => others.map((b) => join(a, b))).slice(0, VARIANTS_MAX + 1);
+    const [successes, failures] = [call.success, call.failure].map((branch) =>
+      branch.reduce<Call[][]>((all, step) => product(all, this.#variants(step, gap), (a, b) => [...a, b]), [[]]),
+    ) as [Call[][], Call[][]];
+    const compare = call.compare.filter((comparison) => !this.#isHidden(comparison, gap));
+    const held = product(successes, failures, (success, failure): Call => ({ kind: "txn", compare, success, failure }));
+    if (compare.length === call.compare.length) return held;
+    return [...held, ...failures.map((success): Call => ({ kind: "txn", compare: [], success, failure: [] }))];
   }
 
   /** Whether the true write of one of the gaps up to `revision` may be missing from the choices of the search. */
@@ -70,7 +110,10 @@ export class Outside {
       return this.#mayBeOlderLeaseEnd(gap) || candidates.requests.some(mayDiffer);
     }
     const mayDiffer = (one: CandidateWrite): boolean => this.#mayDiffer(one, gap);
-    return pins.some((pin) => this.#mayMisfit(pin, pins)) || known.writersOf(gap).some(mayDiffer);
+    const writers = known.writersOf(gap);
+    const mayEndOlderLease = writers.some((one) => candidates.olderLeaseEnds.has(one));
+    if (mayEndOlderLease && this.#mayExpireUnseen(gap)) return true;
+    return pins.some((pin) => this.#mayMisfit(pin, pins)) || writers.some(mayDiffer);
   }
 
   /** Whether an open gap may be the end of a lease from before the history, in a way that the search does not try. */
@@ -78,7 +121,13 @@ export class Outside {
     const { olderKeys, observed, hasOtherWriters } = this.#gaps;
     if (!olderKeys.mayExist || observed.areAllDeletesWatched(gap)) return false;
     // With other writers, the search does try a gap that changes none of the keys in the log.
-    if (!hasOtherWriters) return true;
+    const isUntried = !hasOtherWriters && olderKeys.isGuessed && olderKeys.mayHaveUnnamed(gap - 1);
+    return isUntried || this.#mayExpireUnseen(gap);
+  }
+
+  /** Whether the log has a key that the end of a lease may have deleted at `gap`, although it cannot know that lease. */
+  #mayExpireUnseen(gap: number): boolean {
+    const { olderKeys, observed } = this.#gaps;
     return [...olderKeys.states].some(
       ([key, { isOnUnknownLease }]) =>
         isOnUnknownLease && olderKeys.mayExpireAt(key, gap) && !observed.isWatched(key, true, gap, gap),
@@ -99,16 +148,16 @@ export class Outside {
   #mayDiffer({ action, puts, deletes }: CandidateWrite, gap: number): boolean {
     const { history, olderKeys, otherClients } = this.#gaps;
     // A delete of a key that the log lacks changes nothing there, and leaves the key absent, as it does in the store.
-    const isGuessedToExist = (key: Key): boolean =>
-      olderKeys.stateOf(key)?.isGuess === true && key.at(history.initialRevision) !== null;
-    const mayBeWrong = (key: Key): boolean =>
-      otherClients.sharedKeys.has(key) || (isGuessedToExist(key) && olderKeys.hides(key, gap - 1, []));
+    const mayBeWrong = (key: Key): boolean => {
+      if (key.at(history.initialRevision) === null) return otherClients.sharedKeys.has(key);
+      const isGuess = olderKeys.stateOf(key)?.isGuess === true && olderKeys.hides(key, gap - 1, []);
+      return isGuess || otherClients.mayOwn(key);
+    };
     if (puts.some(mayBeWrong) || deletes.some(mayBeWrong)) return true;
     if (typeof action === "string") return false;
-    for (const comparison of comparisons(action)) {
-      const isHidden = (key: Key): boolean => this.hides(key, gap - 1, fieldsCompared(comparison));
-      if (this.mayHaveUnnamedKeys(comparison) || history.store.keysIn(comparison).some(isHidden)) return true;
-    }
+    const triesAllBranches = (): boolean =>
+      this.#gaps.isSpeculative && this.#variants(action, gap).length <= VARIANTS_MAX;
+    if (this.#comparesHidden(action, gap) && !triesAllBranches()) return true;
     return simpleCalls(action).some(
       (step) =>
         step.kind === "put" &&

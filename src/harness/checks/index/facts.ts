@@ -1,6 +1,7 @@
 /** Extracts what the responses and events of a history say about single keys. */
 import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCompare } from "../../model/calls.ts";
 import { shownState } from "../model/difference.ts";
+import { isFiltered } from "../model/execute.ts";
 import { type Key, type KeyState, stateOf, toValue, UNKNOWN } from "../model/store.ts";
 import { executedCalls } from "./calls.ts";
 import type { IndexedHistory } from "./history.ts";
@@ -167,8 +168,7 @@ class FactReader {
       const key = store.key(kv.key);
       if (!skipped.has(key)) this.#state(key, at, call.keysOnly ? shownState(kv, true) : stateOf(kv));
     }
-    const isFiltered = call.minModRevision || call.maxModRevision || call.minCreateRevision || call.maxCreateRevision;
-    if (more || isFiltered || call.countOnly || !this.#mentions(at)) return;
+    if (more || isFiltered(call) || call.countOnly || !this.#mentions(at)) return;
     const returned = new Set(kvs.map(({ key }) => key));
     for (const key of store.keysIn(call)) if (!returned.has(key.name) && !skipped.has(key)) this.#state(key, at, null);
   }

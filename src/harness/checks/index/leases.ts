@@ -70,10 +70,11 @@ export function leasesOf(history: IndexedHistory, older: ReadonlySet<string>): R
 }
 
 /**
- * The ids that may have been granted before a history which began in a used store: those of its older keys, and those
- * that a request names before a grant of that id is acknowledged.
+ * The ids that may have been granted before a history which began in a used store. That is `likely` for the lease of an
+ * older key, and for one that the history never grants. It is `possible` if a request names the lease before its grant
+ * is acknowledged.
  */
-export function olderLeasesOf(history: IndexedHistory): ReadonlySet<string> {
+export function olderLeasesOf(history: IndexedHistory): Record<"likely" | "possible", readonly string[]> {
   const { operations, entries, store, recorded } = history;
   const isGrant = ({ action, outcome }: LeaseRecord): boolean => action === "grant" && outcome.kind === "ok";
   const grantedNs = new Map<string, number>();
@@ -83,20 +84,25 @@ export function olderLeasesOf(history: IndexedHistory): ReadonlySet<string> {
   const note = (id: string | null | undefined, startNs: number): void => {
     if (id && startNs <= (grantedNs.get(id) ?? Infinity)) older.add(id);
   };
-  for (const key of store.loaded) note(key.current?.lease, -Infinity);
-  for (const record of recorded.leases) if (!isGrant(record)) note(record.lease, record.startNs);
+  const ofOlderKeys = new Set(Array.from(store.loaded, (key) => key.current?.lease));
+  for (const id of ofOlderKeys) note(id, -Infinity);
+  // A request that failed has had no effect on an earlier lifetime.
+  for (const { lease, action, outcome, startNs } of recorded.leases)
+    if (action !== "grant" && outcome.kind !== "failed") note(lease, startNs);
   for (let row = 0; row < operations.length; row++)
-    if (!operations.isGet(row)) note(operations.lease(row), history.startNs(row));
+    if (!operations.isGet(row) && history.outcome(row) !== "failed") note(operations.lease(row), history.startNs(row));
   for (const [at, { call }] of entries.entries())
     for (const step of call === null ? [] : simpleCalls(call)) {
-      if (step.kind !== "put") continue;
+      if (step.kind !== "put" || history.outcome(operations.length + at) === "failed") continue;
       note(step.lease, history.startNs(operations.length + at));
       // After such a put, the first response with the key's lease may show the one that it had before the history.
       const key = store.key(step.key);
       if (step.ignoreLease && key.current?.lease == null)
         for (const { lease } of key.firstSeen ?? []) note(lease, -Infinity);
     }
-  return older;
+  const attempted = new Set(recorded.leases.flatMap(({ action, lease }) => (action === "grant" ? lease : [])));
+  const isLikely = (id: string): boolean => ofOlderKeys.has(id) || !attempted.has(id);
+  return { likely: [...older].filter(isLikely), possible: [...older].filter((id) => !isLikely(id)) };
 }
 
 function addRenewals(lease: Lease, own: readonly LeaseRecord[], { untilNs }: MemberClocks): void {

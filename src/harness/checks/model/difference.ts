@@ -1,7 +1,7 @@
 /** Compares every field of a recorded response with the response of the reference model. */
 import type { Call, CallResult, RangeCall, RecordedKeyValue, TxnCall } from "../../model/calls.ts";
 import type { Deviation } from "../../model/store-traits.ts";
-import { type Expected, sortField } from "./execute.ts";
+import { type Expected, isFiltered, sortField } from "./execute.ts";
 import {
   inRange,
   type Key,
@@ -27,6 +27,8 @@ export type Difference =
       readonly got: string;
       readonly expected: string;
       readonly isMalformed: boolean;
+      /** Set if it is a `count` that is not the number of keys in the same response, which has them all. */
+      readonly contradictsItself?: boolean;
       /** The deviation that covers this difference. */
       readonly deviation?: Deviation | undefined;
     };
@@ -147,7 +149,10 @@ export class ResponseComparison {
     }
     const difference = this.#kvs(call, at, kvs, length, got.kvs);
     if (difference !== null) return difference;
-    if (got.count !== count) return wrongField("count", got.count, count, got.count < got.kvs.length);
+    if (got.count !== count) {
+      const contradictsItself = !got.more && !call.countOnly && !isFiltered(call) && got.count !== got.kvs.length;
+      return { ...wrongField("count", got.count, count, got.count < got.kvs.length), contradictsItself };
+    }
     return got.more === length < kvs.length ? null : wrongField("more", got.more, !got.more, limit === 0);
   }
 

@@ -94,12 +94,11 @@ export class Execution {
     const { revision = 0, limit = 0, sortOrder, sortTarget = "key" } = call;
     if (revision > this.#revision) this.errors.push("future revision");
     const { minModRevision = 0, maxModRevision = 0, minCreateRevision = 0, maxCreateRevision = 0 } = call;
-    const isFiltered = Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
     // Without a sort order, etcd fetches one key more than the limit in key order, and only then sorts by the target.
-    const length = !isFiltered && sortOrder === undefined && limit > 0 ? limit + 1 : Infinity;
+    const length = !isFiltered(call) && sortOrder === undefined && limit > 0 ? limit + 1 : Infinity;
     const { kvs: fetched, count } = this.#fetch(call, length);
     let kvs = call.countOnly ? [] : fetched;
-    if (isFiltered)
+    if (isFiltered(call))
       kvs = kvs.filter(
         (kv) =>
           isWithin(kv.modRevision, minModRevision, maxModRevision) &&
@@ -132,6 +131,11 @@ export class Execution {
     this.#written ??= new Map();
     this.#written.set(change.key, change);
   }
+}
+
+/** Whether the range has a filter on revisions. */
+export function isFiltered(call: RangeCall): boolean {
+  return Boolean(call.minModRevision || call.maxModRevision || call.minCreateRevision || call.maxCreateRevision);
 }
 
 /** The field by which `call` sorts. Keys with equal fields may come in any order. */

@@ -34,16 +34,16 @@ export interface CheckAnomalies {
   /** The findings of other checks that explain anomalies of this one, as in "lost write under linearizable". */
   readonly explainedBy: Set<string>;
   /** The anomalies that are not proven: the number of required ones, and that of optional ones by rule. */
-  undecided: number;
+  unresolved: number;
   readonly unchecked: Map<string, number>;
 }
 
 export class Anomalies {
   /** Every anomaly of a window, of which its epoch reports a part. Empty for a whole history. */
   readonly ofWindow: Anomaly[] = [];
-  /** The checks with an anomaly that is not proven, and those where a state outside the history may explain one. */
-  readonly undecidedChecks: Set<ModelCheck> = new Set();
-  readonly outsideChecks: Set<ModelCheck> = new Set();
+  /** For each check: its first anomaly, and the first unproven one that a state outside the history may explain. */
+  readonly first: Map<ModelCheck, Anomaly> = new Map();
+  readonly firstOutside: Map<ModelCheck, Anomaly> = new Map();
   readonly #history: IndexedHistory;
   readonly #mayBeOutside: (anomaly: Anomaly) => boolean;
   readonly #groups = new Map<string, Group>();
@@ -58,7 +58,11 @@ export class Anomalies {
 
   /** Whether there is no anomaly, or a proven one. */
   get isDecided(): boolean {
-    return this.#groups.size === 0 || [...this.#groups.values()].some(({ first }) => first.isProven);
+    return this.#groups.size === 0 || this.hasProven;
+  }
+
+  get hasProven(): boolean {
+    return [...this.#groups.values()].some(({ first }) => first.isProven);
   }
 
   add(found: Anomaly): void {
@@ -66,8 +70,9 @@ export class Anomalies {
     const { check, rule, key, source, signature, isProven, isRightWrite = false } = anomaly;
     const history = this.#history;
     if (history.continuation !== null) this.ofWindow.push(anomaly);
-    if (!isProven) this.undecidedChecks.add(check);
-    if (!isProven && this.#mayBeOutside(anomaly)) this.outsideChecks.add(check);
+    if (!this.first.has(check)) this.first.set(check, anomaly);
+    if (!isProven && !this.firstOutside.has(check) && this.#mayBeOutside(anomaly))
+      this.firstOutside.set(check, anomaly);
     const [atNs, member] =
       typeof source === "number" ? [history.endNs(source), history.member(source)] : [source.atNs, source.member];
     const name = `${check} ${rule} ${isProven} ${anomaly.isOptional} ${isRightWrite} ${anomaly.deviation} ${key?.name}`;
@@ -104,7 +109,7 @@ export class Anomalies {
         rules: new Set<string>(),
         kinds: [],
         explainedBy: new Set<string>(),
-        undecided: 0,
+        unresolved: 0,
         unchecked: new Map(),
       };
       results.set(check, results.get(check) ?? empty);
@@ -113,7 +118,7 @@ export class Anomalies {
     const selected = all.filter(({ first }) => checks.includes(first.check));
     for (const group of selected.filter((one) => !proven.has(one)))
       if (group.first.isOptional) increase(resultOf(group).unchecked, group.first.rule, group.total);
-      else resultOf(group).undecided += group.total;
+      else resultOf(group).unresolved += group.total;
     const explained = selected.flatMap((group) =>
       proven.has(group) ? { ...group, explanation: explanationOf(group.first) } : [],
     );

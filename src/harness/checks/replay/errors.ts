@@ -9,7 +9,7 @@ import type { Entry, IndexedHistory } from "../index/history.ts";
 import type { Lease } from "../index/leases.ts";
 import { Execution } from "../model/execute.ts";
 import { rowsWhere, sortedBy } from "../rows.ts";
-import { isOnDeadLease } from "../search/choices.ts";
+import { isOnDeadLease } from "../search/changes.ts";
 import type { Anomaly, Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import { ClientSessions, initialBound, type LowerBound } from "./monotonic.ts";
@@ -109,9 +109,10 @@ function noteLoss(replay: Replay, check: ModelCheck, i: number): void {
 function refuteCompactions(replay: Replay, compactions: Compactions, i: number): Refutation | null {
   const { history, gaps } = replay;
   const needed = neededCompaction(replay, i);
-  if (needed === null || gaps.hasOtherWriters || gaps.olderKeys.mayExist) return null;
+  if (needed === null || gaps.hasOtherWriters) return null;
   const endNs = history.endNs(i);
   return refuteError(replay, i, {
+    isAboutCompaction: true,
     ranges: [],
     fields: [],
     failsAt: (current) => compactions.mayHaveReached(needed, endNs, current),
@@ -164,7 +165,8 @@ function wrongError(
   const first = isLocal ? localBound.revision : gaps.clock.revisionBefore(startNs);
   const witness = isLocal ? localBound.against : gaps.clock.newestBefore(startNs);
   // In a store that was in use, a member may still have lagged behind the writes before the history.
-  const mayLag = isLocal && witness === undefined && error === ETCD_MESSAGES.futureRevision && gaps.olderKeys.mayExist;
+  const needsRevision = error === ETCD_MESSAGES.futureRevision || (call !== null && comparisons(call).length > 0);
+  const mayLag = isLocal && witness === undefined && needsRevision && gaps.olderKeys.isGuessed;
   // Unless a refutation replaces this proof, only recorded revisions, compactions and lease requests decide.
   const wrong: Wrong = {
     isProven: !mayLag && BY_RECORDS,
@@ -208,8 +210,7 @@ function wrongError(
     );
   };
   const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
-  const mayCompareOlderKeys = gaps.olderKeys.mayExist && call.kind === "txn";
-  if (mayCompareOlderKeys || keys.some((key) => replay.sharedKeys.has(key))) return null;
+  if (keys.some((key) => replay.sharedKeys.has(key))) return null;
   const failsAt = (revision: number): boolean => {
     const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
@@ -218,18 +219,32 @@ function wrongError(
     return failsAt(first)
       ? ifTooEarly()
       : { ...wrong, mayBeCached: isLocal && failsAt(initialBound(history).revision) };
+  // The model has no state from before the history, in which the comparisons may have chosen another branch.
+  if (isLocal && first < history.recorded.header.initialRevision && history.recorded.header.initialRevision > 1)
+    return null;
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
   // The comparisons choose the steps, and of those only a put can fail because of its key.
   const ranges = [...comparisons(call), ...simpleCalls(call).filter(({ kind }) => kind === "put")];
   const fields = comparisons(call).flatMap(fieldsCompared);
-  const refutation = refuteError(replay, i, { ranges, fields, failsAt, first: Math.max(first, history.floor), limit });
+  const refutation = refuteError(replay, i, {
+    isAboutCompaction: error === ETCD_MESSAGES.compacted,
+    ranges,
+    fields,
+    failsAt,
+    first: Math.max(first, history.floor),
+    limit,
+  });
   if (refutation === null) return null;
-  if (!history.isReleased(first)) return { ...wrong, ...refutation };
+  // A transaction that compares an older key may have taken a branch that the model does not try.
+  if (refutation.mayBeOutside && gaps.olderKeys.mayExist && call.kind === "txn") return null;
+  if (!history.isReleased(first)) return mayLag ? wrong : { ...wrong, ...refutation };
   replay.cannotCompare(checkOf(history, i), history.member(i), first);
   return null;
 }
 
 interface FailedRequest {
+  /** Whether the error is "compacted", which any further revision can make right. */
+  readonly isAboutCompaction: boolean;
   /** The keys that decide whether it fails, by their existence and by these fields. */
   readonly ranges: readonly KeyRange[];
   readonly fields: readonly Field[];
@@ -246,17 +261,20 @@ interface FailedRequest {
  */
 function refuteError(replay: Replay, i: number, request: FailedRequest): Refutation | null {
   const { history, gaps, prover } = replay;
-  const { ranges, fields, failsAt, first, limit } = request;
+  const { isAboutCompaction, ranges, fields, failsAt, first, limit } = request;
   const endNs = history.endNs(i);
   if (failsAt(first)) return null;
   const isHidden = (range: KeyRange): boolean =>
-    gaps.outside.mayHaveUnnamedKeys(range) ||
+    gaps.outside.mayHaveUnnamedKeys(range, first) ||
     history.store.keysIn(range).some((key) => gaps.outside.hides(key, first, [...fields, "lease"]));
   const mayBeOutside = gaps.outside.exists && ranges.some(isHidden);
   let isProven: Proven = BY_RECORDS;
   for (let revision = first; revision <= limit; revision++) {
-    if (revision > gaps.clock.lastRevision)
-      return failsLater(replay, revision, endNs, failsAt) ? null : { isProven: false, mayBeOutside };
+    if (revision > gaps.clock.lastRevision) {
+      if ((isAboutCompaction && gaps.hasOtherWriters) || failsLater(replay, revision, endNs, failsAt)) return null;
+      // The end of a lease from before the history creates a revision too.
+      return { isProven: false, mayBeOutside: mayBeOutside || (isAboutCompaction && gaps.olderKeys.isGuessed) };
+    }
     // The changes up to the initial revision have no writer, and finding them would scan the base.
     if (revision > Math.max(first, history.initialRevision) && isWrittenAfter(replay, revision, endNs))
       return { isProven: !history.isGap(revision) && isProven, mayBeOutside };

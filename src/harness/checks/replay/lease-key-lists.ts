@@ -3,6 +3,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { partitionPoint } from "../../../base/partition-point.ts";
 import { formatTimestamp } from "../../model/format.ts";
 import { declares } from "../../model/store-traits.ts";
+import type { Gaps } from "../gaps/gaps.ts";
 import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import type { IndexedHistory } from "../index/history.ts";
 import type { Key } from "../model/store.ts";
@@ -79,7 +80,9 @@ function* mismatchesOf(replay: Replay, { lease, keys, first, last }: KeyList): I
   if (stranger !== undefined) {
     // A lease that the history did not grant may have keys from before the history, or those of another client.
     const isGranted = (gaps.leases.get(lease)?.grants ?? 0) > 0;
-    const mayBeOutside = gaps.olderLeases.has(lease) || (gaps.otherClients.mayBeAnywhere && !isGranted);
+    const mayBeOlder =
+      gaps.olderLeases.has(lease) && (gaps.olderKeys.mayHaveUnnamed(first) || isOnHiddenLease(gaps, stranger, first));
+    const mayBeOutside = mayBeOlder || (gaps.otherClients.mayBeAnywhere && !isGranted);
     const reason = `no request attached ${stranger} to the lease`;
     yield { isProven: !mayBeOutside && BY_RECORDS, mayBeOutside, reason };
   }
@@ -98,6 +101,11 @@ function* mismatchesOf(replay: Replay, { lease, keys, first, last }: KeyList): I
     const mayBeOutside = gaps.outside.hides(key, first, ["lease"]);
     yield { isProven, mayBeOutside, reason, against: key.lastChange(first)?.writer };
   }
+}
+
+function isOnHiddenLease({ history, olderKeys }: Gaps, name: string, revision: number): boolean {
+  const [key] = history.store.loadedIn({ key: name });
+  return key !== undefined && olderKeys.hides(key, revision, ["lease"]);
 }
 
 /**

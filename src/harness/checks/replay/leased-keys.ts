@@ -5,7 +5,7 @@ import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import { executedCalls } from "../index/calls.ts";
 import type { Lease } from "../index/leases.ts";
 import type { KeyChange } from "../model/store.ts";
-import { isOnDeadLease } from "../search/choices.ts";
+import { isOnDeadLease } from "../search/changes.ts";
 import { stateText } from "../steps.ts";
 import type { Explanation } from "./anomaly.ts";
 import type { Replay } from "./replay.ts";

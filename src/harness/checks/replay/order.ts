@@ -115,7 +115,7 @@ export function checkMonotonicReads(replay: Replay): void {
     });
     const deviation = revision >= initialBound(history).revision ? "cached-serializable-reads" : undefined;
     // In a store that was in use, the member may still have lagged behind the writes before the history.
-    const mayBeOutside = against === undefined && replay.gaps.olderKeys.mayExist;
+    const mayBeOutside = against === undefined && replay.gaps.olderKeys.isGuessed;
     const proof = { isProven: !mayBeOutside && BY_RECORDS, mayBeOutside };
     const anomaly = { check: "serializable", rule: "Monotonic", source: read, revision } as const;
     replay.anomalies.add({ ...anomaly, ...proof, isHeaderOnly: missed === null, deviation, explain });

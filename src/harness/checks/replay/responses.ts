@@ -152,7 +152,7 @@ function checkDetails(
   const mayBeOutside =
     range === undefined
       ? outside.hides(key, revision - 1, [])
-      : outside.mayHaveUnnamedKeys({ key: range.from, rangeEnd: range.to });
+      : outside.mayHaveUnnamedKeys({ key: range.from, rangeEnd: range.to }, revision);
   const add = (difference: Difference, isProven: Proven, explainExactly?: () => Explanation | null): void => {
     if (difference.kind !== "field") return;
     const explain = (): Explanation => explainExactly?.() ?? explainField(difference, null);

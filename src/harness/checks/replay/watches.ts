@@ -208,7 +208,9 @@ class SessionCheck {
     const revision = events.contents.revision.get(content);
     const isDelete = events.contents.isDelete(content);
     const source = history.eventIndex(row);
-    const at = this.#find(key, revision, isDelete);
+    const found = this.#find(key, revision, isDelete);
+    const at =
+      isDelete && found >= 0 && this.#replay.gaps.candidates.undone.has(key) ? this.#deleteOf(row, found) : found;
     if (at < 0) {
       this.#altered.add(revision);
       if (!isSelected(selects, isDelete, key.name))
@@ -287,6 +289,23 @@ class SessionCheck {
     return -1;
   }
 
+  /**
+   * A request may delete a key before and after it puts it, and a compaction keeps only the second delete. So the last
+   * delete event of a key in a revision belongs to its last delete. `found` is the position of the first.
+   */
+  #deleteOf(row: number, found: number): number {
+    const { events } = this.#replay.history;
+    const { key, modRevision } = this.#expected[found] as KeyChange;
+    let last = found;
+    for (let at = found + 1; this.#expected[at]?.modRevision === modRevision; at++)
+      if (this.#expected[at]?.key === key && this.#expected[at]?.version === 0) last = at;
+    const isAlike = (other: number): boolean =>
+      events.isDelete(other) &&
+      events.revision.get(other) === modRevision &&
+      events.key.get(other) === events.key.get(row);
+    return last === found || this.session.events.findLast(isAlike) === row ? last : found;
+  }
+
   #order(row: number, at: number): void {
     const { history } = this.#replay;
     const { events } = history;
@@ -302,6 +321,13 @@ class SessionCheck {
       });
     }
     if (at < this.#position) {
+      // An earlier epoch has settled the changes of a gap, but may have guessed their order.
+      const isReleasedGap = revision <= history.initialRevision && history.isUnacknowledged(revision);
+      if (isReleasedGap && events.revision.get(this.#row) === revision) {
+        const text = `the order of the changes in revision ${revision} was a guess of an earlier epoch`;
+        this.#replay.doubts.set("watch", { cause: "history-released", text });
+        return;
+      }
       const isProven = events.revision.get(this.#row) === revision ? this.#isOrderCertain(revision) : BY_RECORDS;
       this.#add(
         "Ordered",
@@ -495,20 +521,13 @@ class SessionCheck {
     against: number | undefined,
     { at, shown = null }: { readonly at?: number; readonly shown?: KeyState | null } = {},
   ): void {
-    const { history, prover, sharedKeys, anomalies } = this.#replay;
+    const { history, sharedKeys, anomalies } = this.#replay;
     if (sharedKeys.has(key)) {
       this.#replay.skip("watch", history.eventIndex(row), SHARED);
       return;
     }
     const revision = at ?? history.events.revision.get(row);
-    // A pair that the event shows is compared with the key's state, and any other event with the revision's changes.
-    const mayBeUndone = rule !== "PrevKV" && this.#replay.gaps.candidates.undone.has(key);
-    const isProven =
-      rule === "PrevKV" || (shown !== null && !mayBeUndone)
-        ? prover.provesState(key, revision, shown)
-        : prover.isRefuted(key, revision) ||
-          (prover.areChangesCertain(key, revision) &&
-            prover.isCertain(key, revision - 1, shown === null ? ["version"] : FIELDS));
+    const isProven = this.#provesEvent(row, key, revision, rule === "PrevKV", shown);
     const explain = (): Explanation => ({
       class: rule === "PrevKV" ? "wrong prev_kv" : "wrong event",
       reason,
@@ -519,6 +538,24 @@ class SessionCheck {
     const source = history.eventIndex(row);
     const deviation = deviationOfState(change, shown);
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, deviation, explain });
+  }
+
+  /** Whether an event that differs from the log at `revision` differs from the true log too. */
+  #provesEvent(row: number, key: Key, revision: number, isPrevious: boolean, shown: KeyState | null): Proven {
+    const { history, gaps, prover, unexplained } = this.#replay;
+    // A pair that stays until the end of its revision is the key's state there.
+    if (isPrevious || (shown !== null && !gaps.candidates.undone.has(key)))
+      return prover.provesState(key, revision, shown);
+    // Any other event needs the changes of its revision, which follow from the state before them.
+    const isPut = !history.events.isDelete(row) && history.events.revision.get(row) === revision;
+    const isOfKey = history.keyOf(history.events.key.get(row)) === key;
+    return (
+      prover.isRefuted(key, revision) ||
+      unexplained.get(revision)?.isProven ||
+      (isPut && isOfKey && prover.isOtherWrite(key, revision)) ||
+      (prover.areChangesCertain(key, revision) &&
+        prover.isCertain(key, revision - 1, shown === null ? ["version"] : FIELDS))
+    );
   }
 
   /** By default, the rule compares only the watch's own records: its request, its events and its notifications. */

@@ -1,11 +1,12 @@
 /** The writes that can fill one gap, best first. The order only saves backtracking. */
 import { partitionPoint } from "../../../base/partition-point.ts";
+import type { Call } from "../../model/calls.ts";
 import { type CandidateWrite, isUnconditional } from "../gaps/candidates.ts";
 import type { Gaps } from "../gaps/gaps.ts";
 import type { KeyTimeline, Need } from "../gaps/key-timeline.ts";
 import { fulfils } from "../gaps/observed.ts";
-import type { Fact } from "../index/facts.ts";
-import { type Key, type KeyChange, live, NO_WRITER, UNKNOWN } from "../model/store.ts";
+import { type Key, type KeyChange, live, UNKNOWN } from "../model/store.ts";
+import { changesOf, isOnDeadLease } from "./changes.ts";
 
 /** One way to fill a gap. Without a candidate, the write is one that the history does not have. */
 export interface Choice {
@@ -73,17 +74,30 @@ export class Choices {
 
   /** The log must end just before `revision` whenever the generator runs. */
   *at(revision: number, trustsWatches = true): Generator<Choice> {
-    const { observed, known, otherClients } = this.#gaps;
+    const { observed, known, candidates, otherClients } = this.#gaps;
     const pins = observed.pins.get(revision);
     if (pins === undefined) {
       yield* this.#open(revision, trustsWatches);
+      yield* this.#variants(candidates.requests, revision, trustsWatches);
       return;
     }
-    for (const candidate of known.writersOf(revision)) {
+    for (const candidate of known.candidatesFor(revision)) {
       const changes = this.#fit(candidate, revision, trustsWatches);
       if (changes !== null) yield { candidate, changes };
     }
+    yield* this.#variants(known.candidatesFor(revision), revision, trustsWatches);
     if (pins.every(({ key }) => otherClients.sharedKeys.has(key))) yield { candidate: null, changes: changesOf(pins) };
+  }
+
+  *#variants(all: readonly CandidateWrite[], revision: number, trustsWatches: boolean): Generator<Choice> {
+    const { outside, clock, isSpeculative } = this.#gaps;
+    for (const candidate of isSpeculative ? all : [])
+      for (const variant of candidate.isAvailable(clock.deadlineNs(revision))
+        ? outside.variantsOf(candidate, revision)
+        : []) {
+        const changes = this.#fit(candidate, revision, trustsWatches, variant);
+        if (changes !== null) yield { candidate, changes };
+      }
   }
 
   /** From now on, `key` comes before the keys that were not promoted, or were promoted earlier, up to `revision`. */
@@ -319,11 +333,16 @@ export class Choices {
    * The candidate's changes as the write of `revision`, or null if it cannot be that write. The search proves a
    * violation by trying every choice, so each condition here must be one that the true write meets.
    */
-  #fit(candidate: CandidateWrite, revision: number, trustsWatches: boolean): readonly KeyChange[] | null {
+  #fit(
+    candidate: CandidateWrite,
+    revision: number,
+    trustsWatches: boolean,
+    variant?: Call,
+  ): readonly KeyChange[] | null {
     const { clock, observed, timelines, history, leases } = this.#gaps;
     if ((candidate.onlyAt || revision) !== revision || !candidate.isAvailable(clock.deadlineNs(revision))) return null;
     this.tries++;
-    const changes = candidate.changesAt(history, revision);
+    const changes = candidate.changesAt(history, revision, variant);
     if (changes.length === 0) return null;
     if (!(observed.pins.get(revision) ?? []).every((pin) => changes.some((change) => fulfils(change, pin))))
       return null;
@@ -334,23 +353,6 @@ export class Choices {
     for (const change of last.values()) if (timelines.get(change.key)?.allows(change) === false) return null;
     return trustsWatches && observed.hasUndelivered(changes, this.mayBeCompacted) ? null : changes;
   }
-}
-
-/** The changes that the pins of a gap show, without a writer. The log must end just before that gap. */
-export function changesOf(pins: readonly Fact[]): KeyChange[] {
-  return pins.map(({ key, kind, modRevision, value, lease }) =>
-    kind === "delete"
-      ? key.deletion(modRevision, NO_WRITER)
-      : key.put(key.current, modRevision, value, lease, NO_WRITER),
-  );
-}
-
-/** Whether a put attaches its key to a lease that does not exist at its revision, in the log as it stands. */
-export function isOnDeadLease({ history, known, leases, candidates }: Gaps, change: KeyChange): boolean {
-  const { lease: id, modRevision, writer } = change;
-  if (!id || (leases.get(id)?.grants ?? Infinity) > 1) return false;
-  if (known.isLeaseDead(id, modRevision, history.startNs(writer))) return true;
-  return (candidates.leaseEnds.get(id)?.revisions[0] ?? modRevision) < modRevision;
 }
 
 /** Whether a compare-and-swap can succeed, and change its key, once that key has changed at `revision`. */

@@ -3,6 +3,7 @@ import type { Call, KeyRange, RangeCall } from "../../model/calls.ts";
 import { simpleCalls } from "../index/calls.ts";
 import { FIELDS, type Field, fieldsCompared } from "../index/facts.ts";
 import { type Difference, isSameState } from "../model/difference.ts";
+import { isFiltered } from "../model/execute.ts";
 import { type Key, type KeyState, UNKNOWN } from "../model/store.ts";
 
 /** The existence and the mod revisions of the keys in a range at a revision, and some of their fields. */
@@ -62,10 +63,6 @@ export function differingField(expected: KeyState | null, got: KeyState | null):
 
 function ofKey(key: Key, revision: number, fields: readonly Field[], isOrdered: boolean): Dependency {
   return { range: { key: key.name }, revision, fields, isOrdered, countsUnreturnedKeys: false };
-}
-
-function isFiltered(range: RangeCall): boolean {
-  return Boolean(range.minModRevision || range.maxModRevision || range.minCreateRevision || range.maxCreateRevision);
 }
 
 /** The fields by which a range sorts or filters. */

@@ -69,15 +69,18 @@ export class Oracle {
   isExcused(difference: Difference, call: Call, i: number): boolean {
     const { store } = this.history;
     const { initialRevision } = this.history.recorded.header;
-    if (difference.kind === "field" && difference.isMalformed) return false;
+    if (difference.kind === "field" && (difference.isMalformed || difference.contradictsItself)) return false;
     if (difference.kind === "state" && (difference.got?.modRevision ?? 0) > difference.revision) return false;
     const revision = this.executedAt(i);
     return rangesOf(call).some((range) => {
-      if ((("revision" in range && (range.revision as number)) || revision) < initialRevision)
-        return initialRevision > 1;
+      const at = ("revision" in range && (range.revision as number)) || revision;
+      if (at < initialRevision) return initialRevision > 1;
       if (this.#shared.someIn(range)) return true;
-      if (!this.gaps.olderKeys.mayExist || difference.kind === "state") return false;
-      return Boolean(range.rangeEnd) || store.key(range.key).lastChange(revision) === null;
+      const { olderKeys } = this.gaps;
+      if (!olderKeys.mayExist || difference.kind === "state") return false;
+      if (range.rangeEnd) return olderKeys.mayHaveUnnamed(at, range);
+      const key = store.key(range.key);
+      return key.lastChange(revision) === null && olderKeys.hides(key, at, []);
     });
   }
 

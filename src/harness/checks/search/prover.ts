@@ -57,7 +57,9 @@ export class Prover {
 
   /** Like `isCertain`, for every key of a range. That includes the keys that no record names. */
   isRangeCertain(range: KeyRange, revision: number, fields: readonly Field[]): Proven {
-    return proven(!this.#gaps.outside.mayHaveUnnamedKeys(range) && this.#areAllCertain(range, revision, fields));
+    return proven(
+      !this.#gaps.outside.mayHaveUnnamedKeys(range, revision) && this.#areAllCertain(range, revision, fields),
+    );
   }
 
   /** Whether a response that shows `key` as `got` at `revision`, unlike the log, is certainly wrong. */
@@ -108,13 +110,13 @@ export class Prover {
 
   /** Whether `difference` in the response to `call`, executed at `revision`, is certainly wrong. */
   proves(difference: Difference, call: Call, revision: number): Proven {
-    if (difference.kind === "field" && difference.isMalformed) return proven(true);
+    if (difference.kind === "field" && (difference.isMalformed || difference.contradictsItself)) return proven(true);
     if (difference.kind === "state") {
       const { key, got } = difference;
       // No store returns a write from a later revision than the one that it read.
       if (got !== null && got.modRevision > difference.revision) return proven(true);
       if (this.isRefuted(key, Math.min(difference.revision, revision))) return proven(true);
-      if (got !== null && (this.isRefuted(key, got.createRevision) || this.#isOtherWrite(key, got.modRevision)))
+      if (got !== null && (this.isRefuted(key, got.createRevision) || this.isOtherWrite(key, got.modRevision)))
         return proven(true);
     }
     const dependencies = dependenciesOf(difference, call, revision);
@@ -137,12 +139,12 @@ export class Prover {
   }
 
   /** Whether an acknowledged request wrote `revision` without a put of `key`. Its puts are the same in every log. */
-  #isOtherWrite(key: Key, revision: number): boolean {
+  isOtherWrite(key: Key, revision: number): Proven {
     const { history } = this.#gaps;
     const writer = history.writerOf(revision);
     const { call, result } = writer < 0 ? { call: null, result: null } : history.call(writer);
     if (call === null || result === null) return false;
-    return !executedCalls(call, result).some(([step]) => step.kind === "put" && step.key === key.name);
+    return proven(!executedCalls(call, result).some(([step]) => step.kind === "put" && step.key === key.name));
   }
 
   #areAllCertain(range: KeyRange, revision: number, fields: readonly Field[]): boolean {
@@ -158,7 +160,7 @@ export class Prover {
   #needsHiddenState({ range, revision, fields, isOrdered, countsUnreturnedKeys }: Dependency): boolean {
     const { outside, history } = this.#gaps;
     if (!outside.exists) return false;
-    if (countsUnreturnedKeys && outside.mayHaveUnnamedKeys(range)) return true;
+    if (countsUnreturnedKeys && outside.mayHaveUnnamedKeys(range, revision)) return true;
     return isOrdered && history.store.keysIn(range).some((key) => outside.hides(key, revision, fields));
   }
 
@@ -168,7 +170,7 @@ export class Prover {
     const last = revision + count - 1;
     // Each gap takes one write, which must have started before its revision was seen.
     const started = partitionPoint(candidates.startsNs, (ns) => ns <= clock.deadlineNs(last));
-    const hasAllWrites = !hasOtherWriters && !olderKeys.mayExist;
+    const hasAllWrites = !hasOtherWriters && !olderKeys.isGuessed;
     if (hasAllWrites && history.gapsBetween(history.initialRevision, last) > started) return proven(true);
     // Whichever write made the put, a watch has missed it.
     if (observed.hasUndeliveredPin(revision)) return proven(true);
@@ -186,11 +188,12 @@ export class Prover {
    * its keys are certain. Two reasons depend on choices all the same: that its lease has ended, and that it is used up.
    */
   #failsInEveryLog(candidate: CandidateWrite, revision: number): boolean {
-    const { history, leases } = this.#gaps;
+    const { history, leases, outside } = this.#gaps;
     const { action, puts, deletes, used } = candidate;
     const compared: readonly KeyRange[] = typeof action === "string" ? [] : comparisons(action);
     const isLeased = [...leases.values()].some(({ keys }) => puts.some((key) => keys.has(key)));
-    const isUsedByChoice = used > 0 && candidate.changesAt(history, revision).length > 0;
+    const variants = [undefined, ...outside.variantsOf(candidate, revision)];
+    const isUsedByChoice = used > 0 && variants.some((one) => candidate.changesAt(history, revision, one).length > 0);
     const keys = [...puts, ...deletes, ...compared.flatMap((range) => history.store.keysIn(range))];
     return !isLeased && !isUsedByChoice && keys.every((key) => this.isCertain(key, revision - 1));
   }

@@ -3,7 +3,8 @@
 import type { Gaps } from "../gaps/gaps.ts";
 import { fulfils } from "../gaps/observed.ts";
 import type { Proven } from "../gaps/proven.ts";
-import { type Choice, type Choices, changesOf } from "./choices.ts";
+import { changesOf } from "./changes.ts";
+import type { Choice, Choices } from "./choices.ts";
 
 export interface Unexplained extends Choice {
   /** The first of `count` consecutive gaps. */

@@ -79,6 +79,35 @@ const RARE_CASES: Record<string, [Omit<Campaign, "mode">, number[]]> = {
   ],
 };
 
+/** Rare cases in which one epoch could release a guess, or lack a record that a later one has. */
+const IN_EPOCHS: Campaign = {
+  mode: "epochs",
+  without: ["used-store", "old-keys", "others-in-range"],
+  with: ["timeouts", "write-timeouts", "equal-values"],
+  size: [10, 50],
+};
+const RARE_CASES_IN_EPOCHS: Record<string, [Partial<Campaign>, number[]]> = {
+  "a gap may have a put that its own request deletes": [{}, [400102, 407417]],
+  "an archived write has the same value on another lease": [{ mode: "kubernetes-epochs" }, [400332, 407257]],
+  "two writes make the same changes in another order": [
+    { size: [10, 60], with: ["timeouts", "write-timeouts"], steps: 0 },
+    [606511],
+  ],
+  "the earlier grants of a lease id are archived": [
+    { size: [15, 60], with: [...IN_EPOCHS.with!, "leases", "expiries", "regrants", "compactions"] },
+    [906427],
+  ],
+  "a grant is in flight at the end of a segment": [
+    { size: [3, 30], with: [], without: ["old-leases", "old-revisions"] },
+    [21, 3576, 4325],
+  ],
+};
+
+for (const [name, [campaign, seeds]] of Object.entries(RARE_CASES_IN_EPOCHS))
+  test(`a correct history is not accused in epochs if ${name}`, () => {
+    for (const seed of seeds) assertNotAccused({ ...IN_EPOCHS, ...campaign }, seed, 1);
+  });
+
 for (const [name, [campaign, seeds]] of Object.entries(RARE_CASES))
   test(`a correct history is not accused if ${name}`, () => {
     for (const seed of seeds) assertNotAccused({ mode: "whole", ...campaign }, seed, 1);
