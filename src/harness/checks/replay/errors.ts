@@ -272,8 +272,10 @@ function refuteError(replay: Replay, i: number, request: FailedRequest): Refutat
   for (let revision = first; revision <= limit; revision++) {
     if (revision > gaps.clock.lastRevision) {
       if ((isAboutCompaction && gaps.hasOtherWriters) || failsLater(replay, revision, endNs, failsAt)) return null;
-      // The end of a lease from before the history creates a revision too.
-      return { isProven: false, mayBeOutside: mayBeOutside || (isAboutCompaction && gaps.olderKeys.isGuessed) };
+      // Other clients and the ends of older leases create revisions too, which changes those of the later writes.
+      const mayShift = gaps.hasOtherWriters || gaps.olderKeys.isGuessed;
+      const needsRevisions = isAboutCompaction || gaps.candidates.byKey.size > 0;
+      return { isProven: false, mayBeOutside: mayBeOutside || (mayShift && needsRevisions) };
     }
     // The changes up to the initial revision have no writer, and finding them would scan the base.
     if (revision > Math.max(first, history.initialRevision) && isWrittenAfter(replay, revision, endNs))
