@@ -16,6 +16,7 @@ const DECIDED = [
   "value-read-after-own-put",
 ];
 const UNDECIDED = [
+  "rewrite-of-older-key",
   "lagging-member",
   "older-key",
   "older-lease",

@@ -80,8 +80,10 @@ export class Prover {
    * decides whether a delete changes anything. The state after it then tells the rest, unless a put may be undone.
    */
   areChangesCertain(key: Key, revision: number): Proven {
-    const { history, candidates } = this.#gaps;
+    const { history, candidates, olderKeys } = this.#gaps;
     if (!history.isGap(revision)) return this.isCertain(key, revision - 1, []);
+    // Only the version tells a rewrite from a put, and the log may not have that of an older key.
+    if (candidates.recreated.has(key) && olderKeys.hides(key, revision - 1, ["version"])) return false;
     const fields: readonly Field[] = candidates.recreated.has(key) ? ["version"] : [];
     return (
       !candidates.undone.has(key) && this.isCertain(key, revision - 1, []) && this.isCertain(key, revision, fields)
