@@ -112,3 +112,14 @@ test("a run guesses nothing about its other keys because a response shows one ol
   const history = new HistoryBuilder().get("a", kv("1", 4), 10, { at: [0, 1] }).put("b", "2", 12, { at: [2, 3] });
   deepEqual(resultsOf(history), ["unknown", "unexplained revision"]);
 });
+
+test("the time does not grow with the number of revisions that other clients have made", () => {
+  const revision = 1e15;
+  const count = call({ ...ALL_KEYS, countOnly: true }, { kind: "range", revision, kvs: [], count: 0, more: false });
+  const outcome = { kind: "failed", reason: "etcdserver: key not found" } as const;
+  const request = { kind: "put", key: "a", value: "", ignoreValue: true } as const;
+  const failed: CallRecord = { type: "call", client: 9, member: "n1", startNs: 40e6, endNs: 41e6, request, outcome };
+  const history = new HistoryBuilder().put("a", "1", revision + 1, { at: [30, 31] });
+  const header = { run: "", exclusive: false };
+  equal(checkSome(["linearizable"], { ...history, calls: [count, failed], header }).verdict, "unknown");
+});

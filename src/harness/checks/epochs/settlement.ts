@@ -58,7 +58,7 @@ export class Settlement {
     for (const [key, shown] of shownStates(replay, suspects.keys())) {
       const nextGap = suspects.get(key) as NextGap;
       const doubts = this.#doubtsOf(key, shown, nextGap);
-      this.#doubts.set(key, undone.has(key) ? withEveryGap(doubts, nextGap, history.initialRevision) : doubts);
+      this.#doubts.set(key, undone.has(key) ? withEveryGap(doubts, nextGap, replay) : doubts);
     }
     this.#unsettled = merged([...this.#doubts.values()].flat());
   }
@@ -118,12 +118,15 @@ export class Settlement {
 /** Returns the first gap from `revision` on that may change a key unseen; infinite if there is none. */
 type NextGap = (revision: number) => number;
 
-/** Adds a doubt for each gap above `revision` that `nextGap` finds, and that none of `doubts` covers. */
-function withEveryGap(doubts: readonly Doubt[], nextGap: NextGap, revision: number): Doubt[] {
-  const all = [...doubts];
-  for (let gap = nextGap(revision + 1); Number.isFinite(gap); gap = nextGap(gap + 1))
-    if ((spanFrom(doubts, gap)?.first ?? Infinity) > gap) all.push({ first: gap, last: gap, isCounted: false });
-  return all.sort((a, b) => a.first - b.first);
+/** Adds to `doubts` each gap that `nextGap` finds, with the gaps that follow it in a row. */
+function withEveryGap(doubts: readonly Doubt[], nextGap: NextGap, { history, gaps }: Replay): Doubt[] {
+  const spans: RevisionSpan[] = [...doubts];
+  for (let first = nextGap(history.initialRevision + 1); Number.isFinite(first); ) {
+    const next = history.writeRevisions[history.writesThrough(first)] ?? gaps.clock.lastRevision + 1;
+    spans.push({ first, last: next - 1 });
+    first = nextGap(next);
+  }
+  return merged(spans).map(({ first, last }) => ({ first, last, isCounted: false }));
 }
 
 /** The keys that a gap may change unseen, by a write of the window or of the archive. */

@@ -147,7 +147,10 @@ function contains(outer: KeyRange, inner: KeyRange): boolean {
 function isInitialState(history: IndexedHistory, { kind, key, modRevision, source }: Fact): boolean {
   const { events, sessions } = history;
   const row = source - history.length;
-  const own = kind === "put" ? sessions.find((session) => session.events.includes(row)) : undefined;
+  const own =
+    kind === "put"
+      ? sessions.find((one) => one.watcher === events.watcher.get(row) && one.events.includes(row))
+      : undefined;
   const isDelete = (other: number): boolean =>
     events.isDelete(other) &&
     events.revision.get(other) === modRevision &&

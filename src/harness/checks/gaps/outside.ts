@@ -33,6 +33,8 @@ interface Gaps {
 
 /** A write with more variants than this is not tried in all of them. */
 const VARIANTS_MAX = 32;
+/** Other clients can leave any number of gaps. More than this many are taken to be affected, which is always safe. */
+const EXAMINED_GAPS_MAX = 100_000;
 
 export class Outside {
   /** False if the history shows every state, so that every other answer is false too. */
@@ -94,6 +96,7 @@ export class Outside {
   mayAffectGapsThrough(revision: number): boolean {
     const { history } = this.#gaps;
     if (!this.exists) return false;
+    if (history.gapsBetween(history.initialRevision, revision) > EXAMINED_GAPS_MAX) return true;
     for (let gap = history.initialRevision + 1; gap <= revision; gap++)
       if (history.isGap(gap) && this.mayAffectGap(gap)) return true;
     return false;

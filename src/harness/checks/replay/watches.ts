@@ -7,7 +7,6 @@ import type { WatcherRecord, WatchSelection } from "../../model/history.ts";
 import { finalMembers, pastAndFinalMembers } from "../../model/membership.ts";
 import { exemptMembers } from "../../policy/exempt.ts";
 import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
-import { FIELDS } from "../index/facts.ts";
 import { isRefusal, isSelected, refusalText, type Session } from "../index/watch-sessions.ts";
 import { deviationOfState, isSameState } from "../model/difference.ts";
 import { type Key, type KeyChange, type KeyState, type ModelStore, NO_WRITER, UNKNOWN } from "../model/store.ts";
@@ -16,6 +15,7 @@ import type { AnomalySource, Explanation } from "./anomaly.ts";
 import { checkCancellation } from "./cancellations.ts";
 import type { Compactions } from "./compactions.ts";
 import { type Replay, SHARED } from "./replay.ts";
+import { isChangeCertain, isOrderCertain, provesEvent } from "./watch-proofs.ts";
 
 /**
  * Checks every session. Returns why the check is inconclusive, or null. Correct events from below an acknowledged
@@ -238,7 +238,13 @@ class SessionCheck {
       // A request that deletes a key, puts it and deletes it again has two equal events, if the key existed.
       const { candidates } = this.#replay.gaps;
       const mayBeTwice = isDelete && candidates.recreated.has(key) && candidates.undone.has(key);
-      this.#add("Unique", source, revision, explanation, mayBeTwice ? this.#isOrderCertain(revision) : BY_RECORDS);
+      this.#add(
+        "Unique",
+        source,
+        revision,
+        explanation,
+        mayBeTwice ? isOrderCertain(this.#replay, revision) : BY_RECORDS,
+      );
       return;
     }
     this.#deliveredBy[at - this.#begin] = row + 1;
@@ -328,7 +334,8 @@ class SessionCheck {
         this.#replay.doubts.set("watch", { cause: "history-released", text });
         return;
       }
-      const isProven = events.revision.get(this.#row) === revision ? this.#isOrderCertain(revision) : BY_RECORDS;
+      const isProven =
+        events.revision.get(this.#row) === revision ? isOrderCertain(this.#replay, revision) : BY_RECORDS;
       this.#add(
         "Ordered",
         source,
@@ -346,19 +353,6 @@ class SessionCheck {
     }
     this.#position = at;
     this.#row = row;
-  }
-
-  /**
-   * Whether the order of the changes within a revision is certain. An acknowledged request gives that order, except
-   * that a delete event may belong to either of two deletes of its key.
-   */
-  #isOrderCertain(revision: number): Proven {
-    const { history, gaps, prover } = this.#replay;
-    if (history.isGap(revision)) return false;
-    let isCertain = BY_RECORDS;
-    for (const { key } of history.store.changesAt(revision))
-      if (gaps.candidates.undone.has(key)) isCertain &&= prover.areChangesCertain(key, revision);
-    return isCertain;
   }
 
   #contents(row: number, change: KeyChange): void {
@@ -489,27 +483,11 @@ class SessionCheck {
     const { sharedKeys, anomalies } = this.#replay;
     const { key, modRevision: revision, version, writer } = change;
     if (sharedKeys.has(key)) return;
-    const isProven = this.#isChangeCertain(change);
+    const isProven = isChangeCertain(this.#replay, change);
     const what = version === 0 ? `the delete of ${key.name} (revision ${revision})` : stateText(key.name, change);
     const context = this.session.opened === null ? [] : [this.session.opened];
     const explain = (): Explanation => ({ ...kind, reason: `it never received ${what}`, against: writer, context });
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, explain });
-  }
-
-  /**
-   * Whether the true log has this change too. An acknowledged request or a pin may show it. The delete of a range
-   * changes only the keys that existed, and a request that undoes its put may delete a key once or twice.
-   */
-  #isChangeCertain({ key, modRevision: revision, version, writer }: KeyChange): Proven {
-    const { history, prover, gaps, unexplained } = this.#replay;
-    const isDelete = version === 0;
-    if (history.isGap(revision)) {
-      const isAmbiguous = isDelete && gaps.candidates.undone.has(key);
-      const isPinned = !isAmbiguous && gaps.known.hasChange(key, revision, isDelete ? "delete" : "put");
-      return isPinned || unexplained.get(revision)?.isProven || prover.areChangesCertain(key, revision);
-    }
-    const hasDeleted = writer >= 0 && writer < history.operations.length && history.operations.isDelete(writer);
-    return !isDelete || hasDeleted ? BY_RECORDS : prover.areChangesCertain(key, revision);
   }
 
   /** Reports an event that differs from the log's state of its key. `shown` is the pair that differs, if any. */
@@ -527,7 +505,7 @@ class SessionCheck {
       return;
     }
     const revision = at ?? history.events.revision.get(row);
-    const isProven = this.#provesEvent(row, key, revision, rule === "PrevKV", shown);
+    const isProven = provesEvent(this.#replay, row, key, revision, rule === "PrevKV", shown);
     const explain = (): Explanation => ({
       class: rule === "PrevKV" ? "wrong prev_kv" : "wrong event",
       reason,
@@ -538,24 +516,6 @@ class SessionCheck {
     const source = history.eventIndex(row);
     const deviation = deviationOfState(change, shown);
     anomalies.add({ check: "watch", rule, source, key, revision, isProven, isRightWrite, deviation, explain });
-  }
-
-  /** Whether an event that differs from the log at `revision` differs from the true log too. */
-  #provesEvent(row: number, key: Key, revision: number, isPrevious: boolean, shown: KeyState | null): Proven {
-    const { history, gaps, prover, unexplained } = this.#replay;
-    // A pair that stays until the end of its revision is the key's state there.
-    if (isPrevious || (shown !== null && !gaps.candidates.undone.has(key)))
-      return prover.provesState(key, revision, shown);
-    // Any other event needs the changes of its revision, which follow from the state before them.
-    const isPut = !history.events.isDelete(row) && history.events.revision.get(row) === revision;
-    const isOfKey = history.keyOf(history.events.key.get(row)) === key;
-    return (
-      prover.isRefuted(key, revision) ||
-      unexplained.get(revision)?.isProven ||
-      (isPut && isOfKey && prover.isOtherWrite(key, revision)) ||
-      (prover.areChangesCertain(key, revision) &&
-        prover.isCertain(key, revision - 1, shown === null ? ["version"] : FIELDS))
-    );
   }
 
   /** By default, the rule compares only the watch's own records: its request, its events and its notifications. */
