@@ -1,4 +1,4 @@
-/** The test programs of .ci/run and .ci/nightly end with their exit code and output, even if Node's teardown would hang. */
+/** The test programs of .ci/run and .ci/nightly end with their code and output, even if Node's teardown hangs. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -82,16 +82,16 @@ export function compareWithModel(
 ): Comparison {
   const first = compareOnce(recorded, options, continuation, false);
   const { gaps, anomalies } = first.replay;
-  const hasOutsideDoubt = first.isExhausted || anomalies.firstOutside.size > 0;
-  if (hasViolation(first) ? !gaps.assumesNewLeases : !hasOutsideDoubt) return first;
+  const needsGuess = hasViolation(first) ? gaps.assumesNewLeases : first.isExhausted || anomalies.firstOutside.size > 0;
   // The log had to guess a state that the history does not show. A violation must remain with the other guesses.
-  const second = gaps.outside.exists ? compareOnce(recorded, options, continuation, true) : first;
-  if (hasViolation(second)) return second;
-  const result = hasViolation(first) ? second : first;
-  const doubted = hasViolation(first) || first.isExhausted ? anomalies.first : anomalies.firstOutside;
+  const second = needsGuess && gaps.outside.exists ? compareOnce(recorded, options, continuation, true) : first;
+  const result = hasViolation(first) || hasViolation(second) ? second : first;
+  // No log explains the history with the first guess, so every anomaly of that log depends on it.
+  const isGuessWrong = !hasViolation(result) && (hasViolation(first) || first.isExhausted);
+  const [owner, doubted] = isGuessWrong ? [gaps, anomalies.first] : [result.replay.gaps, result.anomalies.firstOutside];
   // A later epoch may show more of that state.
   for (const [check, anomaly] of continuation?.isLast === false ? [] : doubted)
-    if (!result.replay.doubts.has(check)) result.replay.doubts.set(check, outsideDoubt(gaps, anomaly));
+    if (!result.replay.doubts.has(check)) result.replay.doubts.set(check, outsideDoubt(owner, anomaly));
   return result;
 }
 

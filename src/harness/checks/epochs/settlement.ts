@@ -6,7 +6,7 @@
  * not pinned to a write that cannot involve it. The doubt ends where a response shows the key's whole state. There is
  * none between two such responses whose versions leave no room for another write.
  *
- * A watch may later start in the past, so the changes of a revision must be settled as well. They follow from the states,
+ * A watch may later start in the past, so the changes of a revision must be settled too. They follow from the states,
  * except for a put that its own request deletes. A gap that may have one unseen is in doubt, whatever follows.
  */
 import { partitionPoint } from "../../../base/partition-point.ts";

@@ -48,7 +48,7 @@ export class CandidateWrite {
     return (this.startsNs[this.used] ?? Number.NaN) <= ns;
   }
 
-  /** What it would change as the write of `revision`, with the log ending just before. A `variant` replaces its request. */
+  /** What it would change as the write of `revision`, which must be next in the log. `variant` replaces `action`. */
   changesAt(history: IndexedHistory, revision: number, variant?: Call): readonly KeyChange[] {
     const action = variant ?? this.action;
     const writer = this.writers[Math.min(this.used, this.writers.length - 1)] as number;

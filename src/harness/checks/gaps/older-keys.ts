@@ -64,6 +64,9 @@ export class OlderKeys {
   /** The ranges of which a response has shown or deleted every key, each with the first such revision. */
   readonly #covered: readonly CoveredRange[] = [];
 
+  /** The last revision at which the end of a lease that no response shows may have deleted a named key. */
+  readonly #expiriesThrough: number = 0;
+
   /** Adds the older keys to the history's store. */
   constructor(history: IndexedHistory) {
     if (history.past !== null || history.initialRevision <= 1) return;
@@ -81,6 +84,8 @@ export class OlderKeys {
       const first = [facts.older, ...FIELDS.map((field) => facts[field])];
       key.firstSeen = first.flatMap((fact) => (fact?.kind === "put" ? fact : []));
       this.states.set(key, stateOf(key, facts, history));
+      const { above, through } = this.expirySpan(key);
+      if (through > above) this.#expiriesThrough = Math.max(this.#expiriesThrough, through);
     }
   }
 
@@ -88,6 +93,11 @@ export class OlderKeys {
   mayHaveUnnamed(revision: number, range: KeyRange = ALL_KEYS): boolean {
     if (!this.mayExist || !range.rangeEnd) return false;
     return !this.#covered.some((covered) => covered.revision <= revision && contains(covered, range));
+  }
+
+  /** Whether the end of a lease that no response shows may create a revision after this one. */
+  mayExpireAfter(revision: number): boolean {
+    return this.isGuessed && (this.#expiriesThrough > revision || this.mayHaveUnnamed(revision));
   }
 
   /** Null if the key is known to have been absent. */

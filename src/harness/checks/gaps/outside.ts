@@ -1,7 +1,7 @@
 /**
  * Tells where the model depends on a state that the history does not show: that of keys from before the history, and
- * that of other clients' keys. The log has only a guess for it, and the search does not try other guesses. So a
- * difference that such a state may explain proves nothing, and neither does a search that failed because of it.
+ * that of other clients' keys. The log has only a guess for it. So a difference that such a state may explain proves
+ * nothing, and neither does a search that failed because of it.
  *
  * A **speculative** comparison tries the other guesses that are cheap to try: both branches of a write that compares
  * such a state, and an earlier lifetime of a lease. It shows that a violation remains, and never lets a check pass.
@@ -128,7 +128,7 @@ export class Outside {
     return isUntried || this.#mayExpireUnseen(gap);
   }
 
-  /** Whether the log has a key that the end of a lease may have deleted at `gap`, although it cannot know that lease. */
+  /** Whether the log has a key on an unknown lease, whose end may have deleted it at `gap`. */
   #mayExpireUnseen(gap: number): boolean {
     const { olderKeys, observed } = this.#gaps;
     return [...olderKeys.states].some(

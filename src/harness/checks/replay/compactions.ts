@@ -42,7 +42,7 @@ export class Compactions {
 
   constructor({ history, clock, candidates, hasOtherWriters, olderKeys }: Gaps, unrecorded: UnrecordedCompactions) {
     const hasMoreWrites =
-      hasOtherWriters || olderKeys.mayHaveUnnamed(history.initialRevision) || history.continuation?.isLast === false;
+      hasOtherWriters || olderKeys.mayExpireAfter(history.initialRevision) || history.continuation?.isLast === false;
     const writesMax = hasMoreWrites ? Number.POSITIVE_INFINITY : history.writes.length + candidates.startsNs.length;
     const revisionMax = Math.max(clock.lastRevision, history.initialRevision + writesMax);
     const all = (outcomes: readonly string[], time: "startNs" | "endNs"): Compaction[] =>

@@ -1,6 +1,6 @@
 /** Checks the errors that depend on the store's state, and that compactions take effect. */
 
-import type { KeyRange } from "../../model/calls.ts";
+import type { Call, KeyRange } from "../../model/calls.ts";
 import { classifyError, ETCD_MESSAGES } from "../../model/etcd-errors.ts";
 import { BY_RECORDS, type Proven } from "../gaps/proven.ts";
 import { comparisons, executedCalls, isSerializable, rangesOf, type SimpleCall, simpleCalls } from "../index/calls.ts";
@@ -13,7 +13,7 @@ import { isOnDeadLease } from "../search/changes.ts";
 import type { Anomaly, Explanation, ModelCheck } from "./anomaly.ts";
 import type { Compactions } from "./compactions.ts";
 import { ClientSessions, initialBound, type LowerBound } from "./monotonic.ts";
-import type { Replay } from "./replay.ts";
+import { type Replay, SHARED } from "./replay.ts";
 import { checkOf } from "./responses.ts";
 
 /** Why each error can be wrong. */
@@ -112,7 +112,8 @@ function refuteCompactions(replay: Replay, compactions: Compactions, i: number):
   if (needed === null || gaps.hasOtherWriters) return null;
   const endNs = history.endNs(i);
   return refuteError(replay, i, {
-    isAboutCompaction: true,
+    mayBeCompacted: true,
+    comparesRevisions: false,
     ranges: [],
     fields: [],
     failsAt: (current) => compactions.mayHaveReached(needed, endNs, current),
@@ -191,6 +192,56 @@ function wrongError(
     return lease === undefined || mayBeDead(history, lease, i, Number.POSITIVE_INFINITY) ? null : wrong;
   }
   if (call === null) return null;
+  const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
+  if (keys.some((key) => replay.sharedKeys.has(key))) return null;
+  const failsAt = failureTest(replay, compactions, i, call, error);
+  if ((error === ETCD_MESSAGES.compacted || error === ETCD_MESSAGES.futureRevision) && comparisons(call).length === 0)
+    return failsAt(first)
+      ? ifTooEarly()
+      : { ...wrong, mayBeCached: isLocal && failsAt(initialBound(history).revision) };
+  // The model has no state from before the history, in which the comparisons may have chosen another branch.
+  const { initialRevision } = history.recorded.header;
+  const namesRevision = simpleCalls(call).some((step) => step.kind === "range" && step.revision);
+  if (isLocal && namesRevision && first < initialRevision && initialRevision > 1) {
+    replay.skip(checkOf(history, i), i, SHARED);
+    return null;
+  }
+  const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
+  // The comparisons choose the steps, and a step fails because of its key only if it keeps a value or a lease.
+  const keeping = simpleCalls(call).filter((step) => step.kind === "put" && (step.ignoreValue || step.ignoreLease));
+  const ranges = [...comparisons(call), ...keeping];
+  const needed = error === ETCD_MESSAGES.compacted ? neededCompaction(replay, i) : null;
+  const fields = comparisons(call).flatMap(fieldsCompared);
+  const refutation = refuteError(replay, i, {
+    mayBeCompacted: needed !== null && compactions.mayHaveReached(needed, endNs),
+    comparesRevisions: comparesRevisions(call),
+    ranges,
+    fields,
+    failsAt,
+    first: Math.max(first, history.floor),
+    limit,
+  });
+  if (refutation === null) return null;
+  // A transaction that compares an older key may have taken a branch that the model does not try.
+  if (gaps.olderKeys.mayExist && comparisons(call).some((range) => isHidden(replay, range, first, fields))) {
+    replay.skip(checkOf(history, i), i, SHARED);
+    return null;
+  }
+  if (!history.isReleased(first)) return mayLag ? wrong : { ...wrong, ...refutation };
+  replay.cannotCompare(checkOf(history, i), history.member(i), first);
+  return null;
+}
+
+/** Returns a function that tells whether the model gives the error of request `i` at a revision. */
+function failureTest(
+  { history, gaps }: Replay,
+  compactions: Compactions,
+  i: number,
+  call: Call,
+  error: string,
+): FailedRequest["failsAt"] {
+  const record = history.entry(i)?.record;
+  const endNs = history.endNs(i);
   const isCause = (step: SimpleCall, revision: number): boolean => {
     if (step.kind === "put")
       return (
@@ -209,42 +260,17 @@ function wrongError(
       )
     );
   };
-  const keys = rangesOf(call).flatMap((range) => history.store.keysIn(range));
-  if (keys.some((key) => replay.sharedKeys.has(key))) return null;
-  const failsAt = (revision: number): boolean => {
+  return (revision) => {
     const { errors, steps: taken } = new Execution(history.store, revision, i, call);
     return errors.some((one) => error.endsWith(one)) || taken.some((step) => isCause(step, revision));
   };
-  if ((error === ETCD_MESSAGES.compacted || error === ETCD_MESSAGES.futureRevision) && comparisons(call).length === 0)
-    return failsAt(first)
-      ? ifTooEarly()
-      : { ...wrong, mayBeCached: isLocal && failsAt(initialBound(history).revision) };
-  // The model has no state from before the history, in which the comparisons may have chosen another branch.
-  if (isLocal && first < history.recorded.header.initialRevision && history.recorded.header.initialRevision > 1)
-    return null;
-  const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
-  // The comparisons choose the steps, and of those only a put can fail because of its key.
-  const ranges = [...comparisons(call), ...simpleCalls(call).filter(({ kind }) => kind === "put")];
-  const fields = comparisons(call).flatMap(fieldsCompared);
-  const refutation = refuteError(replay, i, {
-    isAboutCompaction: error === ETCD_MESSAGES.compacted,
-    ranges,
-    fields,
-    failsAt,
-    first: Math.max(first, history.floor),
-    limit,
-  });
-  if (refutation === null) return null;
-  // A transaction that compares an older key may have taken a branch that the model does not try.
-  if (refutation.mayBeOutside && gaps.olderKeys.mayExist && call.kind === "txn") return null;
-  if (!history.isReleased(first)) return mayLag ? wrong : { ...wrong, ...refutation };
-  replay.cannotCompare(checkOf(history, i), history.member(i), first);
-  return null;
 }
 
 interface FailedRequest {
-  /** Whether the error is "compacted", which any further revision can make right. */
-  readonly isAboutCompaction: boolean;
+  /** Whether the error is "compacted", and a compaction would explain it if the store had enough revisions. */
+  readonly mayBeCompacted: boolean;
+  /** Whether it compares a mod or a create revision. */
+  readonly comparesRevisions: boolean;
   /** The keys that decide whether it fails, by their existence and by these fields. */
   readonly ranges: readonly KeyRange[];
   readonly fields: readonly Field[];
@@ -261,20 +287,19 @@ interface FailedRequest {
  */
 function refuteError(replay: Replay, i: number, request: FailedRequest): Refutation | null {
   const { history, gaps, prover } = replay;
-  const { isAboutCompaction, ranges, fields, failsAt, first, limit } = request;
+  const { mayBeCompacted, ranges, fields, failsAt, first, limit } = request;
   const endNs = history.endNs(i);
   if (failsAt(first)) return null;
-  const isHidden = (range: KeyRange): boolean =>
-    gaps.outside.mayHaveUnnamedKeys(range, first) ||
-    history.store.keysIn(range).some((key) => gaps.outside.hides(key, first, [...fields, "lease"]));
-  const mayBeOutside = gaps.outside.exists && ranges.some(isHidden);
+  const mayBeOutside = gaps.outside.exists && ranges.some((range) => isHidden(replay, range, first, fields));
   let isProven: Proven = BY_RECORDS;
   for (let revision = first; revision <= limit; revision++) {
     if (revision > gaps.clock.lastRevision) {
-      if ((isAboutCompaction && gaps.hasOtherWriters) || failsLater(replay, revision, endNs, failsAt)) return null;
+      if ((mayBeCompacted && gaps.hasOtherWriters) || failsLater(replay, revision, endNs, failsAt)) return null;
       // Other clients and the ends of older leases create revisions too, which changes those of the later writes.
-      const mayShift = gaps.hasOtherWriters || gaps.olderKeys.isGuessed;
-      const needsRevisions = isAboutCompaction || gaps.candidates.byKey.size > 0;
+      const mayShift = gaps.hasOtherWriters || gaps.olderKeys.mayExpireAfter(gaps.clock.lastRevision);
+      const { requests } = gaps.candidates;
+      const isCompared = requests.some(({ action }) => request.comparesRevisions || comparesRevisions(action as Call));
+      const needsRevisions = mayBeCompacted || isCompared;
       return { isProven: false, mayBeOutside: mayBeOutside || (mayShift && needsRevisions) };
     }
     // The changes up to the initial revision have no writer, and finding them would scan the base.
@@ -284,6 +309,21 @@ function refuteError(replay: Replay, i: number, request: FailedRequest): Refutat
     for (const range of ranges) isProven &&= prover.isRangeCertain(range, revision, fields);
   }
   return { isProven, mayBeOutside };
+}
+
+function comparesRevisions(call: Call): boolean {
+  return comparisons(call).some(({ target }) => target === "mod" || target === "create");
+}
+
+/** Whether a state that the history does not show may affect the range. A key on a hidden lease may yet expire. */
+function isHidden(
+  { history, gaps: { outside } }: Replay,
+  range: KeyRange,
+  revision: number,
+  fields: readonly Field[],
+): boolean {
+  if (outside.mayHaveUnnamedKeys(range, revision)) return true;
+  return history.store.keysIn(range).some((key) => outside.hides(key, revision, [...fields, "lease"]));
 }
 
 /** Whether the write that the log has at `revision` cannot have taken effect by `ns`. */

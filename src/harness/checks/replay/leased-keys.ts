@@ -83,8 +83,8 @@ function provesDeadLease(replay: Replay, change: KeyChange, id: string): Proven 
 }
 
 /**
- * A lease that ended in an earlier epoch cannot be renewed or revoked afterwards. An end that was only guessed fails the
- * first attempt of an epoch, and the attempt that decides leaves it out: see epochs/attempts.ts.
+ * A lease that ended in an earlier epoch cannot be renewed or revoked afterwards. An end that was only guessed can fail
+ * the first attempt of an epoch, but the attempt that decides leaves it out: see epochs/attempts.ts.
  */
 function checkReleasedEnds({ history, gaps, anomalies }: Replay): void {
   for (const { id, ends, gone } of history.past?.leases ?? []) {

@@ -65,7 +65,10 @@ export class Oracle {
     return difference ?? (declares(this.history.recorded.header, "later-txn-headers") ? null : comparison.laterHeader);
   }
 
-  /** Whether keys that the model cannot know may account for a difference in the response to request `i`. */
+  /**
+   * Whether keys that the model cannot know may account for a difference in the response to request `i`. Such a
+   * response passes, and is counted as not checked in full.
+   */
   isExcused(difference: Difference, call: Call, i: number): boolean {
     const { store } = this.history;
     const { initialRevision } = this.history.recorded.header;

@@ -69,7 +69,7 @@ export class Prover {
     return isRefuted || this.isCertain(key, revision, differingField(expected, got) ?? FIELDS);
   }
 
-  /** Whether the facts about `key` at `revision` contradict others. A timeline uses no choice, so no log has them all. */
+  /** Whether the facts about `key` at `revision` contradict others. A timeline reads no choice of the search. */
   isRefuted(key: Key, revision: number): Proven {
     const { timelines, otherClients } = this.#gaps;
     return proven(timelines.get(key)?.isRefutedAt(revision) === true && !otherClients.mayOwn(key));

@@ -1,4 +1,4 @@
-/** The checks accuse no history that is correct by construction, on a fixed subset of `npm run test:checker`. */
+/** The checks report no violation in a fixed subset of the correct histories of `npm run test:checker`. */
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
@@ -24,11 +24,11 @@ function isAccepted({ records }: Generated): boolean {
   return isLegal(JSON.parse(JSON.stringify(records, (name, value) => (name === "replaced" ? undefined : value))));
 }
 
-function assertNotAccused(campaign: Campaign, firstSeed: number, count: number): void {
+function assertNoViolation(campaign: Campaign, firstSeed: number, count: number): void {
   const counts = checkCorrect(campaign, firstSeed, count);
-  const { mode, size, with: wanted, without } = campaign;
-  const options = Object.entries({ modes: mode, size: size?.join("-"), with: wanted, without, seed: firstSeed })
-    .flatMap(([name, value]) => (value === undefined ? [] : `--${name} ${value}`))
+  const { mode, size, with: wanted, without, steps } = campaign;
+  const options = Object.entries({ modes: mode, size: size?.join("-"), with: wanted, without, steps, seed: firstSeed })
+    .flatMap(([name, value]) => (`${value ?? ""}` === "" ? [] : `--${name} ${value}`))
     .join(" ");
   const again = `run it again: npm run test:checker -- --correct ${count} ${options}`;
   equal(
@@ -41,9 +41,9 @@ function assertNotAccused(campaign: Campaign, firstSeed: number, count: number):
 
 for (const mode of MODES) {
   const [short, long] = mode === "whole" ? [1000, 20] : mode.endsWith("epochs") ? [100, 3] : [300, 6];
-  test(`correct histories are decided and not accused in the mode ${mode}`, () => {
-    assertNotAccused({ mode, size: [3, 40] }, 1, runs(short));
-    assertNotAccused({ mode, size: LONG_SIZE }, 1, Math.ceil(runs(10 * long) / 10));
+  test(`correct histories are decided, without a violation, in the mode ${mode}`, () => {
+    assertNoViolation({ mode, size: [3, 40] }, 1, runs(short));
+    assertNoViolation({ mode, size: LONG_SIZE }, 1, Math.ceil(runs(10 * long) / 10));
   });
 }
 
@@ -104,13 +104,13 @@ const RARE_CASES_IN_EPOCHS: Record<string, [Partial<Campaign>, number[]]> = {
 };
 
 for (const [name, [campaign, seeds]] of Object.entries(RARE_CASES_IN_EPOCHS))
-  test(`a correct history is not accused in epochs if ${name}`, () => {
-    for (const seed of seeds) assertNotAccused({ ...IN_EPOCHS, ...campaign }, seed, 1);
+  test(`a correct history has no violation in epochs if ${name}`, () => {
+    for (const seed of seeds) assertNoViolation({ ...IN_EPOCHS, ...campaign }, seed, 1);
   });
 
 for (const [name, [campaign, seeds]] of Object.entries(RARE_CASES))
-  test(`a correct history is not accused if ${name}`, () => {
-    for (const seed of seeds) assertNotAccused({ mode: "whole", ...campaign }, seed, 1);
+  test(`a correct history has no violation if ${name}`, () => {
+    for (const seed of seeds) assertNoViolation({ mode: "whole", ...campaign }, seed, 1);
   });
 
 test("brute force accepts the generated histories, and etcd's validation their transactions", () => {

@@ -12,7 +12,7 @@ const LONG_FROM_REQUESTS = 101;
 export const LONG_SIZE = [LONG_FROM_REQUESTS, 400] as const;
 
 /**
- * A checker that gave up would accuse nothing, so the shares of undecided histories are limited: of all, those that
+ * A checker that gave up would report nothing, so the shares of undecided histories are limited: of all, those that
  * depend on a state outside the history, and of the short and the long ones, those that are undecided otherwise.
  */
 const UNDECIDED_SHARE_MAX = { outside: 0.1, short: 0.01, long: 0.1 } as const;

@@ -71,7 +71,7 @@ export function generateSessions(prng: Prng): SmallHistory {
 export function perform(script: Script): Generated & { readonly calls: ReadonlyMap<Step, Call> } {
   const { records, initialRevision, calls } = new Execution(script, new Prng(0));
   const run = script.shape.features.has("run") ? "proof" : "";
-  const isShared = script.steps.some(({ kind, atNs }) => kind === "outside-write" && atNs !== BEFORE_HISTORY_NS);
+  const isShared = script.shape.features.has("other-clients") || script.shape.features.has("others-in-range");
   return { records, header: { run, initialRevision, ...(isShared ? { exclusive: false } : {}) }, calls };
 }
 
@@ -155,7 +155,7 @@ class Execution {
         this.#commit(execute(this.#store, this.#calls.plainWrite(step.key, step.leases)).store);
         break;
       case "outside-compaction":
-        // A store at revision 1 counts as new, so nobody has compacted it.
+        // A store at revision 1 counts as new, so no client has compacted it.
         if (revisionOf(this.#store) > 1) this.#commit(compact(this.#store, revisionOf(this.#store)));
         break;
       case "first-grant": {

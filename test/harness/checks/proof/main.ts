@@ -38,7 +38,7 @@ import type { Family } from "./cases.ts";
 import { compareCases, explain } from "./compare.ts";
 import { type Campaign, checkCorrect, isMostlyDecided, LONG_SIZE, shrunkCase, totalOf } from "./correct.ts";
 import type { Generated } from "./generate.ts";
-import { filesIn, type Mode, type Outcome } from "./modes.ts";
+import { filesIn, type Mode, type Outcome, THREW } from "./modes.ts";
 import { compareBuilds, type Failed, mutatedCase, STORE_KINDS } from "./mutated.ts";
 import { exitWithUsage, readOptions, type Sizes } from "./options.ts";
 
@@ -119,14 +119,16 @@ async function runMutated(checkout: string, count: number): Promise<void> {
   const { runChecks: other } = await import(pathToFileURL(file).href);
   const [{ failed, gained }, seconds] = timed(() => compareBuilds(other, { ...wishes, steps }, firstSeed, count));
   console.log(`${count} mutated: the other build fails ${failed.length}, ${seconds.toFixed(1)} s CPU`);
-  const trusted = failed.filter(({ isOriginalAccused }) => !isOriginalAccused);
+  const trusted = failed.filter(({ failsOriginal }) => !failsOriginal);
   for (const store of STORE_KINDS) {
     const own = trusted.filter((one) => one.store === store);
     const kept = printFates(store, own);
     if (store !== "used store with old keys" && kept < KEPT_SHARE_MIN * own.length) process.exitCode = 1;
-    const doubtful = failed.filter((one) => one.store === store && one.isOriginalAccused);
+    const doubtful = failed.filter((one) => one.store === store && one.failsOriginal);
     printFates(`${store}, where it fails the correct original too`, doubtful);
   }
+  if (trusted.some(({ ours }) => ours.verdict === "pass" || ours.label === THREW) || gained.has(THREW))
+    process.exitCode = 1;
   console.log("Classes where it does not fail the original (the other build, this one):");
   const labels = new Set(
     trusted.flatMap(({ theirs, ours }) => [theirs, ours].filter(isViolation)).map(({ label }) => label),
@@ -142,15 +144,15 @@ async function runMutated(checkout: string, count: number): Promise<void> {
   for (const [label, seeds] of gained) printSeeds(label, seeds);
   const lost = failed.filter(({ ours }) => !isViolation(ours));
   if (lost.length > 0) console.log("Only the other build fails:");
-  for (const { seed, store, theirs, ours, isOriginalAccused } of lost) {
+  for (const { seed, store, theirs, ours, failsOriginal } of lost) {
     const { original, mutated, change } = mutatedCase(wishes, seed);
-    const name = `${isOriginalAccused ? "original-accused" : "lost"}/${ours.verdict}-${seed}`;
+    const name = `${failsOriginal ? "original-fails" : "lost"}/${ours.verdict}-${seed}`;
     save("whole", `${name}-original`, original);
     const path = save("whole", name, mutated);
-    if (!isOriginalAccused) console.log(`  ${path} (${store}; changed: ${change}): was ${theirs.label}`);
+    if (!failsOriginal) console.log(`  ${path} (${store}; changed: ${change}): was ${theirs.label}`);
   }
-  if (lost.some(({ isOriginalAccused }) => isOriginalAccused))
-    console.log(`  Those whose original it fails too are in ${join(folder!, "original-accused")}.`);
+  if (lost.some(({ failsOriginal }) => failsOriginal))
+    console.log(`  Those whose original it fails too are in ${join(folder!, "original-fails")}.`);
 }
 
 function isViolation({ verdict }: Outcome): boolean {

@@ -31,6 +31,8 @@ export interface Checking {
   readonly epochs: number;
 }
 
+export const THREW = "a check threw";
+
 export interface Outcome {
   readonly verdict: "pass" | "undecided" | "violation";
   /** The class of the first finding, or the cause of the first doubt. */
@@ -46,7 +48,9 @@ export function outcomeIn({ mode, steps, epochs }: Checking, generated: Generate
     const history = { model: "etcd", entries, hasAllClients: true, doubts: [] } as const;
     const { checks } = checkImported(history, { steps, expired: () => false }, () => 0);
     // `linearizable` has no result if the report has only lists and timeouts. The other modes omit such a check too.
-    return outcomeOf(checks.filter(({ cause }) => cause !== "no-result"));
+    const outcome = outcomeOf(checks.filter(({ cause }) => cause !== "no-result"));
+    // The importer turns a violation into this doubt if the store may have had keys, which none of these reports has.
+    return outcome.label === "other-clients" ? { ...outcome, verdict: "violation" } : outcome;
   }
   const history = recordsOf(generated.records, headerIn(mode, generated));
   const options = optionsWith(steps);
@@ -70,7 +74,7 @@ export function optionsWith(steps: number): RunChecksOptions {
 /** A check that throws counts as a violation, because it is a defect of the checker too. */
 export function outcomeOf(results: readonly CheckResult[]): Outcome {
   const thrown = results.find(({ cause }) => cause === "check-threw");
-  if (thrown !== undefined) return { verdict: "violation", label: "a check threw", text: thrown.summary };
+  if (thrown !== undefined) return { verdict: "violation", label: THREW, text: thrown.summary };
   const failed = results.filter(({ verdict }) => verdict === "invalid");
   if (failed.length > 0) {
     const [finding] = failed.flatMap(({ findings }) => findings);

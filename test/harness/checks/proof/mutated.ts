@@ -29,7 +29,7 @@ export interface Failed {
   readonly seed: number;
   readonly store: StoreKind;
   /** Whether the other build fails the correct original too, so that its FAIL may be a false one. */
-  readonly isOriginalAccused: boolean;
+  readonly failsOriginal: boolean;
   readonly theirs: Outcome;
   readonly ours: Outcome;
 }
@@ -76,7 +76,7 @@ export function compareBuilds(
     const { store, original, mutated } = mutatedCase(wishes, seed);
     const [theirs, ours] = [check(other, mutated), check(runChecks, mutated)];
     if (theirs.verdict === "violation")
-      failed.push({ seed, store, theirs, ours, isOriginalAccused: check(other, original).verdict === "violation" });
+      failed.push({ seed, store, theirs, ours, failsOriginal: check(other, original).verdict === "violation" });
     else if (ours.verdict === "violation") addTo(gained, ours.label, seed);
   }
   return { failed, gained };

@@ -19,7 +19,7 @@ export type RequestRecord = OperationRecord | CallRecord | ListRecord | Compacti
 export type WatchRecord = WatchEventRecord | WatcherRecord;
 
 /**
- * Without a header that says otherwise, the history of an exclusive store that starts empty at revision 1. A watcher has
+ * Unless a header says otherwise, the history of an exclusive store that starts empty at revision 1. A watcher has
  * one watch at a time, and its records stand in the order of their arrival.
  */
 export type SmallHistory = readonly (RequestRecord | WatchRecord)[];

@@ -110,7 +110,15 @@ export function drawScript(prng: Prng, shape: Shape): Script {
     const requestSeed = step.kind === "request" && repertoire.length > 0 ? prng.pick(repertoire) : prng.uint32();
     return { ...step, own: { seed: prng.uint32(), requestSeed, id } };
   };
-  return { shape, steps: all.map(withSeeds) };
+  const seeded = all.map(withSeeds);
+  // Some users read the whole store first, as the manual advises. A run reads only its own ranges.
+  if (features.has("old-keys") && chance(prng, 30)) {
+    const call = { kind: "range", key: "\0", rangeEnd: "\0", keysOnly: chance(prng, 30) } as const;
+    const envelope = { client: 0, member: MEMBERS[0], startNs: 0, endNs: tickNs };
+    const first = seeded.findIndex(({ atNs }) => atNs !== BEFORE_HISTORY_NS);
+    seeded.splice(first, 0, withSeeds({ kind: "request", envelope, fate: "served", call, atNs: 0 }, seeded.length));
+  }
+  return { shape, steps: seeded };
 }
 
 /** What the store has been through when the history starts. */

@@ -1,6 +1,6 @@
 /**
- * `faultline check` on correct histories that 0.7.0 reported as violations. Most were generated and
- * shrunk by `npm run test:checker`. Those in a store that was not empty need a state that no response shows, so they cannot be decided.
+ * `faultline check` on correct histories that were once reported as violations. Most were generated and shrunk by
+ * `npm run test:checker`. Those that need a state which no response shows cannot be decided.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { faultline } from "../../support/faultline.ts";
 
-const FOLDER = "test/harness/checks/once-accused";
+const FOLDER = "test/harness/checks/false-positives";
 const DECIDED = [
   ...["compacted-for-other-clients", "deleted-twice-at-compaction"],
   ...["delete-of-other-clients-key", "delete-of-rewritten-key", "equal-values", "equal-values-on-different-leases"],
@@ -16,6 +16,7 @@ const DECIDED = [
   "value-read-after-own-put",
 ];
 const UNDECIDED = [
+  "compaction-after-hidden-expiry",
   "rewrite-of-older-key",
   "lagging-member",
   "older-key",
