@@ -53,7 +53,7 @@ test("a checkout, the package built from it and one built from its archive name 
   const [checkout, archive] = [temporaryDirectory(t), temporaryDirectory(t)];
   const stamper = "dist/src/harness/targets/stamp-main.js";
   write(checkout, { "package.json": manifest, [MAIN]: "", ".gitattributes": `${stamper} export-subst\n` });
-  for (const folder of ["base", "harness/host", "harness/targets"])
+  for (const folder of ["base", "env", "harness/host", "harness/targets"])
     cpSync(`dist/src/${folder}`, join(checkout, "dist/src", folder), { recursive: true });
   const git = (...words: string[]): Buffer =>
     execFileSync("git", ["-C", checkout, "-c", "user.name=t", "-c", "user.email=t@localhost", ...words]);
