@@ -4,8 +4,9 @@
  */
 
 import { spawnSync } from "node:child_process";
-import { chmodSync, readFileSync } from "node:fs";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { exitAfterOutput } from "../env/node/exit.ts";
+import { declarationRules, entryDeclarations } from "./declarations.ts";
 import { type Stage, updateStage } from "./stage.ts";
 
 const TSC = "node_modules/.bin/tsc";
@@ -13,10 +14,21 @@ const TSC = "node_modules/.bin/tsc";
 class StepFailure extends Error {}
 
 function run(program: string, ...args: string[]): void {
-  const { status, signal, error } = spawnSync(program, args, { stdio: "inherit" });
-  if (status === 0) return;
+  execute(program, args, "inherit");
+}
+
+/** Returns the program's output if `output` is "pipe". */
+function execute(program: string, args: readonly string[], output: "inherit" | "pipe"): string {
+  const { status, signal, error, stdout } = spawnSync(program, args, { stdio: ["inherit", output, "inherit"] });
+  if (status === 0) return stdout?.toString() ?? "";
   const reason = error?.message ?? signal ?? `exit code ${status}`;
   throw new StepFailure(`the build failed in ${[program, ...args].join(" ")} (${reason})`);
+}
+
+/** The files that the compiler reads for a project which imports `entries`. */
+function reachedFrom(entries: readonly string[]): readonly string[] {
+  const args = ["--ignoreConfig", "--listFilesOnly", "--module", "nodenext", ...entries];
+  return execute(TSC, args, "pipe").trim().split("\n");
 }
 
 const PRODUCT: Stage = {
@@ -29,8 +41,11 @@ const PRODUCT: Stage = {
   finish() {
     run(process.execPath, "dist/src/bundle/build-main.js");
     run(process.execPath, "dist/src/commands/schemas-main.js");
-    const { bin } = JSON.parse(readFileSync("package.json", "utf8"));
+    const { bin, exports } = JSON.parse(readFileSync("package.json", "utf8"));
     for (const program of Object.values<string>(bin)) chmodSync(program, 0o755);
+    // These rules come first, because npm tries each exception on every file that an earlier rule has left out.
+    const rules = declarationRules(reachedFrom(entryDeclarations(exports)));
+    writeFileSync("dist/src/.npmignore", rules + readFileSync("src/.npmignore", "utf8"));
   },
 };
 

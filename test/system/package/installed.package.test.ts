@@ -141,6 +141,24 @@ test("the package leaves out source maps and the GitHub action", () => {
   assert.deepEqual(unwanted, []);
 });
 
+test("the package has exactly the declaration files that its exports reach, and none of them lacks an import", () => {
+  const root = join(project, "node_modules/faultline");
+  const exported = Object.keys(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports);
+  const modules = exported.filter((name) => !name.endsWith(".json")).map((name) => join("faultline", name));
+  writeFileSync(
+    join(project, "entries.ts"),
+    modules.map((name, i) => `export * as entry${i} from "${name}";\n`).join(""),
+  );
+  // Without skipLibCheck, a missing declaration file is an error. With it, the types would silently become `any`.
+  const types = `--typeRoots ${resolve("node_modules/@types")} --types node`;
+  const flags = `--noEmit --strict --module nodenext --target es2022 --listFiles ${types}`;
+  const output = exec(0, `${resolve("node_modules/.bin/tsc")} ${flags} entries.ts`);
+  const reached = output.match(/(?<=\/node_modules\/faultline\/)dist\/.*$/gm) ?? [];
+  const shipped = filesUnder(root, "dist").filter((file) => file.endsWith(".d.ts"));
+  assert.ok(shipped.includes("dist/src/client/txn.d.ts"));
+  assert.deepEqual(shipped, [...reached].sort());
+});
+
 test("testcontainers works from its bundle alone, which comes with the licence of every package in it", async () => {
   const engine = join(project, "node_modules/faultline/dist/src/harness/runtimes/docker/engine");
   assert.ok(!existsSync(join(project, "node_modules/testcontainers")));
