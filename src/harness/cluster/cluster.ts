@@ -153,7 +153,7 @@ export interface Cluster {
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
   /** Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. */
   hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
-  /** Reads the member's /metrics. Resolves with null on failure or timeout, and when `signal` aborts. */
+  /** Reads the member's own metrics. Resolves with null on failure or timeout, and when `signal` aborts. */
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null>;
   /** Requests a path from the member's client port. Resolves with null if no response arrives. */
   httpGet(member: string, path: string, timeoutMs: number, signal?: AbortSignal): Promise<HttpResponse | null>;

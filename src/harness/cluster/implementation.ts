@@ -1,6 +1,7 @@
 /** Finds out whether a store is Go etcd, which decides whether the checks tolerate Go etcd's deviations. */
 import { Exposition } from "../../base/exposition.ts";
 import { Prng } from "../../base/prng.ts";
+import { isEtcdSince } from "../host/own-metrics.ts";
 import type { Target } from "../model/plan.ts";
 import { declares, IMPLEMENTATIONS, type Implementation } from "../model/store-traits.ts";
 import type { TargetKind } from "../targets/target.ts";
@@ -28,17 +29,6 @@ export function implementationFrom(metrics: string, version: string): Implementa
   const series = new Exposition(metrics, ["etcd_server_"]);
   if (series.has("etcd_server_go_version")) return "go-etcd";
   return series.has("etcd_server_version") || (version !== "" && !version.startsWith("3.")) ? "other" : undefined;
-}
-
-/**
- * Whether these metrics are those of Go etcd or etcd-ts, in a release since 3.`minor`. Such a store has every call of
- * that release, so UNIMPLEMENTED from it is a defect.
- */
-export function isEtcdSince(metrics: string, minor: number): boolean {
-  const series = new Exposition(metrics, ["etcd_server_", "etcd_ts_"]);
-  if (series.has("etcd_ts_client_queue_bytes")) return true;
-  const [version = ""] = series.values("etcd_server_version", "server_version");
-  return series.has("etcd_server_go_version") && Number(/^3\.(\d+)\./.exec(version)?.[1]) >= minor;
 }
 
 /** Why UNIMPLEMENTED for a call of release 3.`minor` is not forgiven, as a clause. Null if the store may lack it. */

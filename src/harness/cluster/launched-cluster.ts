@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.ts";
 import { authority } from "../../base/authority.ts";
 import { Prng } from "../../base/prng.ts";
 import type { HttpEndpoint } from "../host/member-http.ts";
+import type { HttpGet } from "../host/own-metrics.ts";
 import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
@@ -32,7 +33,7 @@ import { waitUntilReady } from "./ready.ts";
 import { proxiesFor } from "./roles/layout.ts";
 import { groupOf } from "./roles/redirects.ts";
 import type { Instance, LaunchRole } from "./roles/role.ts";
-import { parseScrape, type Scrape } from "./scrape.ts";
+import type { Scrape } from "./scrape.ts";
 
 /** The time between SIGTERM and SIGKILL when members are stopped gracefully at the end of the run. */
 const STOP_GRACE_MS = 3000;
@@ -279,13 +280,13 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     const metrics = this.#role.metricsAt?.(instance);
     if (metrics === undefined) return await super.scrape(member, timeoutMs, signal);
     // The probe keeps its connection to the client port, which spares the member a handshake for each scrape.
-    const response =
+    const get: HttpGet = (path) =>
       metrics.port === instance.clientPort
-        ? await this.httpGet(member, metrics.path, timeoutMs, signal)
-        : await this.member(member)
-            .httpRequest(metrics, timeoutMs, signal)
+        ? this.httpGet(member, path, timeoutMs, signal)
+        : this.member(member)
+            .httpRequest({ port: metrics.port, path }, timeoutMs, signal)
             .catch(() => null);
-    return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
+    return await this.probeOf(member).scrapeWith(get, metrics.path);
   }
 
   healthEndpoint(name: string): HttpEndpoint | null {

@@ -8,6 +8,7 @@ import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { type GrpcError, StatusCode } from "../../grpc/status.ts";
 import type { HashKVResponse, ResponseHeader, TxnRequest } from "../../proto/gen/etcdserverpb.ts";
 import { MemberHttp } from "../host/member-http.ts";
+import { type HttpGet, OwnMetrics } from "../host/own-metrics.ts";
 import { classifyError, isCompacted, isDenied } from "../model/etcd-errors.ts";
 import type { Profile } from "../model/store-traits.ts";
 import type { MemberStatus } from "../targets/target.ts";
@@ -68,6 +69,7 @@ export class MemberProbe {
   readonly #prng: Prng;
   readonly #key: Uint8Array;
   readonly #client: EtcdClient;
+  readonly #metrics = new OwnMetrics();
   #isStatusDenied = false;
 
   constructor(endpoint: string, prng: Prng, { tls = {}, login, keyPrefix }: ProbeOptions) {
@@ -176,11 +178,17 @@ export class MemberProbe {
     return maintenance.hashKv({ revision }, options);
   }
 
-  async scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
-    const response = await this.http.get(SCRAPE_PATH, timeoutMs, signal);
-    return response?.status === 200 ? parseScrape(response.body.toString("latin1")) : null;
+  scrape(timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {
+    return this.scrapeWith((path) => this.http.get(path, timeoutMs, signal), SCRAPE_PATH);
   }
 
+  /** Like `scrape`, for a member that serves its metrics at another port or path. */
+  async scrapeWith(get: HttpGet, path: string): Promise<Scrape | null> {
+    const page = await this.#metrics.read(get, path);
+    return page === null ? null : parseScrape(page);
+  }
+
+  /** Through a proxy, both sources describe a member behind it, whose quota is the one to guard. */
   async space(source: "status" | "metrics"): Promise<Space | null> {
     if (source === "status")
       return await this.#client.maintenance.status({ timeoutMs: SPACE_TIMEOUT_MS }).then(spaceInStatus, () => null);

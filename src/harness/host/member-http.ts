@@ -2,17 +2,16 @@
 import { Agent as HttpAgent, request as requestHttp } from "node:http";
 import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import type { SecureContext } from "node:tls";
-import { Exposition } from "../../base/exposition.ts";
 import { getOrAdd } from "../../base/get-or-add.ts";
 import { renewedContext, type TlsOptions } from "../../env/node/streams-tls.ts";
 
 export const BODY_MAX_BYTES: number = 16 * 1024 * 1024;
-const METRICS_TIMEOUT_MS = 2000;
 
 const secureContexts = new WeakMap<TlsOptions, () => SecureContext>();
 
 export interface HttpResponse {
   readonly status: number;
+  readonly contentType?: string | undefined;
   readonly body: Buffer;
 }
 
@@ -45,7 +44,8 @@ export class MemberHttp {
           bytes += part.length;
           if (bytes > BODY_MAX_BYTES) end(new Error(`the response exceeds ${BODY_MAX_BYTES >> 20} MiB`));
         });
-        incoming.on("end", () => end({ status: incoming.statusCode ?? 0, body: Buffer.concat(parts) }));
+        const head = { status: incoming.statusCode ?? 0, contentType: incoming.headers["content-type"] };
+        incoming.on("end", () => end({ ...head, body: Buffer.concat(parts) }));
         incoming.on("error", end);
       });
       const timer = setTimeout(() => end(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
@@ -65,17 +65,6 @@ export class MemberHttp {
   close(): void {
     this.#agent.destroy();
   }
-}
-
-/** Reads the named metrics, on a connection of its own. Resolves with null if the request fails. */
-export async function readMetrics(
-  endpoint: string,
-  names: readonly string[],
-  tls: TlsOptions | undefined,
-): Promise<Exposition | null> {
-  const http = new MemberHttp(endpoint, tls);
-  const response = await http.get("/metrics", METRICS_TIMEOUT_MS).finally(() => http.close());
-  return response === null ? null : new Exposition(response.body.toString("latin1"), names);
 }
 
 /** An agent that keeps its connections, and shares their secure context. The owner must destroy it. */

@@ -6,6 +6,7 @@ import type { TlsOptions } from "../../env/node/streams-tls.ts";
 import { readTextFile } from "../../env/node/text-files.ts";
 import { handshakeAdvice } from "../host/handshake.ts";
 import { BODY_MAX_BYTES, MemberHttp } from "../host/member-http.ts";
+import { isForwarded } from "../host/own-metrics.ts";
 import { EnvironmentError } from "../model/exit.ts";
 import { PlanError } from "../plan/error.ts";
 import { readingsByMember } from "./federation.ts";
@@ -60,6 +61,8 @@ async function scrape(origin: string, tls: TlsOptions) {
   // The member read its counters at some time in between.
   const errorMs = (performance.now() - sentMs) / 2;
   if (response.status !== 200) throw new EnvironmentError(`cannot read ${source}: status ${response.status}`);
+  if (isForwarded(response))
+    throw new PlanError(`${source}: this proxy forwards the metrics of one member; name each member, not a proxy`);
   const reading = new Exposition(response.body.toString());
   requireEtcd(reading, source);
   return { origin, source, reading, atMs: sentMs + errorMs, errorMs };

@@ -6,7 +6,7 @@ import { sum } from "../../../base/sum.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
-import { readMetrics } from "../../host/member-http.ts";
+import { readMetrics } from "../../host/own-metrics.ts";
 import { FLOOR } from "../../model/consequence.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";

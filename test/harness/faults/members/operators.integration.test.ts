@@ -11,7 +11,7 @@ import { nodeClock } from "../../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../../src/env/node/streams.ts";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import { EMBEDDED_TOXIPROXY } from "../../../../src/harness/faults/network/proxy-program.ts";
-import { readMetrics } from "../../../../src/harness/host/member-http.ts";
+import { readMetrics } from "../../../../src/harness/host/own-metrics.ts";
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { startServer } from "../../../toxiproxy/support.ts";

@@ -1,7 +1,7 @@
 /** Reads the members' counters of expired leases from /metrics. */
 
 import type { TlsOptions } from "../../../../env/node/streams-tls.ts";
-import { readMetrics } from "../../../host/member-http.ts";
+import { readMetrics } from "../../../host/own-metrics.ts";
 
 const REVOKED = "etcd_debugging_server_lease_expired_total";
 
