@@ -478,6 +478,7 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/etcd/raft",
     "src/etcd/wal",
     "src/etcd/backend",
+    "src/etcd/apply",
     "src/mutants/names.ts",
   ],
   "src/mutants/names.ts": [],

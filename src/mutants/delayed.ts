@@ -15,6 +15,8 @@ const SLOT_MS = 10;
 const TXN_RANGE_MS = 400;
 /** The `slow-put-tail` mutant delays one put in `every`, too few to move the p99 of a read-heavy mix. */
 const PUT_TAIL = { every: 20, delayMs: 700 } as const;
+/** The delay of each put in the `slow-put` mutant: several times the latency of a lone put, even on a busy host. */
+const PUT_MS = 20;
 
 /** The delay of the next request of a kind. A `list` reads several keys. */
 type NextWaitMs = (kind: "get" | "list" | "put" | "delete" | "txn" | "compact") => number;
@@ -39,6 +41,7 @@ export const DELAYED: Readonly<Partial<Record<MutantName, (clock: Clock) => Muta
     let puts = 0;
     return delayed(clock, (kind) => (kind === "put" && ++puts % PUT_TAIL.every === 0 ? PUT_TAIL.delayMs : 0));
   },
+  "slow-put": (clock) => delayed(clock, (kind) => (kind === "put" ? PUT_MS : 0)),
 };
 
 export function delayedOf(name: string, clock: Clock): MutationHooks | null {

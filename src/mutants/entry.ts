@@ -19,6 +19,7 @@ import { agingOf } from "./aging.ts";
 import { mutantOf } from "./catalogue.ts";
 import { type ClockControl, controlledClock } from "./controlled-clock.ts";
 import { costlyKeepAlive } from "./costly-keepalive.ts";
+import { costlyTxn } from "./costly-txn.ts";
 import { delayedOf } from "./delayed.ts";
 import { withFailpoints } from "./failpoints.ts";
 import { type DiskFaults, faultyDisk } from "./faulty-disk.ts";
@@ -30,6 +31,7 @@ import { restoreMutantOf } from "./restores.ts";
 import { slower } from "./slower.ts";
 import { snapshotDeadlock } from "./snapshot-deadlock.ts";
 import { unavailableOf } from "./unavailable.ts";
+import { unbatchedReads } from "./unbatched-reads.ts";
 
 const EXIT_USAGE = 64;
 const NUMBER_LENGTH = 16;
@@ -49,6 +51,8 @@ function hooksOf(name: string): MutationHooks | string {
   if (name === "healthy") return {};
   if (name === "slower") return slower(cpuMicros, nowMicros);
   if (name === "costly-keepalive") return costlyKeepAlive(nodeClock);
+  if (name === "costly-txn") return costlyTxn(nowMicros);
+  if (name === "unbatched-reads") return unbatchedReads;
   if (name === "snapshot-deadlock") return snapshotDeadlock(flags);
   if (name === "tiny-knobs") return withTinyKnobs(process.env["FAULTLINE_KNOBS"] ?? "1");
   return (

@@ -90,13 +90,16 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "key-limit-64k": null,
   "key-limit-255": null,
   "long-key-crash": null,
-  // The next six mutants are correct and available, only slow: `faultline compare` detects them.
+  // The next nine mutants are correct and available, only slow: `faultline compare` detects them.
   slower: null,
   "high-latency": null,
   "low-capacity": null,
   "slow-txn-range": null,
   "slow-put-tail": null,
+  "slow-put": null,
   "costly-keepalive": null,
+  "costly-txn": null,
+  "unbatched-reads": null,
   // The next two mutants need ten minutes of the plan `soak`, which .ci/nightly gives them.
   "late-loss": null,
   leak: null,

@@ -1,5 +1,6 @@
 /** The `slower` mutant: a correct server with a 10% CPU regression, which `faultline compare` must detect. */
 import type { ClientRequests, MutationHooks } from "../etcd/service/mutation-hooks.ts";
+import { burnMicros } from "./burn.ts";
 
 /** Extra CPU time, as a fraction of what the server would otherwise use. */
 const SHARE = 0.1;
@@ -8,8 +9,6 @@ const SHARE = 0.1;
  * pause, not a slowdown.
  */
 const BURN_MICROS = { min: 50, max: 1000 } as const;
-/** A longer gap between two clock readings in the busy loop means that the thread was descheduled. */
-const STEP_MAX_MICROS = 20;
 
 /**
  * Burns the extra CPU time in the request path. `cpuMicros` returns the CPU time that the process has used so far, and
@@ -25,13 +24,7 @@ export function slower(cpuMicros: () => number, nowMicros: () => number): Mutati
     begun ??= used;
     const deficit = (used - begun - burned) * SHARE - burned;
     if (deficit < BURN_MICROS.min) return;
-    const goal = burned + Math.min(deficit, BURN_MICROS.max);
-    let before = nowMicros();
-    while (burned < goal) {
-      const now = nowMicros();
-      burned += Math.min(now - before, STEP_MAX_MICROS);
-      before = now;
-    }
+    burned += burnMicros(Math.min(deficit, BURN_MICROS.max), nowMicros);
   };
   const burning =
     <Args extends unknown[], Response>(serve: (...args: Args) => Response) =>

@@ -44,6 +44,8 @@ test("MUTANT_NAMES lists exactly the mutants that exist", () => {
     "snapshot-deadlock",
     "slower",
     "costly-keepalive",
+    "costly-txn",
+    "unbatched-reads",
     "tiny-knobs",
   ];
   assert.deepEqual(names.sort(), [...MUTANT_NAMES].sort());
