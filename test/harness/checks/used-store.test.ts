@@ -123,3 +123,34 @@ test("the time does not grow with the number of revisions that other clients hav
   const header = { run: "", exclusive: false };
   equal(checkSome(["linearizable"], { ...history, calls: [count, failed], header }).verdict, "unknown");
 });
+
+function unanswered(request: Call, kind: "failed" | "unknown", reason: string, atMs: number): CallRecord {
+  const times = { startNs: atMs * 1e6, endNs: (atMs + 1) * 1e6 };
+  return { type: "call", client: 9, member: "n1", ...times, request, outcome: { kind, reason } };
+}
+
+const IF_X_EXISTS = [{ key: "x", target: "version", result: ">", operand: 0 }] as const;
+
+test("an older key may have let a last write of unknown outcome delete the key that an error misses", () => {
+  const keeping = (key: string) => ({ kind: "put", key, value: "", ignoreValue: true }) as const;
+  const resultsAfter = (write: Call) => {
+    const calls = [
+      unanswered(write, "unknown", "timeout", 10),
+      unanswered(keeping("a"), "failed", "etcdserver: key not found", 20),
+    ];
+    return resultsOf({ ...afterPut().get("a", kv("1", 11), 11, { at: [2, 3] }), calls });
+  };
+  const deleting = (key: string) => ({ kind: "delete", key }) as const;
+  const compared = { kind: "txn", compare: IF_X_EXISTS, success: [deleting("a")], failure: [] } as const;
+  deepEqual(resultsAfter(compared), ["unknown", "wrong error"]);
+  const kept = { kind: "txn", compare: [], success: [keeping("x"), deleting("a")], failure: [] } as const;
+  deepEqual(resultsAfter(kept), ["unknown", "wrong error"]);
+  deepEqual(resultsAfter({ ...compared, success: [deleting("b")] }), ["wrong error", "wrong error"]);
+});
+
+test("an older key explains no error that neither branch of a transaction can give", () => {
+  const put = { kind: "put", key: "a", value: "1" } as const;
+  const request = { kind: "txn", compare: IF_X_EXISTS, success: [put], failure: [] } as const;
+  for (const reason of ["etcdserver: key not found", "etcdserver: mvcc: required revision has been compacted"])
+    deepEqual(resultsOf({ calls: [unanswered(request, "failed", reason, 1)] }), ["wrong error", "wrong error"]);
+});

@@ -206,16 +206,16 @@ function wrongError(
     replay.skip(checkOf(history, i), i, SHARED);
     return null;
   }
+  // Whichever branches the comparisons choose, a request can only get an error that one of its steps can cause.
+  if (!simpleCalls(call).some((step) => canCause(step, error)))
+    return { ...wrong, isProven: BY_RECORDS, mayBeOutside: false };
   const limit = isLocal ? Number.POSITIVE_INFINITY : gaps.clock.revisionAfter(endNs);
-  // The comparisons choose the steps, and a step fails because of its key only if it keeps a value or a lease.
-  const keeping = simpleCalls(call).filter((step) => step.kind === "put" && (step.ignoreValue || step.ignoreLease));
-  const ranges = [...comparisons(call), ...keeping];
   const needed = error === ETCD_MESSAGES.compacted ? neededCompaction(replay, i) : null;
   const fields = comparisons(call).flatMap(fieldsCompared);
   const refutation = refuteError(replay, i, {
     mayBeCompacted: needed !== null && compactions.mayHaveReached(needed, endNs),
     comparesRevisions: comparesRevisions(call),
-    ranges,
+    ranges: decidingRanges(call),
     fields,
     failsAt,
     first: Math.max(first, history.floor),
@@ -230,6 +230,21 @@ function wrongError(
   if (!history.isReleased(first)) return mayLag ? wrong : { ...wrong, ...refutation };
   replay.cannotCompare(checkOf(history, i), history.member(i), first);
   return null;
+}
+
+/** Whether the step gives the error in some state of the store. */
+function canCause(step: SimpleCall, error: string): boolean {
+  if (error === ETCD_MESSAGES.keyNotFound) return isKeeping(step);
+  return step.kind === (error === ETCD_MESSAGES.leaseNotFound ? "put" : "range");
+}
+
+function isKeeping(step: SimpleCall): boolean {
+  return step.kind === "put" && (step.ignoreValue === true || step.ignoreLease === true);
+}
+
+/** The comparisons choose the steps, and a step fails because of its key only if it keeps a value or a lease. */
+function decidingRanges(call: Call): readonly KeyRange[] {
+  return [...comparisons(call), ...simpleCalls(call).filter(isKeeping)];
 }
 
 /** Returns a function that tells whether the model gives the error of request `i` at a revision. */
@@ -300,7 +315,8 @@ function refuteError(replay: Replay, i: number, request: FailedRequest): Refutat
       const { requests } = gaps.candidates;
       const isCompared = requests.some(({ action }) => request.comparesRevisions || comparesRevisions(action as Call));
       const needsRevisions = mayBeCompacted || isCompared;
-      return { isProven: false, mayBeOutside: mayBeOutside || (mayShift && needsRevisions) };
+      const isExcused = mayBeOutside || (mayShift && needsRevisions) || mayBeWrittenDifferently(replay, request, endNs);
+      return { isProven: false, mayBeOutside: isExcused };
     }
     // The changes up to the initial revision have no writer, and finding them would scan the base.
     if (revision > Math.max(first, history.initialRevision) && isWrittenAfter(replay, revision, endNs))
@@ -309,6 +325,26 @@ function refuteError(replay: Replay, i: number, request: FailedRequest): Refutat
     for (const range of ranges) isProven &&= prover.isRangeCertain(range, revision, fields);
   }
   return { isProven, mayBeOutside };
+}
+
+/**
+ * Whether a write of unknown outcome after the end of the log may matter to the failed request, in a way that
+ * `failsLater` has not tried: a state that the history does not show decides what that write does.
+ */
+function mayBeWrittenDifferently(replay: Replay, { mayBeCompacted, ranges }: FailedRequest, ns: number): boolean {
+  const { candidates, clock, outside } = replay.gaps;
+  if (!outside.exists) return false;
+  // The write itself need not change these keys, because it may decide what another write does.
+  const mayChange = (range: KeyRange): boolean =>
+    replay.history.store.keysIn(range).some((key) => candidates.byKey.has(key));
+  if (!mayBeCompacted && !ranges.some(mayChange)) return false;
+  return candidates.requests.some((candidate) => {
+    const call = candidate.action as Call;
+    const fields = comparisons(call).flatMap(fieldsCompared);
+    const isUnknown = (range: KeyRange): boolean => isHidden(replay, range, clock.lastRevision, fields);
+    // Any write that the log has may really have come after its end, with another in its place.
+    return (candidate.startsNs[0] as number) <= ns && decidingRanges(call).some(isUnknown);
+  });
 }
 
 function comparesRevisions(call: Call): boolean {
