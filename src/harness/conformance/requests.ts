@@ -63,6 +63,13 @@ export async function createThree(probe: Probe): Promise<readonly [Stored, Store
   return [await create(probe, "a"), await create(probe, "b"), await create(probe, "c")];
 }
 
+/** Creates a key for each name, in this order. */
+export async function createEach(probe: Probe, names: readonly string[], lease = 0n): Promise<readonly Stored[]> {
+  const kvs: Stored[] = [];
+  for (const name of names) kvs.push(await create(probe, name, name, lease));
+  return kvs;
+}
+
 /** The row's keys must be exactly these. */
 export async function expectKeys(probe: Probe, kvs: readonly Stored[], via = 0): Promise<void> {
   await probe.call(KV.Range, probe.all, { kvs }, { via });

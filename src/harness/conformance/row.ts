@@ -40,7 +40,11 @@ export interface Row extends RowTraits {
   readonly title: string;
   /** The row that this one repeats through the JSON gateway. */
   readonly original?: Row;
-  /** Resolves if the row is supported, and rejects with `RowEnded` otherwise. */
+  /**
+   * Resolves if the row is supported, and rejects with `RowEnded` otherwise. A released row gets further steps only at
+   * its end, because entries of `known` name its first difference. They must not need a new form of request, because
+   * `lacks` lists the rows that a store refuses.
+   */
   run(probe: Probe): Promise<unknown>;
 }
 

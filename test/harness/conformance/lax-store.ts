@@ -26,6 +26,8 @@ import { KV, Lease, Maintenance, Watch } from "../../../src/proto/gen/rpc.ts";
 export type LaxBug =
   | "none"
   | "lost-event"
+  | "one-batch"
+  | "short-history"
   | "page-count"
   | "high-count"
   | "kept-key"
@@ -37,6 +39,8 @@ export type LaxBug =
 
 /** The bug `lost-event` affects one revision in this many. */
 const EVERY = 40;
+/** The bugs `one-batch` and `short-history` affect a watcher that is more than this many revisions behind. */
+const BATCH = 150;
 
 export async function laxStore(
   listen: StreamAddress,
@@ -63,9 +67,13 @@ export async function laxStore(
         }),
     );
   forward(KV.Range, (response, request) => laxRange(response, request, bug));
+  let newest = 0;
   forward(
     KV.Txn,
-    (response, request) => laxTxn(response, request, bug),
+    (response, request) => {
+      newest = Math.max(newest, response.header?.revision ?? 0);
+      return laxTxn(response, request, bug);
+    },
     (request) => (bug === "kept-key" ? withoutDelete(request) : request),
   );
   let compacted = 0;
@@ -77,7 +85,10 @@ export async function laxStore(
   forward(Maintenance.Status);
   grpc.streaming(Watch.Watch, (near) => {
     const ids = new Set<bigint>();
-    const message = (response: WatchResponse): void => {
+    let isSkipped = (_: Event): boolean => false;
+    const message = (whole: WatchResponse): void => {
+      const response = { ...whole, events: whole.events.filter((event) => !isSkipped(event)) };
+      if (response.events.length === 0 && whole.events.length > 0) return;
       if (response.created) ids.add(response.watchId);
       if (response.canceled) ids.delete(response.watchId);
       for (const one of laxWatch(response, [...ids], bug)) void near.send(one);
@@ -87,7 +98,12 @@ export async function laxStore(
       message(request) {
         const { requestUnion: union } = request;
         const start = union?.kind === "createRequest" ? union.value.startRevision : 0;
-        if (start > 0 && start < compacted) void near.send(refusal(compacted, bug));
+        // The last two writes mark the end of a load, so the watcher still ends.
+        const resumesAt = newest - 1;
+        if (start > 0 && bug === "one-batch")
+          isSkipped = ({ kv }) => kv !== null && kv.modRevision >= start + BATCH && kv.modRevision < resumesAt;
+        const oldest = bug === "short-history" ? newest - BATCH : compacted;
+        if (start > 0 && start < oldest) void near.send(refusal(oldest, bug));
         else far.send(request);
       },
       ended: () => far.cancel(),

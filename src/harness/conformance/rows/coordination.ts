@@ -1,6 +1,8 @@
 /** The rows for the Lock and Election services. */
+import type { Bytes } from "../../../client/request.ts";
 import { Election, KV, Lease, Lock } from "../../../proto/gen/rpc.ts";
 import type { LeaderKey } from "../../../proto/gen/v3electionpb.ts";
+import type { LockResponse } from "../../../proto/gen/v3lockpb.ts";
 import { EtcdError } from "../exchange.ts";
 import { atLeast } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
@@ -30,12 +32,16 @@ async function queued(t: Probe, count: number): Promise<void> {
 async function contended(t: Probe) {
   const [name, first, lease] = [t.key("lock"), await grant(t), await grant(t)];
   const { key } = await t.call(Lock.Lock, { name, lease: first });
-  const request = { name, lease };
+  return { key, ...(await enqueue(t, { name, lease }, 2)) };
+}
+
+/** Requests a lock that is taken, and waits until its queue has `length` clients, including the holder. */
+async function enqueue(t: Probe, request: { readonly name: string; readonly lease: bigint }, length: number) {
   const waiting = t.attempt(Lock.Lock, request);
   // The row may end before it awaits the call.
   waiting.catch(() => undefined);
-  await queued(t, 2);
-  return { key, request, waiting };
+  await queued(t, length);
+  return { request, waiting };
 }
 
 async function campaign(t: Probe, value: string): Promise<LeaderKey | null> {
@@ -54,8 +60,17 @@ export const LOCK_ROWS: readonly Row[] = [
   }),
   row("lock.exclusion", "A second client gets the lock only after the first has released it", {}, async (t) => {
     const { key, request, waiting } = await contended(t);
-    const releasedAt = revisionOf(await t.call(Lock.Unlock, { key }));
-    t.check(Lock.Lock, request, { header: { revision: atLeast(releasedAt) } }, await waiting);
+    const handOver = async (held: Bytes, next: Awaited<ReturnType<typeof enqueue>>): Promise<Bytes> => {
+      const releasedAt = revisionOf(await t.call(Lock.Unlock, { key: held }));
+      const response = await next.waiting;
+      t.check(Lock.Lock, next.request, { header: { revision: atLeast(releasedAt) } }, response);
+      return (response as LockResponse).key;
+    };
+    const second = await handOver(key, { request, waiting });
+    // With a single waiter, a release that admits all waiters would look right.
+    const third = await enqueue(t, { ...request, lease: await grant(t) }, 2);
+    const fourth = await enqueue(t, { ...request, lease: await grant(t) }, 3);
+    await handOver(await handOver(second, third), fourth);
   }),
   row(
     "lock.lost-lease",

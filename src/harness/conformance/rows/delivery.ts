@@ -1,6 +1,7 @@
 /** The rows for the guarantees of watches under concurrent load. */
 import { setTimeout as delay } from "node:timers/promises";
-import { WatchRequest, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
+import type { Input } from "../../../client/request.ts";
+import { type WatchCreateRequest, WatchRequest, type WatchResponse } from "../../../proto/gen/etcdserverpb.ts";
 import { Watch } from "../../../proto/gen/rpc.ts";
 import { formatCount, plural } from "../../model/format.ts";
 import { BackgroundLoad, type Write } from "../load.ts";
@@ -9,12 +10,15 @@ import type { Probe } from "../probe.ts";
 import { create } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { KUBERNETES, type Row, type RowTraits, row } from "../row.ts";
+import { Stream } from "../stream.ts";
 import { wrongField } from "../symptoms.ts";
 import { readPartOf } from "../unread.ts";
 import {
+  createRequest,
   deleteEvent,
   type ExpectedEvent,
   endsWatch,
+  eventsUnlessRefused,
   isProgress,
   joined,
   PROGRESS_REQUEST,
@@ -48,9 +52,12 @@ interface Watcher {
   readonly startRevision: number;
 }
 
+function requestFrom(load: BackgroundLoad, startRevision: number): Input<WatchCreateRequest> {
+  return { ...load.range, startRevision, prevKv: true, progressNotify: true };
+}
+
 async function open(t: Probe, load: BackgroundLoad, startRevision: number, via: number): Promise<Watcher> {
-  const request = { ...load.range, startRevision, prevKv: true, progressNotify: true };
-  return { stream: (await watch(t, request, { via })).stream, startRevision };
+  return { stream: (await watch(t, requestFrom(load, startRevision), { via })).stream, startRevision };
 }
 
 async function openOnEachEndpoint(t: Probe, load: BackgroundLoad): Promise<Watcher[]> {
@@ -82,29 +89,46 @@ function eventOf({ key, revision, before, after }: Write): ExpectedEvent {
   return { ...(after === null ? deleteEvent(key, revision) : putEvent(after)), prevKv: before };
 }
 
-/** Each watcher must have received exactly the writes from its start revision on. */
-async function expectAllWrites(t: Probe, load: BackgroundLoad, watchers: readonly Watcher[]): Promise<void> {
+/** Each watcher must have received exactly the writes from its start revision on. Resolves with the end's revision. */
+async function expectAllWrites(t: Probe, load: BackgroundLoad, watchers: readonly Watcher[]): Promise<number> {
   const end = await markEnd(t);
-  for (const { stream, startRevision } of watchers) {
-    const all = joined(await responsesUntil(stream, end));
-    const actual = all.events.filter((event) => revisionOfEvent(event) < end);
-    const expected = load.writes.filter(({ revision }) => revision >= startRevision).map(eventOf);
+  for (const watcher of watchers) {
+    const all = joined(await responsesUntil(watcher.stream, end));
     if (all.compactRevision > 0) throw new RowEnded("prerequisite", "the store compacted a watcher's revisions");
-    const differs = (event: ExpectedEvent, i: number, isOnlyRead: boolean): boolean => {
-      const response = { ...all, events: actual.slice(i, i + 1) };
-      const whole = { method: Watch.Watch, request: WatchRequest.create(), expected: { events: [event] } };
-      const { expected: pattern } = isOnlyRead ? readPartOf(whole, response) : whole;
-      return firstDifference(Watch.Watch.response, pattern, response) !== null;
-    };
-    const first = expected.findIndex((event, i) => differs(event, i, false));
-    const harmful = first < 0 ? -1 : expected.findIndex((event, i) => differs(event, i, true));
-    // An event too many at the end is more harmful than an unread field before it.
-    const found = harmful >= 0 || actual.length > expected.length ? harmful : first;
-    const at = found < 0 ? expected.length : found;
-    const [from, to] = [Math.max(0, at - CONTEXT_EVENTS), at + CONTEXT_EVENTS + 1];
-    stream.check({ canceled: false, events: expected.slice(from, to) }, { ...all, events: actual.slice(from, to) });
+    expectWrites(load, watcher, all, end);
   }
   t.detail += `, ${plural(watchers.length, "watcher")}`;
+  return end;
+}
+
+/**
+ * A watcher from the load's first write must get them all. A store reads a backlog in batches, which in etcd have 1,000
+ * revisions, and a late watcher's fits into one. A store that has compacted those revisions may refuse this watcher.
+ */
+async function expectReplay(t: Probe, load: BackgroundLoad, end: number): Promise<void> {
+  const startRevision = load.writes[0]?.revision ?? end;
+  const stream = new Stream(t, Watch.Watch, createRequest(requestFrom(load, startRevision)));
+  const all = await eventsUnlessRefused(stream, end);
+  if (all !== null && all.compactRevision === 0) expectWrites(load, { stream, startRevision }, all, end);
+}
+
+/** `all` has the watcher's events up to the revision `end`. */
+function expectWrites(load: BackgroundLoad, { stream, startRevision }: Watcher, all: WatchResponse, end: number): void {
+  const actual = all.events.filter((event) => revisionOfEvent(event) < end);
+  const expected = load.writes.filter(({ revision }) => revision >= startRevision).map(eventOf);
+  const differs = (event: ExpectedEvent, i: number, isOnlyRead: boolean): boolean => {
+    const response = { ...all, events: actual.slice(i, i + 1) };
+    const whole = { method: Watch.Watch, request: WatchRequest.create(), expected: { events: [event] } };
+    const { expected: pattern } = isOnlyRead ? readPartOf(whole, response) : whole;
+    return firstDifference(Watch.Watch.response, pattern, response) !== null;
+  };
+  const first = expected.findIndex((event, i) => differs(event, i, false));
+  const harmful = first < 0 ? -1 : expected.findIndex((event, i) => differs(event, i, true));
+  // An event too many at the end is more harmful than an unread field before it.
+  const found = harmful >= 0 || actual.length > expected.length ? harmful : first;
+  const at = found < 0 ? expected.length : found;
+  const [from, to] = [Math.max(0, at - CONTEXT_EVENTS), at + CONTEXT_EVENTS + 1];
+  stream.check({ canceled: false, events: expected.slice(from, to) }, { ...all, events: actual.slice(from, to) });
 }
 
 /** Requests progress notifications during and after a load, and passes each stream's responses to `check`. */
@@ -153,7 +177,7 @@ export const DELIVERY_ROWS: readonly Row[] = [
   row("delivery.catch-up", "A watcher from a past revision catches up without a gap", KUBERNETES, async (t) => {
     const [load, watchers] = [new BackgroundLoad(t), [] as Watcher[]];
     await load.run([() => openLate(t, load, (watcher) => watchers.push(watcher))]);
-    await expectAllWrites(t, load, watchers);
+    await expectReplay(t, load, await expectAllWrites(t, load, watchers));
   }),
   row("delivery.progress-not-ahead", "No event follows a progress notification that covers it", PROGRESS, (t) =>
     withProgress(t, (stream, responses) => {

@@ -4,9 +4,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { LeaseStatus } from "../../../proto/gen/etcdserverpb.ts";
 import { EventType } from "../../../proto/gen/mvccpb.ts";
 import { KV, Lease } from "../../../proto/gen/rpc.ts";
-import { atLeast, between, Matcher, NOT_ZERO } from "../pattern.ts";
+import { atLeast, between, Matcher, NOT_ZERO, textOf } from "../pattern.ts";
 import type { Probe } from "../probe.ts";
-import { create, expectKeys, type Stored, update } from "../requests.ts";
+import { create, createEach, expectKeys, type Stored, update } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
@@ -79,6 +79,10 @@ export const LEASE_ROWS: readonly Row[] = [
     const expected = { id, ttl: atLeast(1), grantedTtl: LONG_TTL, keys: [key] };
     await t.call(Lease.LeaseTimeToLive, { id, keys: true }, expected);
     await t.call(Lease.LeaseTimeToLive, { id: unknownLease(t) }, { ttl: -1 });
+    // etcd returns the keys in any order.
+    const all = [key, ...(await createEach(t, ["b", "c"], id)).map((kv) => kv.key)];
+    const isAll = (found: Uint8Array[]): boolean => found.map(textOf).sort().join() === all.join();
+    await t.call(Lease.LeaseTimeToLive, { id, keys: true }, { keys: new Matcher("the keys a, b and c", isAll) });
   }),
   row("lease.keep-alive", "LeaseKeepAlive returns the TTL, and none for an unknown lease", {}, async (t) => {
     const [id, unknown] = [await grant(t), unknownLease(t)];
@@ -102,8 +106,9 @@ export const LEASE_ROWS: readonly Row[] = [
     t.rejects(Lease.LeaseRevoke, { id: unknownLease(t) }, LEASE_NOT_FOUND),
   ),
   row("lease.list", "LeaseLeases lists the leases", CLUSTER_WIDE, async (t) => {
-    const id = await grant(t);
-    const leases = new Matcher(`a list with ${id}`, (all: LeaseStatus[]) => all.some((one) => one.id === id));
+    const ids = [await grant(t), await grant(t), await grant(t)];
+    const hasAll = (all: LeaseStatus[]): boolean => ids.every((id) => all.some((one) => one.id === id));
+    const leases = new Matcher(`a list with ${ids.join(", ")}`, hasAll);
     await t.call(Lease.LeaseLeases, {}, { leases });
   }),
   row(

@@ -1,17 +1,31 @@
 /** The rows for Range and RangeStream. */
-import { StatusCode } from "../../../grpc/status.ts";
-import { RangeResponse, SortOrder, SortTarget } from "../../../proto/gen/etcdserverpb.ts";
+import type { Input } from "../../../client/request.ts";
+import { GrpcError, StatusCode } from "../../../grpc/status.ts";
+import { type RangeRequest, RangeResponse, SortOrder, SortTarget } from "../../../proto/gen/etcdserverpb.ts";
 import { KV } from "../../../proto/gen/rpc.ts";
 import { EtcdError } from "../exchange.ts";
 import { atLeast } from "../pattern.ts";
-import { create, createThree, expectKeys, remove, type Stored, update } from "../requests.ts";
+import type { Probe } from "../probe.ts";
+import { create, createEach, createThree, expectKeys, remove, type Stored, update } from "../requests.ts";
 import { RowEnded } from "../result.ts";
 import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { FAR_FUTURE, FUTURE_REVISION, NO_KEY } from "./errors.ts";
 
-/** More than the 10 keys of etcd's first chunk. */
-const STREAMED_KEYS = 14;
+/** etcd's first two chunks have 10 and 20 keys, so one chunk is neither the first nor the last. */
+const STREAMED_KEYS = 35;
+/**
+ * These follow the keys a, b and c. A store may read one key beyond a limit, to learn whether there are more. With only
+ * three keys, it would have read them all, and could count, sort and filter just those.
+ */
+const FURTHER_KEYS = ["d", "e", "f", "g", "h", "i"];
+
+/** The first key of a sorted or filtered range. A store may refuse the limit, for which `range.limit` stands. */
+async function expectFirst(t: Probe, range: Input<RangeRequest>, first: Stored): Promise<void> {
+  const request = { ...t.all, ...range, limit: 1 };
+  const response = await t.attempt(KV.Range, request);
+  if (!(response instanceof GrpcError)) t.check(KV.Range, request, { kvs: [first], more: true }, response);
+}
 
 export const RANGE_ROWS: readonly Row[] = [
   row("range.key", "A key is returned with its value and revisions", KUBERNETES, async (t) => {
@@ -48,6 +62,12 @@ export const RANGE_ROWS: readonly Row[] = [
     const [a, b, c] = await createThree(t);
     await t.call(KV.Range, { ...t.all, limit: 2 }, { kvs: [a, b], more: true, count: 3 });
     await t.call(KV.Range, { ...t.all, limit: 3 }, { kvs: [a, b, c], more: false, count: 3 });
+    // A deleted key and an overwritten value take no place in a page, and are not counted.
+    await remove(t, a);
+    const kvs = [await update(t, b, "newer"), c, ...(await createEach(t, FURTHER_KEYS))];
+    const count = kvs.length;
+    for (const limit of [1, 2, count - 1, count, count + 1])
+      await t.call(KV.Range, { ...t.all, limit }, { kvs: kvs.slice(0, limit), more: limit < count, count });
   }),
   row("range.pages", "A later page at the first page's revision ignores newer writes", KUBERNETES, async (t) => {
     const [a, b, c] = await createThree(t);
@@ -57,6 +77,16 @@ export const RANGE_ROWS: readonly Row[] = [
     const page = { ...t.all, revision: c.modRevision, limit: 1 };
     await t.call(KV.Range, { ...page, key: `${a.key}\0` }, { kvs: [b], more: true, count: 2 });
     await t.call(KV.Range, { ...page, key: `${b.key}\0` }, { kvs: [c], more: false, count: 1 });
+    // In this list, more than one key follows a page, and their number has changed since its revision.
+    const kvs = await createEach(t, FURTHER_KEYS);
+    const longer = { ...t.all, revision: (kvs.at(-1) as Stored).modRevision, limit: 2 };
+    await createEach(t, ["x", "y"]);
+    await remove(t, kvs[1] as Stored);
+    for (let from = 0; from < kvs.length; from += longer.limit) {
+      const [key, count] = [`${(kvs[from - 1] ?? c).key}\0`, kvs.length - from];
+      const expected = { kvs: kvs.slice(from, from + longer.limit), more: count > longer.limit, count };
+      await t.call(KV.Range, { ...longer, key }, expected);
+    }
   }),
   row("range.revision", "A past revision shows the key as it was", KUBERNETES, async (t) => {
     const first = await create(t, "a");
@@ -91,7 +121,10 @@ export const RANGE_ROWS: readonly Row[] = [
   }),
   row("range.sort-key", "A descending sort applies before the limit", {}, async (t) => {
     const [, b, c] = await createThree(t);
-    await t.call(KV.Range, { ...t.all, sortOrder: SortOrder.DESCEND, limit: 2 }, { kvs: [c, b], more: true });
+    const request = { ...t.all, sortOrder: SortOrder.DESCEND, limit: 2 };
+    await t.call(KV.Range, request, { kvs: [c, b], more: true });
+    const kvs = await createEach(t, FURTHER_KEYS);
+    await t.call(KV.Range, request, { kvs: kvs.slice(-2).reverse(), more: true });
   }),
   row("range.sort-target", "Keys can be sorted by version, revisions and value", {}, async (t) => {
     const [b0, c0, a] = [await create(t, "b"), await create(t, "c"), await create(t, "a", "2")];
@@ -103,6 +136,15 @@ export const RANGE_ROWS: readonly Row[] = [
     await sorted(SortTarget.MOD, SortOrder.ASCEND, [a, c, b]);
     await sorted(SortTarget.VALUE, SortOrder.ASCEND, [c, a, b]);
     await sorted(SortTarget.VERSION, SortOrder.DESCEND, [c, b, a]);
+    // So far, the versions have had the order of the keys.
+    const d = await create(t, "d", "0");
+    await sorted(SortTarget.VERSION, SortOrder.DESCEND, [
+      await update(t, await update(t, b, "4"), "5"),
+      c,
+      await update(t, a, "6"),
+      d,
+    ]);
+    await expectFirst(t, { sortTarget: SortTarget.VALUE, sortOrder: SortOrder.ASCEND }, d);
   }),
   row("range.revision-filters", "Bounds on the create and mod revision filter keys, but not count", {}, async (t) => {
     const [first, b, c] = await createThree(t);
@@ -111,6 +153,8 @@ export const RANGE_ROWS: readonly Row[] = [
     await t.call(KV.Range, { ...t.all, maxModRevision: b.modRevision }, { kvs: [b], count: 3 });
     await t.call(KV.Range, { ...t.all, minCreateRevision: c.modRevision }, { kvs: [c], count: 3 });
     await t.call(KV.Range, { ...t.all, maxCreateRevision: b.modRevision }, { kvs: [a, b], count: 3 });
+    const [d] = await createEach(t, ["d", "e"]);
+    await expectFirst(t, { minCreateRevision: a.modRevision + 1 }, d as Stored);
   }),
   row("range.empty-key", "An empty key is an error", CLUSTER_WIDE, (t) => t.rejects(KV.Range, {}, NO_KEY)),
   row("range.stream", "RangeStream returns the range in chunks", { kubernetes: "optional", since: 7 }, async (t) => {

@@ -131,6 +131,8 @@ export const TXN_ROWS: readonly Row[] = [
       [compare(key, { value: "z" }, "<"), true],
       [compare(key, { value: "z" }, ">"), false],
       [compare(t.key("missing"), { value: "m" }, "!="), false],
+      [compare(key, { value: "mm" }), false],
+      [compare(key, { value: "aa" }, ">"), true],
     ]);
   }),
   row("txn.compare-revisions", "Version, create and mod revision take all four operators", {}, async (t) => {
@@ -154,21 +156,28 @@ export const TXN_ROWS: readonly Row[] = [
     ]);
   }),
   row("txn.compare-range", "A comparison of a range must hold for every key", {}, async (t) => {
-    const [, , { modRevision }] = await createThree(t);
+    const [a, b, { modRevision }] = await createThree(t);
     await expectResults(t, [
       [compare(t.prefix, { modRevision: modRevision + 1 }, "<", t.all.rangeEnd), true],
       [compare(t.prefix, { modRevision }, "<", t.all.rangeEnd), false],
     ]);
+    // The only key for which it does not hold was the last. Now it is the middle one, and then the first.
+    for (const kv of [b, a]) {
+      const newest = await update(t, kv, "2");
+      await expectResults(t, [[compare(t.prefix, { modRevision: newest.modRevision }, "<", t.all.rangeEnd), false]]);
+    }
   }),
   row("txn.failure-branch", "One false comparison selects the failure branch, which may write", {}, async (t) => {
     const [a, key] = [await create(t, "a"), t.key("b")];
+    const [holds, fails] = [compare(a.key, { value: a.value }), compare(a.key, { value: "other" })];
     const txn = {
-      compare: [compare(a.key, { value: a.value }), compare(a.key, { value: "other" })],
+      compare: [holds, fails],
       success: [op.deleteRange({ key: a.key })],
       failure: [op.put({ key, value: "1" })],
     };
     const response = await t.call(KV.Txn, txn, { succeeded: false, responses: [PUT] });
     await expectKeys(t, [a, afterPut(key, "1", revisionOf(response), null)]);
+    await t.call(KV.Txn, { ...txn, compare: [fails, holds] }, { succeeded: false });
   }),
   row("txn.several-writes", "All writes share one revision, and later reads see them", {}, async (t) => {
     const [a, b, c] = await createThree(t);
@@ -195,9 +204,15 @@ export const TXN_ROWS: readonly Row[] = [
     await t.rejects(KV.Txn, { success }, KEY_NOT_FOUND);
     await expectKeys(t, []);
   }),
-  row("txn.duplicate-key", "Two puts of one key are an error", {}, (t) => {
-    const success = ["1", "2"].map((value) => op.put({ key: t.key("a"), value }));
-    return t.rejects(KV.Txn, { success }, etcdError("duplicate key given in txn request"));
+  row("txn.duplicate-key", "Two puts of one key are an error", {}, async (t) => {
+    // The second time, the two puts are not neighbours.
+    for (const names of [
+      ["a", "a"],
+      ["a", "b", "a"],
+    ]) {
+      const success = names.map((name, i) => op.put({ key: t.key(name), value: `${i + 1}` }));
+      await t.rejects(KV.Txn, { success }, etcdError("duplicate key given in txn request"));
+    }
   }),
   row("txn.operation-limit", "128 operations are accepted, and 129 are an error", CLUSTER_WIDE, async (t) => {
     const success = Array.from({ length: OPERATIONS_MAX + 1 }, (_, i) => op.put({ key: t.key(`${i}`) }));

@@ -52,6 +52,8 @@ export const PUT_ROWS: readonly Row[] = [
     const a = await create(t, "a");
     await t.call(KV.Put, { key: a.key, value: "2", prevKv: true }, { prevKv: a });
     await t.call(KV.Put, { key: t.key("new"), value: "1", prevKv: true }, { prevKv: null });
+    // Only now does the previous pair differ from the first.
+    await t.call(KV.Put, { key: a.key, value: "3", prevKv: true }, { prevKv: { key: a.key, value: "2" } });
   }),
   row("put.ignore-value", "ignore_value keeps the value, and needs an existing key", {}, async (t) => {
     const a = await create(t, "a");
@@ -102,8 +104,11 @@ export const KEY_ROWS: readonly Row[] = [
       const a = await update(t, await create(t, "a"), "2");
       await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 2 }] });
       await remove(t, a);
-      await create(t, "a");
+      const again = await create(t, "a");
       await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 1 }] });
+      // A store that knows only whether a key was updated could report 1 and 2.
+      await update(t, await update(t, again, "2"), "3");
+      await t.call(KV.Range, { key: a.key }, { kvs: [{ version: 3 }] });
     },
   ),
   row("key.recreate", "A key that is deleted and created gets a new create revision", KUBERNETES, async (t) => {
