@@ -29,6 +29,7 @@ import { refuseImpossible } from "../harness/run/launch/possible.ts";
 import { findPlan, readInputFile } from "../harness/run/plan-file.ts";
 import { planWarnings } from "../harness/run/plan-warnings.ts";
 import { loadPlanOrAdvise } from "../harness/run/target-remedy.ts";
+import { readSuiteHistory } from "../harness/stored/suite-history.ts";
 import { entryGroups, isBugPlan, limitsOf } from "../harness/suite/entry.ts";
 import { validateKnownFile } from "../harness/suite/file/known-file.ts";
 import { asksForPrevious, LISTS } from "../harness/suite/file/schema.ts";
@@ -40,7 +41,7 @@ import { whyTargetMissing } from "../harness/targets/missing.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError } from "./shared/exit.ts";
 import { argument, option, repeatable } from "./shared/option.ts";
-import { imposedRuntime, jsonOption, runtimeOption, SET } from "./shared/options.ts";
+import { DEFAULT_REPORTS_DIR, imposedRuntime, jsonOption, runtimeOption, SET } from "./shared/options.ts";
 import { PLUGIN_OPTIONS, type PluginOptions, pluginsOf } from "./shared/plugin-options.ts";
 import { DURATION, RATE } from "./shared/scale-options.ts";
 
@@ -180,6 +181,7 @@ async function validateSuite(file: string, text: string, written: object, option
     runtime: imposedRuntime(options),
     refusesImpossible: true,
     sendsNothing: true,
+    history: () => readSuiteHistory(DEFAULT_REPORTS_DIR).suiteRuns,
   };
   const suite = await loadSuite(file, overrides, text);
   const { name, leftOut } = suite;

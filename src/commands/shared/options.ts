@@ -91,8 +91,10 @@ export function longBudgetOption(help: string): Option<number | undefined> {
   return option("<time>", help, timeBetween(10_000, 7 * 24 * 3_600_000, "must be between 10s and 168h"));
 }
 
+export const DEFAULT_REPORTS_DIR = "reports";
+
 export function outOption(help: string): Option<string> {
-  return option("<dir>", help).default("reports");
+  return option("<dir>", help).default(DEFAULT_REPORTS_DIR);
 }
 
 export function jsonOption(help: string): Option<true | undefined> {

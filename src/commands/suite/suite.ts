@@ -6,6 +6,7 @@ import { faultlineVersion } from "../../harness/host/package.ts";
 import type { Shard } from "../../harness/model/suite-run.ts";
 import { randomSeed } from "../../harness/run/plan-file.ts";
 import { requireConfined } from "../../harness/stored/confined-path.ts";
+import { readSuiteHistory } from "../../harness/stored/suite-history.ts";
 import { isGranted } from "../../harness/suite/access.ts";
 import type { Attempt } from "../../harness/suite/attempt.ts";
 import { PARTIAL_FOLDER, withOnly } from "../../harness/suite/file/partial.ts";
@@ -73,7 +74,8 @@ async function run(options: Options, line: CommandLine<typeof OPTIONS>): Promise
     throw new CommandError("--only cannot be combined with --shard, because a partial run cannot be merged");
   const plugins = { registry: await registryOf(options), pluginArguments: line.words(PLUGIN_OPTIONS) };
   const { access, variables } = takeAccess(options, line.words(SUITE_ACCESS_OPTIONS), plugins.registry) ?? {};
-  const whole = await loadSuite(file, { ...options, ...plugins, access, runtime: imposedRuntime(options) });
+  const history = shard.of > 1 ? null : () => readSuiteHistory(options.out).suiteRuns;
+  const whole = await loadSuite(file, { ...options, ...plugins, access, history, runtime: imposedRuntime(options) });
   refuseSecondCluster(whole, plugins.registry);
   const suite = options.only === undefined ? whole : withOnly(whole, options.only);
   const share = shareOf(suite, shard);

@@ -140,7 +140,7 @@ export type Evidence = Classification & {
   readonly issues?: readonly string[];
   /** For a regression or a missed baseline threshold: the suite's entry whose metric it is. */
   readonly entry?: { readonly plan: string; readonly target: string };
-  /** For the note that a target continues the series of others: those targets. */
+  /** For the note that a series continues: the targets that were replaced, which are none if a plan was renamed. */
   readonly replacedTargets?: readonly string[];
   /** If the summary counts the runs of a series: what people are shown of one such run, without the count. */
   readonly example?: string;

@@ -62,6 +62,8 @@ export interface HistoryGate {
   readonly failsOnRegression: boolean;
   readonly accepted: readonly Acceptance[];
   readonly thresholds: readonly BaselineThreshold[];
+  /** Whether a renamed entry of `plans` continues its series. Absent up to 0.7.0, where a rename ended the series. */
+  readonly followsRenames?: true;
 }
 
 /** An accepted regression: from `since` on, the matching metrics have a new baseline. An absent field matches all. */
@@ -82,7 +84,7 @@ export interface BaselineThreshold extends Pick<Threshold, "text" | "comparison"
 }
 
 /**
- * The host of a suite run, and probes that detect a noisy host. A change to any of the first four fields starts a new
+ * The host of a suite run, and probes that detect a noisy host. A change to any of the first five fields starts a new
  * series.
  */
 export interface SuiteHost {

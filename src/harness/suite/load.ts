@@ -22,10 +22,10 @@ import { fitToTarget } from "./fit/losses.ts";
 import { withPromisedFailover } from "./fit/stretch.ts";
 import { usesPrevious } from "./kinds/catalogue.ts";
 import { withBudget } from "./start/budget.ts";
-import type { ListedSuite, Suite } from "./suite.ts";
+import type { ListedSuite, Suite, SuiteOverrides } from "./suite.ts";
 
 /** The command-line options that affect how a suite is loaded. */
-export interface LoadSuiteOptions extends EntryOptions {
+export interface LoadSuiteOptions extends EntryOptions, Pick<SuiteOverrides, "history"> {
   /** The time budget in milliseconds. */
   readonly budget?: number;
   /** A file with more thresholds. */
@@ -51,7 +51,8 @@ export async function loadSuite(argument: string, options: LoadSuiteOptions, con
   const folder = file === STANDARD_INPUT ? "." : dirname(file);
   const find = finderIn(folder, options);
   const text = content ?? (await readInputFile(file));
-  const parsed = await parseSuite(text, displayName(file), find, { targets: target, against }, kinds, {
+  const overrides = { targets: target, against, history: options.history };
+  const parsed = await parseSuite(text, displayName(file), find, overrides, kinds, {
     folder,
     trust: options.trust === true,
   });

@@ -142,7 +142,7 @@ export class SuiteRunner {
     const { failsOnRegression, accepted, entries } = options.suite;
     // An entry has a record for each target, but its thresholds apply to all of them.
     const thresholds = new Map(entries.flatMap(baselineThresholds).map((one) => [`${one.plan}\n${one.text}`, one]));
-    this.#gate = { failsOnRegression, accepted, thresholds: [...thresholds.values()] };
+    this.#gate = { failsOnRegression, accepted, thresholds: [...thresholds.values()], followsRenames: true };
     this.#history = readSuiteHistory(options.baselineDir ?? options.reportsDir).suiteRuns;
     this.#opened = opened;
     this.#attempts = [...opened.attempts];

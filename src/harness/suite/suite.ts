@@ -1,5 +1,5 @@
 /** The model of a parsed suite: plans that each run on several targets, within a time budget. */
-import type { Acceptance } from "../model/suite-run.ts";
+import type { Acceptance, SuiteRun } from "../model/suite-run.ts";
 import type { Entry, ListedEntry } from "./entry.ts";
 
 export interface Suite<Item = Entry> {
@@ -101,4 +101,9 @@ export interface Retention {
 export interface SuiteOverrides {
   readonly targets: readonly string[] | null;
   readonly against: string | null;
+  /**
+   * Reads the suite runs that know the earlier names of entries, which `accepted` may use. Null for a shard, because only
+   * `merge` needs to have the history. Default: there are none.
+   */
+  readonly history?: (() => readonly SuiteRun[]) | null | undefined;
 }

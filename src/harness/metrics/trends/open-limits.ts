@@ -7,7 +7,7 @@ import { isSameSource } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
 import type { EntryComparison, PairedChange, PairedLimit, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 import { changesWith, isPlannedCost, movedCosts } from "./cost-changes.ts";
-import { withLatestNames } from "./renamed-comparisons.ts";
+import { withLatestNames } from "./renames.ts";
 import { earlierSuiteRuns, type SeriesRun } from "./standing.ts";
 import { canReplace, Successions } from "./successions.ts";
 

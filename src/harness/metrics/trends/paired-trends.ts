@@ -7,10 +7,10 @@ import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
 import { changesWith, costRevision, movedCosts } from "./cost-changes.ts";
 import { isSamePin, isWorse, type LimitPoint, type OpenLimit, openLimitsOf } from "./open-limits.ts";
-import { withLatestNames } from "./renamed-comparisons.ts";
+import { withLatestNames } from "./renames.ts";
 import { earlierSuiteRuns, type MetricSeries, type SeriesRun, seriesSubject } from "./standing.ts";
 import { Successions } from "./successions.ts";
-import { acceptanceCovers } from "./trends.ts";
+import { acceptsMetric } from "./trends.ts";
 
 /** One metric of one comparison. Its target is the latest one, if paths or checkouts have replaced each other. */
 export interface PairedTrend extends MetricSeries {
@@ -80,14 +80,15 @@ export function ratioRegressionsOf(
 ): readonly RatioRegression[] {
   if (current.runs.every(({ comparison }) => comparison === undefined)) return [];
   const open = new Set(openLimitsOf(current, history).map(trendSubjectOf));
-  const successions = new Successions(withLatestNames([...earlierSuiteRuns(current, history), current]));
+  const successions = new Successions([...earlierSuiteRuns(current, history), current]);
   const size = ({ before, after }: RatioRegression): number => Math.abs(Math.log(after / before));
   return pairedTrendsOf(current, history)
     .filter((trend) => trend.points.at(-1)?.suiteRun === current && !open.has(seriesSubject(trend)))
     .flatMap((trend) => {
       const restartsMs = accepted
         .filter(
-          (one) => acceptanceCovers(one, trend) && successions.isAcceptedBy(one, { ...trend, suite: current.suite }),
+          (one) =>
+            acceptsMetric(one, trend.metric) && successions.isAcceptedBy(one, { ...trend, suite: current.suite }),
         )
         .map(({ since }) => Date.parse(since))
         .filter((sinceMs) => sinceMs <= Date.parse(current.startedAt));

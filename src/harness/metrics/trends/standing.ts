@@ -15,13 +15,18 @@ import { median } from "../../stats/median.ts";
 import { type Method, methodKey } from "../method.ts";
 import { meetsThreshold } from "../thresholds.ts";
 import { BASELINE_MIN, BaselineTracker, CONFIRMING_RUNS, type Suspicion } from "./baseline.ts";
+import { hostKind, withCpuLimits } from "./host-kinds.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { changedKeys, planVersionsOf } from "./plan-versions.ts";
+import { Renames } from "./renames.ts";
 import { Successions, type TargetChange } from "./successions.ts";
-import { acceptanceCovers, comparableGroups, conditionsOf, floorOf, hostKind } from "./trends.ts";
+import { acceptsMetric, comparableGroups, conditionsOf, floorOf } from "./trends.ts";
 
 /** The fields of a suite run that assign its values to a series, and its outcome once it has one. */
-export type SeriesRun = Pick<SuiteRun, "suite" | "startedAt" | "machine" | "runs" | "label" | "shard" | "outcome">;
+export type SeriesRun = Pick<
+  SuiteRun,
+  "suite" | "startedAt" | "machine" | "runs" | "label" | "shard" | "gate" | "outcome"
+>;
 
 /** One metric of one plan on one target. */
 export interface MetricSeries {
@@ -109,26 +114,30 @@ export interface SeriesStanding extends Standing {
   readonly isChecked: boolean;
   /** Null unless the plan was edited since the metric's last value. */
   readonly planChange: PlanChange | null;
+  /** The entry's previous name. Null unless it was renamed in this suite run. */
+  readonly renamedFrom: string | null;
   /** Null unless the target has taken the place of others of its kind. */
   readonly targetChange: TargetChange | null;
   /** Null unless the method changed since the metric's last value. */
   readonly methodChange: MethodChange | null;
 }
 
-/** The standing of every metric that `current` tracks. `history` holds every suite run of the reports directory. */
+/** The standing of every metric that `suiteRun` tracks. `history` holds every suite run of the reports directory. */
 export function standingsOf(
-  current: SeriesRun,
+  suiteRun: SeriesRun,
   history: readonly SuiteRun[],
   accepted: readonly Acceptance[],
 ): readonly SeriesStanding[] {
-  const earlier = earlierSuiteRuns(current, history);
-  const successions = new Successions([...earlier, current]);
-  const versionOf = planVersionsOf([...earlier, current], successions);
+  const all = withCpuLimits([...earlierSuiteRuns(suiteRun, history), suiteRun]);
+  const [earlier, current] = [all.slice(0, -1), all.at(-1) as SeriesRun];
+  const successions = new Successions(all);
+  const { renames } = successions;
+  const versionOf = planVersionsOf(all, successions);
   const entriesOf = ({ plan, target }: SuiteEntry, suiteRuns: readonly SeriesRun[]): SeriesEntry[] => {
     const targets = successions.targetsOver(suiteRuns, { suite: current.suite, plan, target });
-    return suiteRuns.flatMap((suiteRun, index) => {
-      const run = suiteRun.runs.find((entry) => entry.plan === plan && entry.target === targets[index]);
-      return run === undefined ? [] : [{ suiteRun, run, version: versionOf(run) }];
+    return suiteRuns.flatMap((one, index) => {
+      const run = one.runs.find((entry) => entry.target === targets[index] && renames.latestName(entry) === plan);
+      return run === undefined ? [] : [{ suiteRun: one, run, version: versionOf(run) }];
     });
   };
   // Each run of a plan in the `search` list has different faults, so its metrics cannot be compared over time.
@@ -140,11 +149,12 @@ export function standingsOf(
     const tracked = { suite: current.suite, plan: run.plan, target: run.target };
     const ofTarget = accepted.filter((one) => successions.isAcceptedBy(one, tracked));
     const targetChange = successions.changeAt(current, tracked);
+    const renamedFrom = renames.renamedFrom(run);
     return [...run.figures.map(({ name }) => name), ...(run.unmeasured ?? [])].map((metric) => {
       const series = { plan: run.plan, target: run.target, metric };
       const points = pointsOf(earlierEntries, metric);
       const [point] = pointsOf(currentEntries, metric);
-      const restartsMs = ofTarget.filter((one) => acceptanceCovers(one, series)).map(({ since }) => Date.parse(since));
+      const restartsMs = ofTarget.filter((one) => acceptsMetric(one, metric)).map(({ since }) => Date.parse(since));
       const measured: Method = (point ?? points.at(-1))?.measured ?? {};
       const conditions = { suiteRun: current, version, measured };
       const standing = standingAcross(points, point, conditions, restartsMs);
@@ -152,9 +162,28 @@ export function standingsOf(
       const methodChange = methodChangeOf(points, measured);
       const isChecked = regression !== null || (baseline.length >= BASELINE_MIN && !run.unmeasured?.includes(metric));
       const planChange = planChangeOf(points, version);
-      return { ...standing, run, series, isChecked, methodChange, planChange, targetChange };
+      return { ...standing, run, series, isChecked, methodChange, planChange, renamedFrom, targetChange };
     });
   });
+}
+
+/**
+ * The open regressions of the entries that the previous suite run had, and that `current` has under no name. An entry
+ * that was renamed and edited at once is among them, because nothing tells it from one that was removed.
+ */
+export function abandonedRegressionsOf(
+  current: SeriesRun,
+  history: readonly SuiteRun[],
+  accepted: readonly Acceptance[],
+): readonly SeriesStanding[] {
+  const earlier = earlierSuiteRuns(current, history);
+  const previous = earlier.at(-1);
+  if (previous === undefined) return [];
+  const renames = new Renames([...earlier, current]);
+  const names = new Set(current.runs.map(({ plan }) => plan));
+  const gone = previous.runs.filter((run) => run.fingerprint !== undefined && !names.has(renames.latestName(run)));
+  if (gone.length === 0) return [];
+  return standingsOf(previous, history, accepted).filter(({ run, regression }) => regression && gone.includes(run));
 }
 
 function pointsOf(entries: readonly SeriesEntry[], metric: string): readonly MetricPoint[] {

@@ -7,13 +7,14 @@
 import { SUFFIXES_PATTERN } from "../../model/plan.ts";
 import { type Acceptance, runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
 import { BASELINE_MIN } from "./baseline.ts";
+import { Renames } from "./renames.ts";
 
 /** A path, a checkout or an image, with its store and suffixes. Bare `ts` and `etcd`, and releases, do not match. */
 const OWN_BUILD = new RegExp(`^(etcd@image(?=:)|(?:etcd|ts)(?==|@git:)).*?(${SUFFIXES_PATTERN})$`, "s");
 
-type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard">;
+type Listing = Pick<SuiteRun, "suite" | "startedAt" | "runs" | "shard" | "gate">;
 
-/** One plan of a suite on one target. */
+/** One plan of a suite, by its latest name, on one target. */
 interface Tracked extends Pick<SuiteEntry, "plan" | "target"> {
   readonly suite: string;
 }
@@ -45,15 +46,18 @@ interface Lineup extends Pick<Tracked, "suite" | "plan"> {
 }
 
 export class Successions {
+  /** The targets of a plan are followed across its renames. */
+  readonly renames: Renames;
   readonly #series = new Map<string, Series>();
 
   /** `suiteRuns` must be oldest first. */
   constructor(suiteRuns: readonly Listing[]) {
+    this.renames = new Renames(suiteRuns);
     const groups = new Map<string, Lineup[]>();
     for (const suiteRun of suiteRuns) {
       // A shard may lack targets that have not gone, so only its merge counts, unless it is the run to evaluate.
       if ((suiteRun.shard?.of ?? 1) > 1 && suiteRun !== suiteRuns.at(-1)) continue;
-      for (const [group, lineup] of lineupsOf(suiteRun)) {
+      for (const [group, lineup] of lineupsOf(suiteRun, this.renames)) {
         const lineups = groups.get(group) ?? [];
         groups.set(group, lineups);
         lineups.push(lineup);
@@ -76,8 +80,10 @@ export class Successions {
     return this.#series.get(keyOf(tracked))?.findLast((turn) => turn.startedAt === startedAt)?.change ?? null;
   }
 
-  /** Whether an acceptance is for the target, or for another of its series. Ignores its plan and metric. */
-  isAcceptedBy({ target, since }: Acceptance, tracked: Tracked): boolean {
+  /** Whether an acceptance is for the plan and the target, or for earlier ones of their series. Ignores its metric. */
+  isAcceptedBy(acceptance: Acceptance, tracked: Tracked): boolean {
+    const { target, since } = acceptance;
+    if (!this.renames.isNamedBy(acceptance, tracked.suite, tracked.plan)) return false;
     if (target === undefined || target === tracked.target) return true;
     const series = this.#series.get(keyOf(tracked));
     const last = series?.findLast((turn) => turn.target === target);
@@ -88,13 +94,14 @@ export class Successions {
   }
 
   /** The target under which an entry is shown: the latest of its series. */
-  latestTarget(suite: string, { plan, target }: SuiteEntry): string {
-    return this.#series.get(keyOf({ suite, plan, target }))?.at(-1)?.target ?? target;
+  latestTarget(suite: string, run: SuiteEntry): string {
+    const { target } = run;
+    return this.#series.get(keyOf({ suite, plan: this.renames.latestName(run), target }))?.at(-1)?.target ?? target;
   }
 
-  /** Like `runSubject`, with the entry's `latestTarget`. */
+  /** Like `runSubject`, with the entry's latest name and its `latestTarget`. */
   subjectOf(suite: string, run: SuiteEntry): string {
-    return runSubject({ plan: run.plan, target: this.latestTarget(suite, run) });
+    return runSubject({ plan: this.renames.latestName(run), target: this.latestTarget(suite, run) });
   }
 }
 
@@ -180,10 +187,11 @@ function hasRun({ version, outcome }: SuiteEntry): boolean {
 }
 
 /** The distinct paths and checkouts of a suite run, by plan and kind. */
-function lineupsOf({ suite, startedAt, runs }: Listing): ReadonlyMap<string, Lineup> {
+function lineupsOf({ suite, startedAt, runs }: Listing, renames: Renames): ReadonlyMap<string, Lineup> {
   const lineups = new Map<string, Lineup>();
   for (const entry of runs) {
-    const { plan, target } = entry;
+    const { target } = entry;
+    const plan = renames.latestName(entry);
     const kind = kindOf(target);
     if (kind === null) continue;
     const group = JSON.stringify([suite, plan, kind]);

@@ -12,6 +12,7 @@ import {
 } from "../../model/suite-run.ts";
 import { measureOf } from "../measures.ts";
 import { type Method, methodKey } from "../method.ts";
+import { hostKind, withCpuLimits } from "./host-kinds.ts";
 import { type HostChange, hostChange } from "./host-noise.ts";
 import { type LevelChange, levelChanges } from "./level-changes.ts";
 import { planVersionsOf } from "./plan-versions.ts";
@@ -20,6 +21,7 @@ import { Successions } from "./successions.ts";
 /** One metric of one plan across the runs of a suite, with a line for each target. */
 export interface Trend {
   readonly suite: string;
+  /** The latest name, if the entry was renamed. */
   readonly plan: string;
   readonly metric: Pick<SuiteMetric, "name" | "unit" | "better">;
   readonly lines: readonly TrendLine[];
@@ -88,15 +90,16 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   const trends = new Map<string, Omit<Trend, "lines"> & { readonly lines: Map<string, TrendPoint[]> }>();
   const successions = new Successions(suiteRuns);
   const versionOf = planVersionsOf(suiteRuns, successions);
-  for (const suiteRun of suiteRuns)
+  for (const suiteRun of withCpuLimits(suiteRuns))
     for (const run of suiteRun.runs) {
+      const plan = successions.renames.latestName(run);
       const target = successions.latestTarget(suiteRun.suite, run);
       for (const measured of run.figures) {
         const { name, unit, better, value, caveat } = measured;
-        const key = JSON.stringify([suiteRun.suite, name, run.plan]);
+        const key = JSON.stringify([suiteRun.suite, name, plan]);
         const trend = trends.get(key) ?? {
           suite: suiteRun.suite,
-          plan: run.plan,
+          plan,
           metric: { name, unit, better },
           lines: new Map<string, TrendPoint[]>(),
         };
@@ -110,9 +113,7 @@ export function trendsOf(suiteRuns: readonly SuiteRun[]): readonly Trend[] {
   return [...trends.values()].map((trend) => {
     const { suite, plan, metric } = trend;
     const latest = latestRuns.get(suite) as SuiteRun;
-    const accepted = (latest.gate?.accepted ?? []).filter((one) =>
-      acceptanceCovers(one, { plan, metric: metric.name }),
-    );
+    const accepted = (latest.gate?.accepted ?? []).filter((one) => acceptsMetric(one, metric.name));
     const lines = [...trend.lines].map(([target, points]) => {
       const restartsMs = accepted
         .filter((one) => successions.isAcceptedBy(one, { suite, plan, target }))
@@ -131,10 +132,9 @@ function countedPoints(points: readonly TrendPoint[]): readonly TrendPoint[] {
   return [...new Map(counted.map((point) => [point.suiteRun.startedAt, point])).values()];
 }
 
-/** Whether an acceptance is for a plan and metric. Ignores its target. */
-export function acceptanceCovers({ plan, metric }: Acceptance, series: Record<"plan" | "metric", string>): boolean {
-  const isMetric = standardName(metric ?? series.metric) === standardName(series.metric);
-  return isMetric && (plan ?? series.plan) === series.plan;
+/** Whether an acceptance is for a metric. `Successions.isAcceptedBy` decides its plan and target. */
+export function acceptsMetric({ metric }: Acceptance, name: string): boolean {
+  return standardName(metric ?? name) === standardName(name);
 }
 
 /** A regression as the verdict of the latest suite run has it. */
@@ -180,14 +180,6 @@ export function comparableGroups<Point extends Measured>(
     same.push(point);
   }
   return groups;
-}
-
-/**
- * Describes the kind of host; each kind has its own series. Only Node's major version counts: CI runners pick up its
- * other updates every few weeks, and each would discard the baseline.
- */
-export function hostKind({ cpu, cores, node, filesystem }: SuiteHost): string {
-  return `${cpu}, ${cores} cores, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 
 function stepsAmong(

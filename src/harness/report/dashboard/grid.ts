@@ -42,7 +42,12 @@ function cellOf(run: SuiteEntry | null, suiteRun: SuiteRun): string {
 
 function predecessorsNote(runs: RunRow["runs"]): Html | null {
   const count = new Set(runs.flatMap((run) => run?.target ?? [])).size - 1;
-  return count === 0 ? null : html`<div class="soft">and ${plural(count, "earlier build")}</div>`;
+  const [, ...formerNames] = new Set(runs.flatMap((run) => run?.plan ?? []));
+  const notes = [
+    ...(count === 0 ? [] : [`and ${plural(count, "earlier build")}`]),
+    ...(formerNames.length === 0 ? [] : [`formerly ${formerNames.join(", ")}`]),
+  ];
+  return notes.length === 0 ? null : html`<div class="soft">${notes.join("; ")}</div>`;
 }
 
 /** Month headings, each spanning the columns of that month. */

@@ -84,8 +84,9 @@ export function dashboardPage(input: DashboardInput, links: ReportLinks): string
       return trend === undefined ? null : regressionChart(trend, open, id, targetsOf(trends));
     };
     const drawPaired = ({ chart }: PairedLead): Html | null => (chart ? pairedChart(chart, id, RECENT_RUNS) : null);
-    const isOwn = ({ suite }: Trend): boolean => suite === table.suite;
-    const leading = plottedTrends(trends.filter(isOwn), regressed.filter(isOwn), LEAD_CHARTS_MAX);
+    const { all } = standings[i] as SuiteStanding;
+    const isTracked = (trend: Trend): boolean => all.some((one) => isTrendOf(trend, table.suite, one));
+    const leading = plottedTrends(trends.filter(isTracked), regressed.filter(isTracked), LEAD_CHARTS_MAX);
     const overview = pairedOverview(paired, id, LEAD_CHARTS_MAX) ?? leadCharts(leading, id, targetsOf(trends));
     return html`<div class="suite" id="suite-${i + 1}">${latestSuiteRun(table, standings[i] as SuiteStanding, paired, { idOf, draw, drawPaired, overview }, links)}</div>`;
   });

@@ -131,8 +131,10 @@ export function pairedStanding(latest: SuiteRun, history: readonly SuiteRun[], n
 
 /** The first few charts, for the head of a suite. Null unless its latest run has a comparison. */
 export function pairedOverview({ latest, charts }: PairedStanding, id: string, chartsMax: number): Html | null {
-  if (charts.length === 0 || !latest.runs.some(({ part }) => part === "compare")) return null;
-  const drawn = charts
+  const compared = new Set(latest.runs.filter(({ part }) => part === "compare").map(({ plan }) => plan));
+  const listed = charts.filter(({ plan }) => compared.has(plan));
+  if (listed.length === 0) return null;
+  const drawn = listed
     .slice(0, chartsMax)
     .flatMap((chart, i) => pairedChart(chart, `${id}-${i + 1}`, RECENT_RUNS) ?? []);
   return html`<div class="charts">${drawn}</div><p class="legend"><a href="#paired">All changes against the pinned build</a> <a href="#runs">All runs</a></p>`;

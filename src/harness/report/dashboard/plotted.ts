@@ -13,19 +13,22 @@ export function plottedTrends(trends: readonly Trend[], regressed: readonly Tren
     const last = lastSeen(trend);
     if (last > (newest.get(trend.suite) ?? "")) newest.set(trend.suite, last);
   }
+  const isMeasured = (trend: Trend): boolean => lastSeen(trend) === newest.get(trend.suite);
   const plansOfMetric = new Map<string, number>();
   const ranked = [
     ...first,
     ...trends.filter((trend) => !first.includes(trend)).sort((a, b) => stepsIn(b) - stepsIn(a)),
   ].map((trend) => {
+    if (!isMeasured(trend)) return { trend, rank: Number.POSITIVE_INFINITY };
     const key = JSON.stringify([trend.suite, trend.metric.name]);
     const rank = plansOfMetric.get(key) ?? 0;
     plansOfMetric.set(key, rank + 1);
-    return { trend, rank: lastSeen(trend) === newest.get(trend.suite) ? rank : Number.POSITIVE_INFINITY };
+    return { trend, rank };
   });
   const others = ranked.slice(first.length).sort((a, b) => (a.rank === b.rank ? 0 : a.rank - b.rank));
   const chosen = new Set(others.slice(0, max - first.length).map(({ trend }) => trend));
-  return [...first, ...trends.filter((trend) => chosen.has(trend))];
+  const rest = trends.filter((trend) => chosen.has(trend));
+  return [...first, ...rest.filter(isMeasured), ...rest.filter((trend) => !isMeasured(trend))];
 }
 
 /** The start time of the latest suite run that has this metric. */

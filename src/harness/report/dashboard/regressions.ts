@@ -48,9 +48,7 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
   // A regression stays open while its plan is skipped or fails to start, which leaves the entry without metrics.
   const withNames = (run: SuiteEntry): SuiteEntry => {
     if (run.figures.length > 0 || run.unmeasured !== undefined) return run;
-    const last = earlier.findLast(
-      (one) => one.figures.length > 0 && one.plan === run.plan && subjectOf(one) === subjectOf(run),
-    );
+    const last = earlier.findLast((one) => one.figures.length > 0 && subjectOf(one) === subjectOf(run));
     return { ...run, unmeasured: last?.figures.map(({ name }) => name) ?? [] };
   };
   const all = standingsOf({ ...latest, runs: latest.runs.map(withNames) }, history, latest.gate?.accepted ?? []);

@@ -13,7 +13,7 @@ export interface SuiteTable {
 }
 
 export interface RunRow {
-  /** The row's plan and its latest target, such as "steady on etcd@3.7.3". */
+  /** The latest name of the row's plan and its latest target, such as "steady on etcd@3.7.3". */
   readonly label: string;
   /** One entry per suite run; null if it did not include this plan and target. */
   readonly runs: readonly (SuiteEntry | null)[];

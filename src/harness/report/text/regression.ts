@@ -1,7 +1,8 @@
 /** Describes an open regression, for a suite's outcome and for the trend dashboard. */
 
+import { hostKind } from "../../metrics/trends/host-kinds.ts";
 import type { MetricPoint, Regression, SeriesRun } from "../../metrics/trends/standing.ts";
-import { floorOf, hostKind } from "../../metrics/trends/trends.ts";
+import { floorOf } from "../../metrics/trends/trends.ts";
 import { isSameSource } from "../../model/build.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { standardName } from "../../model/metric.ts";

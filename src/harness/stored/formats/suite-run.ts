@@ -118,6 +118,7 @@ const gate = z.object({
   failsOnRegression: z.boolean(),
   accepted: z.array(z.object({ since: text, plan: text.optional(), target: text.optional(), metric: text.optional() })),
   thresholds: z.array(z.object({ text, comparison: COMPARISON, plan: text, metric: text, factor: number })),
+  followsRenames: z.literal(true).optional(),
 });
 
 /** `merge` lists every shard that it expects, so their number needs a limit. */

@@ -311,7 +311,7 @@ const accepted = z.strictObject({
       error: ({ input }) => `"${input}" is not a time; expected, for example, 2026-12-18 or 2026-12-18T02:00:00Z`,
     })
     .describe("Suite runs from this date (UTC) or time on form the new baseline."),
-  plan: z.string().describe("The entry that regressed. Default: every plan.").optional(),
+  plan: z.string().describe("The entry that regressed, by its name or an earlier one. Default: every plan.").optional(),
   target: target.describe("The target, spelled as the suite runs it. Default: every target.").optional(),
   metric: z.string().describe("The metric that regressed. Default: every metric.").optional(),
   reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),

@@ -2,8 +2,10 @@
 
 import { withDefaultCostLimits } from "../../bench/costs/limits.ts";
 import { knownMetrics } from "../../metrics/known.ts";
+import { Renames } from "../../metrics/trends/renames.ts";
 import { canReplace } from "../../metrics/trends/successions.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { SuiteRun } from "../../model/suite-run.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { BUGS } from "../../policy/known-issues.ts";
 import { comparesPrevious, isBugPlan, type ListedEntry, plansOf } from "../entry.ts";
@@ -58,7 +60,7 @@ export function validateSuite(
       all.filter(({ part }) => part === "plans"),
     ),
     ...knownErrors(asListed([...tests, ...bugPlans], data), suite, overrides.targets !== null),
-    ...acceptedErrors(asListed(all, data), suite, overrides.targets !== null),
+    ...acceptedErrors(asListed(all, data), suite, overrides),
   ];
 }
 
@@ -192,11 +194,19 @@ export function knownErrors(
 /** Finds entries of `accepted` that match no metric, and so would silently accept nothing. */
 function acceptedErrors(
   all: readonly ListedEntry[],
-  { accepted }: ListedSuite,
-  otherTargets: boolean,
+  { name: suite, accepted }: ListedSuite,
+  { targets: givenTargets, history = () => [] }: SuiteOverrides,
 ): readonly ValidationError[] {
-  return accepted.flatMap(({ plan, target, metric }, i) => {
-    const entries = all.filter(({ name }) => name === (plan ?? name));
+  const otherTargets = givenTargets !== null;
+  let renames: Renames | undefined;
+  return accepted.flatMap((acceptance, i) => {
+    const { plan, target, metric } = acceptance;
+    let entries = all.filter(({ name }) => name === (plan ?? name));
+    if (entries.length === 0) {
+      if (history === null) return [];
+      renames ??= renamesUpTo(suite, all, history());
+      entries = all.filter(({ name }) => renames?.isNamedBy(acceptance, suite, name));
+    }
     const oneOf = (key: string, what: string, word: string | undefined, words: readonly string[]) =>
       word === undefined ? [] : notOneOf(["accepted", i, key], what, word, words);
     if (entries.length === 0)
@@ -214,6 +224,17 @@ function acceptedErrors(
       ...oneOf("metric", `metric ${of}`, metric, metrics),
     ];
   });
+}
+
+/** The renames as the next suite run will see them. */
+function renamesUpTo(suite: string, entries: readonly ListedEntry[], history: readonly SuiteRun[]): Renames {
+  const runs = entries.flatMap(({ name, part, fits }) =>
+    fits.map(({ target, fingerprint }) => ({ plan: name, part, target, fingerprint })),
+  );
+  return new Renames([
+    ...history,
+    { suite, startedAt: new Date().toISOString(), gate: { followsRenames: true }, runs },
+  ]);
 }
 
 function metricNamesOf(plan: Plan): readonly string[] {

@@ -5,6 +5,7 @@ import { measureOf } from "../../metrics/measures.ts";
 import { BASELINE_MIN } from "../../metrics/trends/baseline.ts";
 import { type RatioRegression, ratioRegressionsOf } from "../../metrics/trends/paired-trends.ts";
 import {
+  abandonedRegressionsOf,
   evaluateAgainstBaseline,
   findMetric,
   type MetricSeries,
@@ -48,8 +49,8 @@ import { leftOutLimitWarning, openLimitEvidence } from "./open-limit-evidence.ts
 const SCRAPED_ADVICE =
   "See the run's report. If it could not read the members' `/metrics`, as on k3s and RKE2, remove the threshold. Otherwise, lengthen the run.";
 
-/** A comparison of costs has hundreds of ratios. */
-const OTHER_RATIOS_MAX = 20;
+/** How many further metrics a warning lists. A comparison of costs has hundreds of ratios. */
+const OTHER_METRICS_MAX = 20;
 
 /** Begins the subject of each note on a change of series. */
 const SERIES_OF = "series of";
@@ -59,7 +60,7 @@ const SERIES_OF = "series of";
  * directory.
  */
 export function historyEvidence(
-  current: SeriesRun,
+  current: SeriesRun & Pick<SuiteRun, "only">,
   gate: HistoryGate,
   history: readonly SuiteRun[],
 ): readonly Evidence[] {
@@ -79,8 +80,10 @@ export function historyEvidence(
     ...regressions,
     ...thresholds,
     ...leftOutLimitWarning(current, history),
+    ...(current.only === undefined ? abandonedWarning(abandonedRegressionsOf(current, history, gate.accepted)) : []),
     ...ratioWarning(ratioRegressionsOf(current, history, gate.accepted)),
     ...suspicionWarning(tracked),
+    ...renameRemarks(tracked),
     ...targetChangeWarnings(tracked),
     ...planChangeWarnings(tracked),
     ...methodChangeWarnings(tracked),
@@ -98,10 +101,12 @@ export function missedAgainstBaseline(
   const thresholds = gate.thresholds.filter((one) => one.plan === plan);
   if (thresholds.length === 0) return [];
   const unmeasured = thresholds.map(({ metric }) => metric);
-  // The plan's other targets stay, without their metrics, because they tell which target this one has replaced.
-  const runs = current.runs
-    .filter((run) => run.plan === plan)
-    .map((run) => (run.target === target ? { ...run, figures, unmeasured } : { ...run, figures: [], unmeasured: [] }));
+  // The other entries stay, without their metrics, because they tell which name and target this one has replaced.
+  const runs = current.runs.map((run) =>
+    run.plan === plan && run.target === target
+      ? { ...run, figures, unmeasured }
+      : { ...run, figures: [], unmeasured: [] },
+  );
   const standings = standingsOf({ ...current, runs }, history, gate.accepted);
   return thresholds.flatMap((threshold) => {
     const measured = findMetric(figures, threshold.metric);
@@ -112,7 +117,7 @@ export function missedAgainstBaseline(
   });
 }
 
-/** The sentences that say which targets continue the series of others. */
+/** The sentences that say which plans and targets continue the series of others. */
 export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
   return notes.filter(({ replacedTargets }) => replacedTargets !== undefined).map(({ summary }) => summary);
 }
@@ -120,6 +125,31 @@ export function continuationsIn(notes: readonly Evidence[]): readonly string[] {
 /** The targets that those sentences name as replaced. */
 export function replacedTargetsIn(notes: readonly Evidence[]): readonly string[] {
   return notes.flatMap(({ replacedTargets = [] }) => replacedTargets);
+}
+
+/** One warning for all regressions that end with their entries. An entry may be removed, so it fails nothing. */
+function abandonedWarning(abandoned: readonly SeriesStanding[]): readonly Evidence[] {
+  const [first, ...others] = abandoned.map(({ series }) => series);
+  if (first === undefined) return [];
+  const more = others.length === 0 ? "" : ` (and ${plural(others.length, "other metric")})`;
+  const summary = `${first.plan} is no longer in the suite, so the open regression in ${seriesSubject(first)}${more} is no longer checked`;
+  const details = [
+    "a regression follows a renamed entry only if you rename one entry of that plan at a time, and edit the plan in another suite run",
+    ...others.slice(0, OTHER_METRICS_MAX).map(seriesSubject),
+  ];
+  return [{ subject: "removed entries", kind: "warning", summary, details }];
+}
+
+/** One remark for each entry that has a new name. */
+function renameRemarks(tracked: readonly SeriesStanding[]): readonly Evidence[] {
+  const renamed = new Map(tracked.flatMap(({ run, renamedFrom }) => (renamedFrom ? [[run.plan, renamedFrom]] : [])));
+  return [...renamed].map(([plan, before]) => ({
+    subject: `${SERIES_OF} ${plan}`,
+    kind: "warning",
+    summary: `${plan} continues the series of ${before}, which had the same plan`,
+    isRemark: true,
+    replacedTargets: [],
+  }));
 }
 
 /** One warning for all regressions in paired ratios. Only its limit can fail a paired metric. */
@@ -132,7 +162,7 @@ function ratioWarning([largest, ...others]: readonly RatioRegression[]): readonl
   const { plan, target } = largest.trend;
   const details = [
     acceptanceText({ plan, target }, largest.first.suiteRun),
-    ...others.slice(0, OTHER_RATIOS_MAX).map(describe),
+    ...others.slice(0, OTHER_METRICS_MAX).map(describe),
   ];
   return [{ subject: "paired changes", kind: "warning", summary, details }];
 }

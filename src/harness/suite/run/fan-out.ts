@@ -6,7 +6,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { nodeCommand } from "../../../base/node-options.ts";
-import { hostKind } from "../../metrics/trends/trends.ts";
+import { hostKind } from "../../metrics/trends/host-kinds.ts";
 import { EXIT } from "../../model/exit.ts";
 import type { Shard } from "../../model/suite-run.ts";
 import { type FanOutRuntime, fanOut, type ShardResults } from "../../worker/fan-out.ts";
@@ -239,6 +239,6 @@ class SuiteShard {
   #isSameHost(machine: Hello["machine"]): boolean {
     const { host } = this.#opened;
     if (this.#shard.index !== 1 || host === null) return true;
-    return hostKind({ ...machine, probes: [] }) === hostKind({ ...host, probes: [] });
+    return hostKind(machine) === hostKind(host);
   }
 }

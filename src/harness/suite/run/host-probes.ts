@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { measureSyncs } from "../../host/environment.ts";
-import { hostKind } from "../../metrics/trends/trends.ts";
+import { hostKind, withCpuLimits } from "../../metrics/trends/host-kinds.ts";
 import type { MachineProbe, SuiteHost, SuiteRun } from "../../model/suite-run.ts";
 import { median } from "../../stats/median.ts";
 
@@ -59,8 +59,10 @@ export function probesOf(
   machine: Omit<SuiteHost, "probes">,
   history: readonly SuiteRun[],
 ): readonly MachineProbe[] {
-  const name = hostKind({ ...machine, probes: [] });
-  const earlier = history.filter((suiteRun) => hostKind(suiteRun.machine) === name).slice(-EARLIER_RUNS_MAX);
+  // If no suite run has recorded a CPU limit on this hardware, the present one is the first.
+  const isSameKind = ({ machine: other }: SuiteRun): boolean =>
+    hostKind({ ...other, usableCores: other.usableCores ?? machine.usableCores }) === hostKind(machine);
+  const earlier = withCpuLimits(history).filter(isSameKind).slice(-EARLIER_RUNS_MAX);
   return Object.entries(before).flatMap(([probe, beforeNs]) => {
     const afterNs = after[probe];
     if (afterNs === undefined) return [];

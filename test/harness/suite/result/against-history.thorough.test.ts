@@ -6,9 +6,10 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { parseThreshold } from "../../../../src/harness/metrics/thresholds.ts";
+import { standingsOf } from "../../../../src/harness/metrics/trends/standing.ts";
 import { trendsOf } from "../../../../src/harness/metrics/trends/trends.ts";
 import type { Samples } from "../../../../src/harness/model/samples.ts";
-import type { SuiteHost } from "../../../../src/harness/model/suite-run.ts";
+import type { SuiteHost, SuiteRun } from "../../../../src/harness/model/suite-run.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { annotationsOf } from "../../../../src/harness/report/ci/github.ts";
 import { isActionable } from "../../../../src/harness/report/text/warnings.ts";
@@ -148,6 +149,36 @@ test("an open regression persists across a change of host until it is accepted",
   const last = results.at(-1) as DecidedSuiteRun;
   assert.match(last.headline, /^Regression .* since 2026-01-07, .* open on another kind of host \(a retired CPU, /);
   assert.deepEqual(exitCodes(await runEach(fake, `${FAILING}${accepting(last)}`, [25])), [0]);
+});
+
+test("another CPU limit is another kind of host, and the earlier limit continues its series", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  const { usableCores = 1 } = (await runEach(fake, FAILING, GOOD))[0]?.machine ?? {};
+  moveHost(fake, { usableCores: usableCores / 4 });
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [25, 25, 25, 25])), [0, 0, 0, 0]);
+  moveHost(fake, { usableCores }, (i) => i < GOOD.length);
+  moveHost(fake, { usableCores: usableCores / 4 }, (i) => i >= GOOD.length);
+  assert.deepEqual(exitCodes(await runEach(fake, FAILING, [25, 25, 25])), [0, 0, 1]);
+  moveHost(fake, { usableCores: usableCores / 8 }, (i) => i < GOOD.length || i >= GOOD.length + 4);
+  const [inherited] = await runEach(fake, FAILING, [25]);
+  assert.equal(inherited?.exitCode, 3);
+  assert.match(inherited?.headline ?? "", /open on another kind of host \(.* cores, [\d.]+ usable, Node/);
+});
+
+test("records without usableCores continue under the first limit that was recorded, and under no later one", async (t) => {
+  const fake = fakeSuiteRunner(t);
+  await runEach(fake, FAILING, [...GOOD, 25, 25, 25]);
+  const history = readSuiteHistory(fake.reports).suiteRuns;
+  const findings = (limits: readonly (number | undefined)[]): readonly unknown[] => {
+    const all = history.map((one, i) => ({ ...one, machine: { ...one.machine, cores: 8, usableCores: limits[i] } }));
+    const [standing] = standingsOf(all.at(-1) as SuiteRun, all, []);
+    return [standing?.regression != null, trendsOf(all)[0]?.lines[0]?.steps.length];
+  };
+  const unrecorded = (count: number): undefined[] => new Array(count).fill(undefined);
+  assert.deepEqual(findings([...unrecorded(8), 0.5]), [true, 1]);
+  assert.deepEqual(findings(new Array(9).fill(0.5)), [true, 1]);
+  assert.deepEqual(findings(new Array(6).fill(0.5)), [true, 1]);
+  assert.deepEqual(findings([...unrecorded(5), 2, 0.5, 0.5, 0.5]), [false, 0]);
 });
 
 test("a step after four nights fails once enough nights have followed it", async (t) => {
