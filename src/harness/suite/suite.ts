@@ -102,8 +102,8 @@ export interface SuiteOverrides {
   readonly targets: readonly string[] | null;
   readonly against: string | null;
   /**
-   * Reads the suite runs that know the earlier names of entries, which `accepted` may use. Null for a shard, because only
-   * `merge` needs to have the history. Default: there are none.
+   * Reads the suite runs that know the earlier names of entries, which `accepted` may use. Null for a shard, because
+   * only `merge` needs to have the history. Default: there are none.
    */
   readonly history?: (() => readonly SuiteRun[]) | null | undefined;
 }

@@ -7,10 +7,10 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Acceptance, SuiteEntry, SuiteRun } from "../../model/suite-run.ts";
 
 /** The fields of an entry by which a rename is recognized. */
-export type NamedEntry = Pick<SuiteEntry, "plan" | "target" | "part" | "fingerprint">;
+type NamedEntry = Pick<SuiteEntry, "plan" | "target" | "part" | "fingerprint">;
 
 /** The entries of one suite run. */
-export interface Roster extends Pick<SuiteRun, "suite" | "startedAt" | "shard"> {
+interface Roster extends Pick<SuiteRun, "suite" | "startedAt" | "shard"> {
   readonly gate?: Pick<NonNullable<SuiteRun["gate"]>, "followsRenames">;
   readonly runs: readonly NamedEntry[];
 }

@@ -129,7 +129,7 @@ test("entries of one plan are told apart by their targets, and a copy inherits n
 });
 
 test("a regression that cannot be followed ends with a warning, and its series no longer leads", async (t) => {
-  for (const entries of [[OTHER_PLAN], ["new", "twin"]]) {
+  for (const entries of [[OTHER_PLAN], ["new", "copy"]]) {
     const fake = await regressed(t);
     const result = await night(fake, entries, SLOW);
     assert.equal(result.exitCode, 0);
