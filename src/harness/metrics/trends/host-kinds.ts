@@ -24,6 +24,7 @@ function hardwareKind(host: Host): string {
 export function withCpuLimits<Run extends Pick<SuiteRun, "suite" | "machine">>(suiteRuns: readonly Run[]): Run[] {
   const keyOf = ({ suite, machine }: Run): string => JSON.stringify([suite, hardwareKind(machine)]);
   const recorded = suiteRuns.filter(({ machine }) => machine.usableCores !== undefined);
+  if (recorded.length === 0 || recorded.length === suiteRuns.length) return [...suiteRuns];
   const limits = new Map(recorded.map((suiteRun) => [keyOf(suiteRun), suiteRun.machine.usableCores]));
   const newestFirst = suiteRuns.toReversed().map((suiteRun) => {
     const { machine } = suiteRun;
