@@ -1,12 +1,13 @@
 /** The host checks of `faultline doctor`: Node, cores, memory, disk, ports and network namespaces. */
 import { existsSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
-import { availableParallelism, cpus, totalmem } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { reserveInstances } from "../../harness/cluster/roles/layout.ts";
 import { serverRole } from "../../harness/cluster/roles/server-role.ts";
-import { filesystemOf, measureSyncs } from "../../harness/host/environment.ts";
+import { filesystemOf, inspectMachine, measureSyncs } from "../../harness/host/environment.ts";
 import { Ports } from "../../harness/host/ports.ts";
 import { obstacleTo } from "../../harness/host/private-network.ts";
+import { cpuLimitOf, formatCores } from "../../harness/model/cores.ts";
 import { formatDuration } from "../../harness/model/format.ts";
 import type { Prerequisite } from "./finding.ts";
 
@@ -50,17 +51,21 @@ function checkNode(): Prerequisite {
 }
 
 function checkCores(): Prerequisite {
-  const cores = availableParallelism();
-  const model = cpus()[0]?.model.trim() ?? "unknown";
-  const enough = cores >= CORES_WANTED;
+  const { cpu: model, cores, usableCores = cores } = inspectMachine();
+  const isLimited = cpuLimitOf({ cores, usableCores }) !== null;
+  const enough = usableCores >= CORES_WANTED;
+  const remedy = isLimited
+    ? `raise the CPU limit to at least ${CORES_WANTED} cores`
+    : `use at least ${CORES_WANTED} cores`;
   return {
     name: "cores",
     state: enough ? "ok" : "poor",
     needed: false,
-    found: `${cores} (${model})`,
+    found: `${isLimited ? `${formatCores(usableCores)} usable of ${cores}` : usableCores} (${model})`,
     enables: "measurements that the load generator's own CPU use does not distort",
-    remedy: enough ? null : "use at least 2 cores, or compare results only with others from this machine",
-    figures: { cores, model },
+    remedy: enough ? null : `${remedy}, or compare results only with others from this machine`,
+    // Scripts read `cores`, which has always been Node's own count.
+    figures: { cores: availableParallelism(), usableCores, model },
   };
 }
 

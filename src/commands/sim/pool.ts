@@ -1,6 +1,6 @@
 /** Runs seeds on a pool of worker threads. */
-import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
+import { usableThreads } from "../../harness/host/cpu-limits.ts";
 import type { SeedResult } from "../../sim/model.ts";
 import type { SimWork } from "./work.ts";
 
@@ -11,14 +11,14 @@ import type { SimWork } from "./work.ts";
 const YOUNG_MB = 64;
 
 /**
- * Simulates the seeds, by default with one thread per core. `onResult` gets each result as it arrives and may stop the
- * run. Rejects if a thread dies, which is a bug in the simulator.
+ * Simulates the seeds, by default with one thread per usable core. `onResult` gets each result as it arrives and may
+ * stop the run. Rejects if a thread dies, which is a bug in the simulator.
  */
 export async function simulateAll(
   seeds: Iterable<number>,
   work: SimWork,
   onResult: (result: SeedResult) => "continue" | "stop",
-  threads: number = availableParallelism(),
+  threads: number = usableThreads(),
 ): Promise<void> {
   const next = seeds[Symbol.iterator]();
   let isStopped = false;

@@ -36,7 +36,7 @@ import { mutantNamed, runSeed } from "./work.ts";
 const SEEDS_MAX = 10_000_000;
 
 const OPTIONS = {
-  seeds: option("<n>", "number of seeds to simulate, in parallel on all cores", parseCount),
+  seeds: option("<n>", "number of seeds to simulate, in parallel on all usable cores", parseCount),
   base: seedOption("with --seeds: the first seed (default: 1)"),
   shard: option("<i/n>", "with --seeds: run shard i of n (default: from the CI environment)", shardOf),
   seed: seedOption("simulate one seed"),

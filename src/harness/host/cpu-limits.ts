@@ -6,7 +6,7 @@ import { posix } from "node:path";
 /** Returns a file's text, or "" if it cannot be read. */
 type ReadText = (path: string) => string;
 
-interface CpuLimits {
+export interface CpuLimits {
   /** The numbers of the CPUs that the process may run on. Empty on systems without /proc. */
   readonly cpus: readonly number[];
   /** The size of the cpuset, or the quota if that is lower. May be fractional. */
@@ -31,6 +31,19 @@ export function cpuLimits(read: ReadText = readText): CpuLimits {
       return Number(amount) / (unit === "usec" ? 1e6 : 1e9);
     },
   };
+}
+
+/**
+ * How many cores this process can use, which may be fractional. Node's own answer ignores a quota or rounds it down,
+ * depending on its version.
+ */
+export function usableCores(read: ReadText = readText): number {
+  return cpuLimits(read).usableCores;
+}
+
+/** How many busy threads use up the usable cores. It rounds up, or a fraction of a core would stay unused. */
+export function usableThreads(read: ReadText = readText): number {
+  return Math.ceil(usableCores(read));
 }
 
 /** Expands a list such as "0-3,8". */

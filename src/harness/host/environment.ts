@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { makeDirectories } from "../../env/node/directories.ts";
 import { environmentFields } from "../model/released.ts";
 import type { MachineEnvironment } from "../model/samples.ts";
-import { cpuLimits } from "./cpu-limits.ts";
+import { usableCores } from "./cpu-limits.ts";
 
 const SYNC_WRITES = 200;
 const SYNC_PROBE = ".sync-probe";
@@ -34,7 +34,7 @@ export function inspectMachine(): Omit<MachineEnvironment, keyof StorageEnvironm
     platform: `${process.platform} ${process.arch}`,
     cpu: cpus()[0]?.model.trim() ?? "unknown",
     cores: cpus().length,
-    usableCores: cpuLimits().usableCores,
+    usableCores: usableCores(),
   };
 }
 

@@ -5,9 +5,10 @@
  * Lowering the members' priority instead would starve them beside any other program. `nice` would not do, because
  * Linux's autogroups confine it to a session, and each member has its own.
  */
-import { availableParallelism, getPriority } from "node:os";
+import { getPriority } from "node:os";
 import { isMainThread } from "node:worker_threads";
 import type { Clock, Timer } from "../../env/clock.ts";
+import { usableCores } from "./cpu-limits.ts";
 import { busySeconds } from "./cpu-times.ts";
 import { runCommand } from "./exec.ts";
 import { hasDefaultPolicy } from "./pid.ts";
@@ -92,12 +93,12 @@ export class GeneratorPriority {
 }
 
 /**
- * Linux's scheduler, through `chrt`. Null on other systems, on a single core, which a saturated generator would take
- * from the members, and if the user has chosen a priority.
+ * Linux's scheduler, through `chrt`. Null on other systems, with fewer than two usable cores, where a saturated
+ * generator would leave the members too little, and if the user has chosen a priority.
  */
 export function hostScheduler(): Scheduler | null {
   const isDefault = process.platform === "linux" && getPriority() === 0 && hasDefaultPolicy(process.pid);
-  if (!isDefault || !isMainThread || availableParallelism() < 2) return null;
+  if (!isDefault || !isMainThread || usableCores() < 2) return null;
   return {
     otherSeconds: () => (busySeconds() ?? Number.NaN) - runCpuSeconds(),
     async setRealTime(isRealTime) {

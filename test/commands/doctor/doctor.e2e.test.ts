@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
+import { fakeQuotaOption } from "../../support/fake-quota.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
 
@@ -121,6 +122,13 @@ test("a tool that fails or prints no version is rated poor, and its last output 
   assert.match(found.get("go")?.found ?? "", /did not report its version$/);
   assert.match(found.get("etcdctl")?.found ?? "", /exited with SIGKILL/);
   for (const name of ["etcd", "go", "etcdctl"]) assert.equal(found.get(name)?.state, "poor");
+});
+
+test("a CPU quota of half a core is poor, however many cores the node has", async () => {
+  const cores = findings(await doctor({ environment: { NODE_OPTIONS: fakeQuotaOption(0.5) } }, "--json")).get("cores");
+  assert.deepEqual([cores?.state, cores?.figures["usableCores"]], ["poor", 0.5]);
+  assert.match(cores?.found ?? "", /^0.5 usable of \d+ /);
+  assert.match(cores?.remedy ?? "", /^raise the CPU limit/);
 });
 
 test("--json gives each finding a state, a needed flag, descriptions and machine-readable details", async () => {

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { test } from "node:test";
-import { cpuLimits } from "../../../src/harness/host/cpu-limits.ts";
+import { cpuLimits, usableThreads } from "../../../src/harness/host/cpu-limits.ts";
 
 function limitsOf(cgroup: string, files: Record<string, string>) {
   const all = { "/proc/self/status": "Cpus_allowed_list:\t0-2,8\n", "/proc/self/cgroup": cgroup, ...files };
@@ -31,4 +31,12 @@ test("a container on cgroup v1 finds its quota at the root", () => {
 
 test("without /proc, all cores are usable", () => {
   assert.equal(cpuLimits(() => "").usableCores, availableParallelism());
+});
+
+test("a fraction of a core gets a thread of its own", () => {
+  const threadsUnder = (quota: number): number => {
+    const files = { "/proc/self/status": "Cpus_allowed_list:\t0-63\n", "/sys/fs/cgroup/cpu.max": `${quota} 100000\n` };
+    return usableThreads((path) => files[path] ?? "");
+  };
+  assert.deepEqual([25_000, 150_000, 200_000].map(threadsUnder), [1, 2, 2]);
 });

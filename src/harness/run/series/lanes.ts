@@ -1,6 +1,7 @@
 /** Decides how many runs of a series may execute at a time, from the CPU time that the host has to spare. */
-import { availableParallelism } from "node:os";
-import { busySeconds } from "../../host/cpu-times.ts";
+import { type CpuLimits, cpuLimits } from "../../host/cpu-limits.ts";
+import { cpuTimes } from "../../host/cpu-times.ts";
+import { treeSeconds } from "../../host/run-processes.ts";
 
 /** The default limit for trials. They share one thread, which each of them blocks while its history is checked. */
 export const TRIAL_LANES_MAX = 4;
@@ -31,15 +32,38 @@ export class Lanes {
   }
 }
 
-/** The idle cores, but at most the idle share of this thread, which sends the load. 0 on systems without /proc. */
+/** The CPU use in an interval, in cores. */
+interface CpuUse {
+  /** What all programs used of the cpuset. */
+  readonly busy: number;
+  /** What faultline and its descendants used. Only they are known to share its quota. */
+  readonly own: number;
+  /** The demand that the quota held back, whichever program had it. */
+  readonly throttled: number;
+}
+
+/** The idle cores of the cpuset, but at most what is left of the quota. Programs outside it do not count. */
+export function spareCoresOf(use: CpuUse, { cpus, usableCores }: Pick<CpuLimits, "cpus" | "usableCores">): number {
+  return Math.min(cpus.length - use.busy, usableCores - use.own - use.throttled);
+}
+
+/** The spare cores, but at most the idle share of this thread, which sends the load. 0 on systems without /proc. */
 function hostSpareCores(): () => number {
-  const read = () => ({ atMs: performance.now(), busy: busySeconds(), loop: performance.eventLoopUtilization() });
+  const limits = cpuLimits();
+  const read = () => ({
+    atMs: performance.now(),
+    busy: cpuTimes(limits.cpus)?.busySeconds ?? Number.NaN,
+    own: treeSeconds(process.pid),
+    throttled: limits.throttledSeconds(),
+    loop: performance.eventLoopUtilization(),
+  });
   let last = read();
   return () => {
     const [before, now] = [last, read()];
     last = now;
-    if (now.busy === null || before.busy === null) return 0;
-    const idle = availableParallelism() - (1000 * (now.busy - before.busy)) / (now.atMs - before.atMs);
-    return Math.min(idle, 1 - performance.eventLoopUtilization(now.loop, before.loop).utilization);
+    const cores = (name: keyof CpuUse): number => (1000 * (now[name] - before[name])) / (now.atMs - before.atMs);
+    const spare = spareCoresOf({ busy: cores("busy"), own: cores("own"), throttled: cores("throttled") }, limits);
+    if (Number.isNaN(spare)) return 0;
+    return Math.min(spare, 1 - performance.eventLoopUtilization(now.loop, before.loop).utilization);
   };
 }
