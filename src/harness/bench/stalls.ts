@@ -1,6 +1,8 @@
 /** Measures how the host stalls the members during a benchmark that does not go through `faultline run`. */
+
 import { nodeClock } from "../../env/node/clock.ts";
 import type { Cluster } from "../cluster/cluster.ts";
+import { usableCores } from "../host/cpu-limits.ts";
 import { waitCounters } from "../host/wait-counters.ts";
 import { lengthOf, type Span } from "../metrics/intervals.ts";
 import { stallsWithin, wasLimitedByHost } from "../metrics/limits.ts";
@@ -29,5 +31,7 @@ export function waitMeterOf(clusters: readonly Cluster[], { resources }: Plan): 
 export function hostLimitText(starvation: readonly Starvation[], rounds: readonly Span[]): string | null {
   const stalls = stallsWithin(starvation, rounds);
   const stalledNs = lengthOf(new SpanSet(stalls).spans);
-  return wasLimitedByHost({ durationNs: lengthOf(rounds), stalledNs }) ? limitText([hostLimit(stalls)]) : null;
+  return wasLimitedByHost({ durationNs: lengthOf(rounds), stalledNs })
+    ? limitText([hostLimit(stalls, usableCores())])
+    : null;
 }

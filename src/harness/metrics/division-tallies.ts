@@ -48,6 +48,7 @@ export class DivisionTallies {
   readonly #talliesByMember = new Map<string, readonly IntervalTallies[]>();
   #division: Division = new Periods([], [], 0);
   #stalled = new SpanSet([]);
+  #throttled = new SpanSet([]);
 
   /** `placesOf` returns the places in which a request to a member counts. `watched` is as in `ReceivedEvents`. */
   constructor(placesOf: (member: string) => readonly string[] = () => [], watched: readonly string[] = []) {
@@ -57,10 +58,11 @@ export class DivisionTallies {
     this.#placesOf = placesOf;
   }
 
-  /** Sets the intervals and the host's stalls, which must cover the records that are added next. */
-  cover(division: Division, stalled: SpanSet): void {
+  /** Sets the intervals, the host's stalls and its throttling, which must cover the records that are added next. */
+  cover(division: Division, stalled: SpanSet, throttled: SpanSet): void {
     this.#division = division;
     this.#stalled = stalled;
+    this.#throttled = throttled;
   }
 
   /** Counts a request in its interval, and returns that interval's tally; null if it is in none. */
@@ -94,14 +96,15 @@ export class DivisionTallies {
   addCompleted({ name, member, endNs }: MeasuredRequest): void {
     const index = this.#indexOfEnd(endNs);
     if (index < 0) return;
-    for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).completed++;
+    const isThrottled = this.#throttled.touches(endNs, endNs);
+    for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).addCompleted(isThrottled);
     const interval = this.#division.intervals[index] as Interval;
     const { phase } = interval;
     if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0)
       this.#sideOutages.add(interval, member, name, true, endNs);
     // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
     const side = this.#sideTally(index, member, Infinity, endNs);
-    if (side !== null) side.of(name).completed++;
+    side?.of(name).addCompleted(isThrottled);
     if (interval.faults.length === 0) return;
     for (const period of [...this.#timingTallies(member, index), side])
       period?.of(name).service.addArrival(interval, endNs);
@@ -159,7 +162,7 @@ export class DivisionTallies {
     for (const period of [...this.#timingTallies(member, index), this.#sideTally(index, member, Infinity, endNs)]) {
       if (period === null) continue;
       const tally = period.ofWorkload(subject);
-      tally.completed++;
+      tally.addCompleted(this.#throttled.touches(endNs, endNs));
       tally.service.addArrival(this.#division.intervals[index] as Interval, endNs);
     }
   }

@@ -10,6 +10,7 @@ import type { Interval } from "./intervals.ts";
 import type { Division } from "./periods.ts";
 import type { ReceivedEvents } from "./received-events.ts";
 import type { SideOutages } from "./side-outages.ts";
+import type { Throttling } from "./throttling.ts";
 
 /** The members that serve clients when a run begins. */
 export function plannedMembers({ target, members }: Pick<Plan, "target" | "members">): readonly string[] {
@@ -33,8 +34,13 @@ export class Place extends IntervalTallies {
   }
 
   /** Returns null if the place had no request in the intervals. */
-  summary(intervals: readonly Interval[], division: Division, percentiles: readonly number[]): PlaceSummary | null {
-    const summaries = this.sum(intervals).summariesIn(intervals, percentiles);
+  summary(
+    intervals: readonly Interval[],
+    division: Division,
+    percentiles: readonly number[],
+    throttling?: Throttling,
+  ): PlaceSummary | null {
+    const summaries = this.sum(intervals).summariesIn(intervals, percentiles, throttling);
     if (!hasMeasuredRequests(summaries)) return null;
     // An interval in which the load went to other members is no outage of this place.
     const isLoaded = (interval: Interval): boolean => interval.phase.loop.kind === "open" && this.has(interval);
@@ -69,7 +75,12 @@ export class SidePlace extends IntervalTallies {
   }
 
   /** Covers those of the intervals that have sides. Returns null if none has. */
-  summary(intervals: readonly Interval[], division: Division, percentiles: readonly number[]): SideSummary | null {
+  summary(
+    intervals: readonly Interval[],
+    division: Division,
+    percentiles: readonly number[],
+    throttling?: Throttling,
+  ): SideSummary | null {
     const own = intervals.filter(({ split }) => split !== undefined);
     if (own.length === 0) return null;
     const tally = this.sum(own);
@@ -77,7 +88,7 @@ export class SidePlace extends IntervalTallies {
     return {
       name: this.name,
       members: [...new Set(own.flatMap(({ split }) => split?.[this.name] ?? []))].sort(),
-      ...tally.summariesIn(this.name === "hit" ? own.map(oncePlaced) : own, percentiles),
+      ...tally.summariesIn(this.name === "hit" ? own.map(oncePlaced) : own, percentiles, throttling),
       ...this.#outages.summary(this.name, own, division),
       ...tally.watchSummaryIn(own, percentiles),
       ...(missingEvents > 0 && { missingEvents }),

@@ -52,6 +52,8 @@ export interface Disturbances {
   readonly disrupted?: readonly Span[] | undefined;
   /** The stalls of the host, with their aftermath. Default: none. */
   readonly stalled?: readonly Span[] | undefined;
+  /** The stalls by the host's CPU quota that can explain a low throughput. Default: none. */
+  readonly throttled?: readonly Span[] | undefined;
 }
 
 export class RunTallies {
@@ -78,8 +80,9 @@ export class RunTallies {
   cover(run: Disturbances & { readonly events: readonly RunEvent[] }, untilNs: number): void {
     const periods = new Periods(this.settings.phases, run.events, untilNs, this.settings.members);
     const stalled = new SpanSet(run.stalled ?? []);
-    this.named.cover(periods, stalled);
-    this.healthy.cover(this.healthyTimeIn(periods, run), stalled);
+    const throttled = new SpanSet(run.throttled ?? []);
+    this.named.cover(periods, stalled, throttled);
+    this.healthy.cover(this.healthyTimeIn(periods, run), stalled, throttled);
     this.series.cover(periods.charted);
     this.timeline.cover(periods.measured);
     this.recovery.cover(run.events);

@@ -33,6 +33,7 @@ import type { Disturbances, RunTallies } from "./run-tallies.ts";
 import { largest, serverUsageIn } from "./server.ts";
 import { SpanSet } from "./span-set.ts";
 import type { PeriodTally } from "./tally.ts";
+import { type ThrottledRun, Throttling } from "./throttling.ts";
 import { WarmUp } from "./warm-up.ts";
 
 const DISTRIBUTION_PER_OCTAVE = 8;
@@ -88,6 +89,7 @@ class Summarizer {
   readonly #warmUp: WarmUp;
   readonly #stalled: SpanSet;
   readonly #cpuSaturated: SpanSet;
+  readonly #throttledRun: ThrottledRun;
 
   constructor(tallies: RunTallies, facts: RunFacts) {
     const { phases, members, percentiles = [] } = tallies.settings;
@@ -102,6 +104,7 @@ class Summarizer {
     this.#warmUp = new WarmUp(server, events, tallies.successes);
     this.#stalled = new SpanSet(facts.stalled ?? []);
     this.#cpuSaturated = new SpanSet(facts.cpuSaturation ?? []);
+    this.#throttledRun = { throttled: new SpanSet(facts.throttled ?? []), phases: this.#periods.timed };
   }
 
   samples(): Samples {
@@ -235,21 +238,26 @@ class Summarizer {
     const percentiles = this.#percentiles;
     const durationNs = lengthOf(spans);
     const tally = tallies.total.sum(spans);
+    const open = spans.filter(({ phase }) => phase.loop.kind === "open");
+    const throttling = spans.some((span) => this.#throttledRun.throttled.overlaps(span))
+      ? new Throttling(this.#throttledRun, spans, sentIn(tallies.total.sum(open)))
+      : undefined;
     const byPlace = places
-      .flatMap((place) => place.summary(spans, division, percentiles) ?? [])
+      .flatMap((place) => place.summary(spans, division, percentiles, throttling) ?? [])
       .sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
-    const sides = Object.values(tallies.sides).flatMap((side) => side.summary(spans, division, percentiles) ?? []);
+    const sides = Object.values(tallies.sides).flatMap(
+      (side) => side.summary(spans, division, percentiles, throttling) ?? [],
+    );
     const cpu = cpuIn(spans, this.#facts.cpu);
     const dbBytes = largest(serverUsageIn(this.#server, spans).map(({ peakDbBytes }) => peakDbBytes ?? undefined));
     const memory = memoryIn(spans, this.#facts.cpu);
-    const open = spans.filter(({ phase }) => phase.loop.kind === "open");
     const cpuSaturatedNs = sum(open.map((span) => this.#cpuSaturated.sharedNs(span)));
     const outage = acknowledged.outage("requests", open, division.loaded);
     const own = new Set(spans);
     const isOwn = (atNs: number): boolean => own.has(this.#periods.intervals[this.#periods.latestAt(atNs)] as Interval);
     const summary = {
       durationNs,
-      ...tally.summariesIn(spans, percentiles),
+      ...tally.summariesIn(spans, percentiles, throttling),
       ...(byPlace.length === 0 ? {} : { places: byPlace }),
       ...(sides.length === 0 ? {} : { sides }),
       ...tally.watchSummaryIn(spans, percentiles),
@@ -306,6 +314,10 @@ function relistsOf(events: readonly RunEvent[]): Pick<Samples, "relists"> {
   const started = first + sum(events.map((event) => (event.kind === "relist-ended" ? (event.laterLists ?? 0) : 0)));
   const completed = sum(events.map((event) => (event.kind === "relist-ended" ? event.completed : 0)));
   return started === 0 ? {} : { relists: { started, completed } };
+}
+
+function sentIn({ requests: { ok, failed, unknown } }: PeriodTally): number {
+  return ok + failed + unknown;
 }
 
 function phasesIn(spans: readonly TimedPhase[]): readonly Phase[] {

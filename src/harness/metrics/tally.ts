@@ -22,6 +22,7 @@ import { type Interval, lengthOf } from "./intervals.ts";
 import { Latencies } from "./latencies.ts";
 import { latencyStartNs } from "./latency-start.ts";
 import { percentilesOf } from "./percentiles.ts";
+import type { Throttling } from "./throttling.ts";
 
 /** What the metrics need to know of a finished operation. */
 export interface MeasuredRequest {
@@ -64,6 +65,8 @@ export class Tally {
   backpressure = 0;
   /** The successes that ended in the interval. The other fields count requests by their scheduled start. */
   completed = 0;
+  /** Those of `completed` that ended while the host throttled the run. */
+  completedThrottled = 0;
   /** The successes at a member that was rejoining the others. Their rate would otherwise lack its share of the load. */
   rejoining = 0;
   readonly service: FaultService = new FaultService();
@@ -87,6 +90,12 @@ export class Tally {
     else if (isBackpressure(reason)) this.backpressure += 1;
   }
 
+  /** Counts a success towards the throughput. */
+  addCompleted(isThrottled: boolean): void {
+    this.completed++;
+    if (isThrottled) this.completedThrottled++;
+  }
+
   /** Counts requests that the store kept from being sent. Their clients would have waited as for a timeout. */
   addDropped(count: number, isStalled = false): void {
     this.failed += count;
@@ -106,6 +115,7 @@ export class Tally {
     this.dropped += other.dropped;
     this.backpressure += other.backpressure;
     this.completed += other.completed;
+    this.completedThrottled += other.completedThrottled;
     this.rejoining += other.rejoining;
     this.service.merge(other.service);
     this.addUnfinished(other.#unfinishedNs);
@@ -166,15 +176,23 @@ export class ClassTallies {
   summariesIn(
     intervals: readonly Interval[],
     percentiles: readonly number[],
+    throttling?: Throttling,
   ): Pick<RequestMeasurements, "classes" | "requests"> {
-    const durationNs = lengthOf(intervals);
-    const loadedNs = lengthOf(intervals.filter(({ phase }) => !isIdle(phase))) || durationNs;
-    const sentNs = (name: OperationClass): number =>
-      lengthOf(intervals.filter(({ phase }) => (phase.mix[name] ?? 0) > 0)) || durationNs;
+    const orAll = (own: readonly Interval[]): readonly Interval[] => (lengthOf(own) > 0 ? own : intervals);
+    const loaded = orAll(intervals.filter(({ phase }) => !isIdle(phase)));
+    const sending = (name: OperationClass): readonly Interval[] =>
+      orAll(intervals.filter(({ phase }) => (phase.mix[name] ?? 0) > 0));
     const isInFaults = areInFaults(intervals);
+    const { requests } = this;
     return {
-      classes: this.summaries(sentNs, percentiles, isInFaults),
-      requests: this.requests.summary(loadedNs, percentiles, isInFaults),
+      classes: this.summaries((name) => lengthOf(sending(name)), percentiles, isInFaults).map((summary) => ({
+        ...summary,
+        ...throttling?.estimate(summary.class, this.of(summary.class), sending(summary.class)),
+      })),
+      requests: {
+        ...requests.summary(lengthOf(loaded), percentiles, isInFaults),
+        ...throttling?.estimate("request", requests, loaded),
+      },
     };
   }
 
@@ -224,14 +242,15 @@ export class PeriodTally extends ClassTallies {
   override summariesIn(
     intervals: readonly Interval[],
     percentiles: readonly number[],
+    throttling?: Throttling,
   ): Pick<RequestMeasurements, "classes" | "requests"> & WorkloadSummaries {
     const entries = [...this.#workloads]
       .filter(([, { ok, failed, unknown }]) => ok + failed + unknown > 0)
-      .map(
-        ([subject, tally]) =>
-          [subject, tally.summary(lengthOf(intervals), percentiles, areInFaults(intervals))] as const,
-      );
-    return { ...super.summariesIn(intervals, percentiles), ...workloadSummaries(entries) };
+      .map(([subject, tally]) => {
+        const summary = tally.summary(lengthOf(intervals), percentiles, areInFaults(intervals));
+        return [subject, { ...summary, ...throttling?.estimate("workload", tally, intervals) }] as const;
+      });
+    return { ...super.summariesIn(intervals, percentiles, throttling), ...workloadSummaries(entries) };
   }
 
   watchSummaryIn(

@@ -26,7 +26,7 @@ import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { median } from "../stats/median.ts";
 import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
-import { measureOf } from "./measures.ts";
+import { MEASURES, measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
 import { type Population, type Scope, type Staleness, scopeOf, scopesOf, sentOf } from "./scopes.ts";
@@ -246,6 +246,10 @@ export function evaluateRunThresholds(
       const result = evaluateLatency(thresholds[i] as Threshold, population);
       return isMissedOnlyInStalls(result, population) ? { ...result, onlyInStalls: true } : result;
     }
+    if (isMissedOnlyInThrottling(plain, population)) {
+      const { cores, usableCores = cores } = samples.environment;
+      return { ...plain, onlyInStalls: true, cpuLimit: usableCores };
+    }
     if (plain.verdict === "missed" && isBeyondTiming(plain, scope)) return { ...plain, beyondTiming: true };
     if (plain.value === null && needsMissingMetrics(plain.figure, samples)) {
       const reason = `/metrics failed on ${listText((samples.withoutMetrics ?? []).map((name) => `member ${name}`))}`;
@@ -279,6 +283,14 @@ function isMissedOnlyInStalls(result: ThresholdResult, { latency: { outsideStall
   return latencyNs === undefined || meetsThreshold(result, latencyNs ?? Number.POSITIVE_INFINITY);
 }
 
+/** Throttling only lowers a throughput, so it explains no miss of an upper limit. */
+function isMissedOnlyInThrottling(result: ThresholdResult, population: Population | undefined): boolean {
+  if (result.verdict !== "missed" || measureOf(result.figure) !== MEASURES.throughput) return false;
+  const estimate = population?.unthrottledPerSecond;
+  if (result.comparison.startsWith("<") || estimate === undefined) return false;
+  return meetsThreshold(result, estimate ?? Number.POSITIVE_INFINITY);
+}
+
 /** Says if the threshold's interval has less time than its name suggests. */
 function coverageOf(
   { figure, samples }: ThresholdResult,
@@ -306,12 +318,14 @@ function coverageOf(
 
 /** Evaluates a threshold on the median or the worst of the runs that decided it, as its measure says. */
 export function evaluateOverRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {
-  const { onlyInStalls: _ofOneRun, ...result } = combineRuns(threshold, runs);
+  const { onlyInStalls: _ofOneRun, cpuLimit: _ofThatRun, ...result } = combineRuns(threshold, runs);
   const unexplained = combineRuns(
     threshold,
     runs.filter(({ onlyInStalls }) => !onlyInStalls),
   );
-  return result.verdict === "missed" && unexplained.verdict !== "missed" ? { ...result, onlyInStalls: true } : result;
+  if (result.verdict !== "missed" || unexplained.verdict === "missed") return result;
+  const cpuLimit = runs.find((run) => run.cpuLimit !== undefined)?.cpuLimit;
+  return { ...result, onlyInStalls: true, ...(cpuLimit !== undefined && { cpuLimit }) };
 }
 
 function combineRuns(threshold: Threshold, runs: readonly ThresholdResult[]): ThresholdResult {

@@ -2,6 +2,7 @@
  * Caveats: circumstances that qualify a result without changing its status. They are about the measurement, whereas a
  * warning is about the store or the plan. Each cause has one term here, which all prose uses.
  */
+import { cpuLimitText } from "./cores.ts";
 import type { ValueQualifier } from "./qualifiers.ts";
 
 export interface Caveat {
@@ -23,6 +24,7 @@ export const CAVEAT_NAMES = [
   "generator-saturated",
   "generator-lacked-cpu",
   "all-cores",
+  "cpu-limit",
   "warming-up",
   "profiled",
   "in-memory",
@@ -50,6 +52,7 @@ const CAVEATS: Readonly<Record<CaveatName, Pick<Caveat, "effect" | "cause">>> = 
   "generator-saturated": { effect: SLOWED, cause: "the load generator was saturated" },
   "generator-lacked-cpu": { effect: SLOWED, cause: "the load generator waited for a core" },
   "all-cores": { effect: SLOWED, cause: "the run used all cores" },
+  "cpu-limit": { effect: SLOWED, cause: "the run reached the host's CPU limit" },
   "warming-up": { effect: SLOWED, cause: "the members were warming up" },
   profiled: { effect: SLOWED, cause: "the members were profiled" },
   "in-memory": { effect: "A disk would be slower", cause: "the data was in memory" },
@@ -67,6 +70,11 @@ const CAVEATS: Readonly<Record<CaveatName, Pick<Caveat, "effect" | "cause">>> = 
 
 export function caveatOf(name: CaveatName, detail: string): Caveat {
   return { name, ...CAVEATS[name], detail };
+}
+
+/** The caveat `cpu-limit`, whose cause says how low the limit is. */
+export function cpuLimitCaveat(cores: number, detail: string): Caveat {
+  return { ...caveatOf("cpu-limit", detail), cause: `the run reached ${cpuLimitText(cores)}` };
 }
 
 export function caveatNameOf(qualifier: ValueQualifier): CaveatName {

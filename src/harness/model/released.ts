@@ -2,6 +2,7 @@
  * Derives from typed facts the strings that releases up to 0.5.0 had in their place. Results get them as they are
  * built, so files, `--json` and the library have the same. Scripts rely on these words, so they never change.
  */
+import { cpuLimitText } from "./cores.ts";
 import { formatDuration, plural } from "./format.ts";
 import type { Metric } from "./metric.ts";
 import type { Evidence } from "./outcome.ts";
@@ -52,6 +53,8 @@ export function qualifierText(qualifier: ValueQualifier): string {
       return qualifier.isMostOfInterval
         ? "stalls of the host affected most of its interval"
         : "its interval also had a stall of the host, which need not be the cause";
+    case "cpu-limit":
+      return `${cpuLimitText(qualifier.cores)} throttled the run`;
     case "generator-late":
       return "the load generator's scheduling delay may be 10 % or more of it";
     case "generator-saturated":

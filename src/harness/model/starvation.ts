@@ -1,6 +1,12 @@
 /** Classifies and describes the periods in which the host starved a run. */
 import type { Starvation } from "./samples.ts";
 
+/**
+ * The share of the load outside throttling from which its throughput stands for that of the whole. Less proves nothing,
+ * because even a frugal store takes most of a small quota in some windows, such as the first ones of a phase.
+ */
+export const UNTHROTTLED_SHARE_MIN = 0.4;
+
 const LABELS: Readonly<Record<NonNullable<Starvation["cause"]> | Starvation["resource"], string>> = {
   cpu: "short of CPU",
   disk: "disk stalled",

@@ -26,8 +26,10 @@ export interface ThresholdResult extends Threshold {
   readonly reason?: string;
   /** Set on a miss that a slow host cannot explain: the measure is not timed, or its untimed part misses the limit. */
   readonly beyondTiming?: true;
-  /** Set if a latency missed its limit, but too few requests outside the host's stalls did. */
+  /** Set on a miss that stalls explain: too few requests outside them missed a latency, or see `cpuLimit`. */
   readonly onlyInStalls?: true;
+  /** The host's CPU limit in cores, if its throttling explains a missed throughput. */
+  readonly cpuLimit?: number;
   /** Set if `value` is within an upper limit, but the true value may be higher. */
   readonly isLowerBound?: true;
   /** Set if there is no value because a member's /metrics could not be read. */

@@ -7,6 +7,7 @@ import { STEP_DOWN_MS } from "../apps/model/checks.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../model/doubts.ts";
 import type { Evidence, FailureKind, WaiverName } from "../model/outcome.ts";
 import { RECOVERY_ELECTIONS } from "../model/plan.ts";
+import { UNTHROTTLED_SHARE_MIN } from "../model/starvation.ts";
 
 /**
  * The doubts that no waiver covers. A check that threw may have missed anything. `harness-failed` includes a check
@@ -205,9 +206,8 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     covers: ["threshold", "too-few-samples"],
     becomes: "host-stall",
     needs:
-      "A stall of the host was measured, and the threshold is on a latency, `degradation` or `elections-without-fault`.",
-    limit:
-      "A latency still fails if the requests outside stalls and their aftermath miss the limit too. Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.",
+      "A stall of the host was measured, and the threshold is on a latency, `degradation` or `elections-without-fault`. For a lower limit on `throughput`, the stall must be throttling by the host's CPU quota.",
+    limit: `A latency still fails if the requests outside stalls and their aftermath miss the limit too. A throughput still fails if at least ${UNTHROTTLED_SHARE_MIN * 100} % of the load was outside that throttling and was served too slowly as well. Time in which the members use up the quota themselves is outside it. A throughput also fails if an open loop plans too few requests, if the store rejects too many, or if the plan sets \`resources.cpus\`. Elections outside the stall and its recovery time still count, and so does degradation that outlasts them. If degradation could not be measured, the stall must have taken up one of the two periods that it compares: before the first fault, or after the load.`,
   },
   "race-detector": {
     shown: "a threshold that a build with the race detector was too slow for",

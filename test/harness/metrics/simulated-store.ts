@@ -55,6 +55,10 @@ export interface Scenario {
   readonly events?: readonly RunEvent[];
   /** What the run observed besides its requests. */
   readonly load?: object;
+  /** What is known of the host. Default: nothing. */
+  readonly machine?: object;
+  /** Replaces the plan's `resources`. */
+  readonly resources?: object;
 }
 
 function isCut(atNs: number): boolean {
@@ -147,9 +151,17 @@ function evaluate(scenario: Scenario) {
   ].sort((a, b) => a.atNs - b.atNs);
   const recorder = { operations, watchEvents, account: { entries: [] } };
   const recorded = {
-    plan: { ...PLAN, phases: [{ ...PLAN.phases[0], durationMs: endNs / MS }] },
+    plan: {
+      ...PLAN,
+      resources: scenario.resources ?? PLAN.resources,
+      phases: [{ ...PLAN.phases[0], durationMs: endNs / MS }],
+    },
     registry: BUILT_IN,
-    subject: { plan: PLAN, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
+    subject: {
+      plan: PLAN,
+      cluster: { members: MEMBERS.map((name) => ({ name })) },
+      machine: { warnings: [], ...scenario.machine },
+    },
     load: { driver: { recorder }, saturated: [], starvation: [], cpu: [], appRecords: [], ...scenario.load },
     journal: { events, startedAt: new Date(0), nowNs: () => endNs },
   };

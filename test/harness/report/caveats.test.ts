@@ -117,6 +117,15 @@ test("a capacity that was measured in memory says so as a caveat, also in the te
   );
 });
 
+test("a capacity under a CPU limit blames the CPU, and names the limit", async () => {
+  const under = (usableCores: number) => simulate((rate) => ({ ...queue(5000)(rate), usableCores }));
+  const [tight, ample] = [await under(0.75), await under(4)];
+  assert.equal(tight.searches[0].bottleneck.likely, "server CPU");
+  assert.match(terminalText(capacityDocument(tight, ".")), /because the run reached the host's CPU limit/);
+  assert.match(terminalText(capacityDocument(tight, "."), { verbose: true }), /CPU limit of 0.75 cores/);
+  assert.doesNotMatch(terminalText(capacityDocument(ample, ".")), /Caveat/);
+});
+
 test("a suite tells a change of speed, a shared node and a stall apart", () => {
   const entry = { plan: "steady", target: "ts", outcome: "passed", headline: "", noisyFigures: [] };
   const { outcome } = decideSuiteRun({ runs: [entry] }, [], []);

@@ -2,9 +2,10 @@
 import { sum } from "../../../base/sum.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import type { Bottleneck, DiskUse, RateStep, Resource } from "../../model/capacity.ts";
+import { cpuLimitText } from "../../model/cores.ts";
 import { formatDuration, formatRate } from "../../model/format.ts";
 import { OPERATIONS } from "../../model/operations.ts";
-import { BUSY_SHARE, type Host, largestUser, otherCores, SATURATED_CORES } from "./limiter.ts";
+import { BUSY_SHARE, type Host, largestUser, limitedCores, otherCores, SATURATED_CORES } from "./limiter.ts";
 
 /** A server with one main thread uses up to this many cores when that thread is saturated. */
 const ONE_THREAD_CORES_MAX = 1.5;
@@ -117,7 +118,11 @@ function hostText(step: RateStep, setting: Setting): string {
   const others = otherCores(step.resources, setting);
   const busy = Math.min(100, Math.round((100 * hostCores) / setting.cores));
   const steal = (stolenCores ?? 0) < 0.005 ? "" : `, and CPU steal took ${cores(Number(stolenCores))}`;
-  return `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} % busy`;
+  const text = `other programs used ${cores(others)}${steal}; in all, the host's ${setting.cores} cores were ${busy} % busy`;
+  const limit = setting.cpuLimit?.cores;
+  if (limit === undefined) return text;
+  const used = Math.min(100, Math.round((100 * limitedCores(step.resources, setting)) / limit));
+  return `${text}, and the run used ${used} % of ${cpuLimitText(limit)}`;
 }
 
 function cores(used: number): string {

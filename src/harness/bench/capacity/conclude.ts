@@ -3,11 +3,11 @@
 import { meetsThreshold } from "../../metrics/thresholds.ts";
 import type { Capacity, CapacityResult, RateStep } from "../../model/capacity.ts";
 import type { CaveatName } from "../../model/caveats.ts";
+import { cpuLimitText } from "../../model/cores.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatRate } from "../../model/format.ts";
 import { decideOutcome, type Evidence, headlineOf, interruptEvidence } from "../../model/outcome.ts";
-import { isExternal } from "../../model/plan.ts";
 import { PHRASES } from "../../model/released.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
@@ -17,6 +17,7 @@ import { waive } from "../../policy/waivers.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { bottleneckOf } from "./bottleneck.ts";
 import { isRequirement } from "./design.ts";
+import { hasReachedLimit, hostOf } from "./limiter.ts";
 import { capacityText, isGridded, LIMITS, passText, searchName } from "./report/text.ts";
 import { Search } from "./search.ts";
 import type { Searched } from "./series.ts";
@@ -39,6 +40,7 @@ export function conclude(
     ...interruptEvidence("bench", signal),
     ...evidence,
     ...searches.flatMap(roundTripWarningsOf),
+    ...all.flatMap((searched, i) => cpuLimitWarningsOf(searches[i] as Capacity, searched)),
     ...warningsOf(searches.filter((_, i) => all[i]?.failures.length === 0)),
   ]);
   return {
@@ -63,8 +65,7 @@ function capacityOf({ target, cell, design, steps, environment }: Searched): Cap
   const examined = missed.findLast((step) => justBeyond.includes(step)) ?? missed[0];
   const hasFailed = steps.some(({ checks }) => checks === "FAIL");
   const setting = {
-    cores: environment?.cores ?? Infinity,
-    sharesHost: !isExternal(plan.target),
+    ...hostOf(environment, plan),
     memberCpus: plan.resources.cpus,
     hasSlowLinks: design.hasSlowLinks,
   };
@@ -218,6 +219,15 @@ function warningsOf(searches: readonly Capacity[]): readonly Evidence[] {
       "The limit was not confirmed by repeated steps; raise --budget",
     ),
   ];
+}
+
+/** Says if the host's CPU limit was used up at the lowest rate that missed, by the store or by the harness. */
+function cpuLimitWarningsOf(capacity: Capacity, { target, environment }: Searched): readonly Evidence[] {
+  const host = hostOf(environment, target.plan);
+  const missed = capacity.steps.filter(({ rate }) => rate === capacity.missedAt);
+  if (host.cpuLimit === undefined || !missed.some(({ resources }) => hasReachedLimit(resources, host))) return [];
+  const summary = `The run reached ${cpuLimitText(host.cpuLimit.cores)}, so the store may sustain more without it (${searchName(capacity)})`;
+  return [{ subject: "CPU limit", kind: "warning", summary, asCaveat: "cpu-limit" }];
 }
 
 function hadSteal({ steps, missedAt }: Capacity): boolean {

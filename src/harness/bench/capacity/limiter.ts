@@ -4,8 +4,10 @@ import { wasSaturated } from "../../metrics/limits.ts";
 import { MEASURES, measureOf } from "../../metrics/measures.ts";
 import { latenciesOf } from "../../metrics/percentiles.ts";
 import type { Limiter, ResourceUse } from "../../model/capacity.ts";
+import { cpuLimitOf } from "../../model/cores.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
-import type { Samples } from "../../model/samples.ts";
+import { isExternal, type Plan } from "../../model/plan.ts";
+import type { MachineEnvironment, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 
 /** A single-threaded process that uses this many cores is saturated. */
@@ -23,6 +25,22 @@ export interface Host {
   readonly cores: number;
   /** Whether the members are known to run on that host. */
   readonly sharesHost: boolean;
+  /** What a cpuset or a quota leaves faultline of `cores`. Members in containers are outside it. Absent without one. */
+  readonly cpuLimit?: { readonly cores: number; readonly coversMembers: boolean };
+}
+
+/** `environment` is null if no step was completed. */
+export function hostOf(
+  environment: MachineEnvironment | null | undefined,
+  plan: Pick<Plan, "target" | "runtime">,
+): Host {
+  const sharesHost = !isExternal(plan.target);
+  const limit = environment ? cpuLimitOf(environment) : null;
+  return {
+    cores: environment?.cores ?? Infinity,
+    sharesHost,
+    ...(limit !== null && { cpuLimit: { cores: limit, coversMembers: sharesHost && plan.runtime === "process" } }),
+  };
 }
 
 interface Miss {
@@ -51,11 +69,24 @@ export function otherCores(resources: ResourceUse, { sharesHost }: Host): number
   return Math.max(0, (hostCores ?? 0) - known);
 }
 
-/** What used the most CPU on a saturated host that the members share. Null for any other host. */
+/** The cores that the run used of the host's CPU limit. */
+export function limitedCores(resources: ResourceUse, { cpuLimit }: Host): number {
+  const generator = resources.generatorCores ?? 0;
+  return cpuLimit?.coversMembers ? generator + helperCores(resources) + serverCores(resources) : generator;
+}
+
+export function hasReachedLimit(resources: ResourceUse, host: Host): boolean {
+  return host.cpuLimit !== undefined && limitedCores(resources, host) >= BUSY_SHARE * host.cpuLimit.cores;
+}
+
+/** What used the most of an exhausted CPU limit, or of a saturated host that the members share. Otherwise null. */
 export function largestUser(resources: ResourceUse, host: Host): Limiter | null {
-  if (!host.sharesHost || (resources.hostCores ?? 0) < BUSY_SHARE * host.cores) return null;
+  const isLimited = hasReachedLimit(resources, host);
+  if (isLimited && !host.cpuLimit?.coversMembers) return "generator";
+  if (!isLimited && (!host.sharesHost || (resources.hostCores ?? 0) < BUSY_SHARE * host.cores)) return null;
   const [generator, proxy] = [resources.generatorCores ?? 0, helperCores(resources)];
-  const [server, others] = [serverCores(resources), otherCores(resources, host)];
+  // A run that got all that its limit allows has lost nothing to other programs, however busy they keep the host.
+  const [server, others] = [serverCores(resources), isLimited ? 0 : otherCores(resources, host)];
   if (server >= Math.max(generator + proxy, others)) return "server";
   if (others > generator + proxy) return "host";
   return generator >= proxy ? "generator" : "proxy";

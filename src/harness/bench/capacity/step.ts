@@ -2,7 +2,7 @@
 import type { RateStep, ResourceUse, StepLatency } from "../../model/capacity.ts";
 import { formatCount, formatDuration } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
-import { isExternal, type Phase, type Plan } from "../../model/plan.ts";
+import type { Phase, Plan } from "../../model/plan.ts";
 import type { LatencySummary, Samples } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
@@ -10,7 +10,7 @@ import { inWording, worded } from "../../model/wording.ts";
 import { measuredText } from "../../report/text/threshold.ts";
 import { median } from "../../stats/median.ts";
 import { isRequirement, OVERLOAD_THRESHOLD } from "./design.ts";
-import { limiterOf } from "./limiter.ts";
+import { hostOf, limiterOf } from "./limiter.ts";
 
 /** A backlog is growing if the median latency rises by this share of the elapsed time, and by this much in total. */
 const BACKLOG = { slope: 0.02, riseNs: 50e6 } as const;
@@ -54,8 +54,7 @@ export function stepOf(rate: number, plan: Plan, { samples, verdict, resources }
     missed: having("missed"),
     onlyDropped: samples.unsent > 0 && misses.length === 1,
   };
-  const host = { cores: samples.environment.cores, sharesHost: !isExternal(plan.target) };
-  const limiter = checks === "FAIL" ? "server" : limiterOf(miss, host);
+  const limiter = checks === "FAIL" ? "server" : limiterOf(miss, hostOf(samples.environment, plan));
   return {
     rate,
     durationMs: phase.durationMs,

@@ -3,6 +3,7 @@
 import { relative } from "node:path";
 import { MEASURES } from "../../metrics/measures.ts";
 import type { Caveat } from "../../model/caveats.ts";
+import { coresText } from "../../model/cores.ts";
 import { roundTripText } from "../../model/delays.ts";
 import { formatCount, formatDuration, plural } from "../../model/format.ts";
 import { headlineOf } from "../../model/outcome.ts";
@@ -187,7 +188,7 @@ function caveatsOf(cluster: ClusterResult, hasAnswer: boolean): readonly Caveat[
   const { healthy, partitions: partitioned } = cluster.limits;
   return Object.entries({ healthy, partitioned }).flatMap(([part, limits]) =>
     limitCaveats(limits).map((caveat): Caveat => {
-      const isOfHost = caveat.name === "host-stall" || caveat.name === "all-cores";
+      const isOfHost = caveat.name === "host-stall" || caveat.name === "all-cores" || caveat.name === "cpu-limit";
       const isDetail = isOfHost || !hasAnswer || part !== "healthy";
       return { ...caveat, detail: `${clusterText(cluster)}, ${part}: ${caveat.detail}`, ...(isDetail && { isDetail }) };
     }),
@@ -232,8 +233,8 @@ function siteFacts(cluster: ClusterResult | undefined): readonly Fact[] {
 
 function hostFacts(machine: ReadModesResult["machine"]): readonly Fact[] {
   if (machine === null) return [];
-  const { cpu, cores, filesystem, fsyncP99Ns, node, faultlineVersion } = machine;
-  const hardware = `${cpu}, ${cores} cores, ${filesystem}, fsync p99 ${formatDuration(fsyncP99Ns)}`;
+  const { cpu, filesystem, fsyncP99Ns, node, faultlineVersion } = machine;
+  const hardware = `${cpu}, ${coresText(machine)}, ${filesystem}, fsync p99 ${formatDuration(fsyncP99Ns)}`;
   return [["host", `${hardware}, Node ${node}, faultline ${faultlineVersion}`]];
 }
 

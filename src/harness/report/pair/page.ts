@@ -19,7 +19,7 @@ import { changesTable, comparedRows, largestChanges, metricsTable, relationOf } 
 import { isTooBusyToCompare } from "./noise.ts";
 import type { PairedRun, RunPair } from "./runs.ts";
 import { serverChanges } from "./server.ts";
-import { checksTable, environmentTable, hostOf, thresholdsTable } from "./tables.ts";
+import { checksTable, environmentTable, haveEqualHosts, thresholdsTable } from "./tables.ts";
 
 /** A colour for each run, and tables with a column for each. */
 const PAIR_STYLE = `
@@ -46,7 +46,7 @@ body { max-width: 1320px; } header { overflow-wrap: anywhere; } .warning { max-w
 export function pairPage(pair: RunPair): string {
   const [a, b] = pair;
   const rows = comparedRows(pair);
-  const isComparable = hostOf(a) === hostOf(b) && !isTooBusyToCompare(pair) && methodWarnings(pair).length === 0;
+  const isComparable = haveEqualHosts(a, b) && !isTooBusyToCompare(pair) && methodWarnings(pair).length === 0;
   const changes = isComparable ? largestChanges(rows) : [];
   const charts = timeCharts(pair);
   return reportPage({
@@ -114,7 +114,7 @@ function differences([a, b]: RunPair): readonly string[] {
     (name) => !IGNORED_KEYS.has(name) && setting(a.plan, name) !== setting(b.plan, name),
   );
   return [
-    ...(hostOf(a) === hostOf(b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
+    ...(haveEqualHosts(a, b) ? [] : ["The runs were made on different hosts, so their metrics are not comparable."]),
     ...(parts.length === 0 ? [] : [`The plans differ in: ${parts.join(", ")}.`]),
     ...methodWarnings([a, b]),
     ...busyHostWarning([a, b]),

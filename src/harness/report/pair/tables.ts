@@ -1,8 +1,11 @@
 /** The pair report's tables of thresholds, checks and environment. */
+
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import { labelledBuildText } from "../../model/build.ts";
+import { coresText } from "../../model/cores.ts";
 import { formatDuration } from "../../model/format.ts";
 import { warningText } from "../../model/released.ts";
+import type { MachineEnvironment } from "../../model/samples.ts";
 import type { ThresholdResult } from "../../model/threshold.ts";
 import { asShown } from "../../model/wording.ts";
 import { type Html, html } from "../document/html.ts";
@@ -64,7 +67,7 @@ export function environmentTable(pair: RunPair): Html {
     ["started", ({ samples }) => samples.startedAt],
     ["seed", ({ plan }) => String(plan.seed)],
     ["proxy", ({ samples }) => samples.environment.proxy],
-    ["host", hostOf],
+    ["host", ({ samples }) => hostText(samples.environment)],
     ["fsync p99 before the run", ({ samples }) => formatDuration(samples.environment.fsyncP99Ns)],
     ["scheduling delay p99", ({ samples }) => formatDuration(samples.startLag.p99Ns)],
     ["warnings", ({ samples }) => samples.environment.qualifiers?.map(warningText).join("; ") || "none"],
@@ -79,8 +82,14 @@ export function environmentTable(pair: RunPair): Html {
   );
 }
 
-/** Describes the host. Metrics are comparable only if this is equal for both runs. */
-export function hostOf({ samples: { environment } }: PairedRun): string {
-  const { cpu, cores, node, platform, filesystem } = environment;
-  return `${cpu}, ${cores} cores, ${platform}, Node ${node}, ${filesystem}`;
+/** Metrics are comparable only on equal hosts. A run that did not record its usable cores may have had any limit. */
+export function haveEqualHosts(a: PairedRun, b: PairedRun): boolean {
+  const [first, second] = [a.samples.environment, b.samples.environment];
+  if (first.usableCores !== undefined && second.usableCores !== undefined) return hostText(first) === hostText(second);
+  return hostText({ ...first, usableCores: first.cores }) === hostText({ ...second, usableCores: second.cores });
+}
+
+function hostText(environment: MachineEnvironment): string {
+  const { cpu, node, platform, filesystem } = environment;
+  return `${cpu}, ${coresText(environment)}, ${platform}, Node ${node}, ${filesystem}`;
 }

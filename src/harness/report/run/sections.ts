@@ -5,6 +5,7 @@ import { MEASURES } from "../../metrics/measures.ts";
 import { metricsOf } from "../../metrics/metrics.ts";
 import { ACCOUNT_OUTCOMES, shapeLabel, WATCH_STREAM } from "../../model/account.ts";
 import { labelledBuildText } from "../../model/build.ts";
+import { coresText } from "../../model/cores.ts";
 import { isBookkeeping, type RunEvent } from "../../model/events.ts";
 import {
   formatCount,
@@ -160,10 +161,6 @@ function hostRows({ starvation = [], cpuSaturation = [] }: Samples): (readonly [
 
 function nodeText({ node, memberNode = node }: Samples["environment"]): string {
   return memberNode === node ? node : `${node}, and ${memberNode} in the members' containers`;
-}
-
-function coresText({ cores, usableCores = cores }: Samples["environment"]): string {
-  return usableCores < cores ? `${cores} cores, ${Number(usableCores.toFixed(2))} usable` : `${cores} cores`;
 }
 
 export function environment(plan: Plan, samples: Samples): Html {

@@ -109,9 +109,9 @@ function reasonLines(reason: Evidence, verdict: Verdict): readonly string[] {
   ];
 }
 
-/** Describes a threshold's result. A host stall is omitted: the headline or the line "Undecided" reports it once. */
+/** A result names a CPU limit, but no other stall: the headline or the line "Undecided" reports that once. */
 function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): readonly string[] {
-  if (waived?.by !== "stalled-metric") return [thresholdSentence(threshold)];
+  if (waived?.by !== "stalled-metric" || threshold.cpuLimit !== undefined) return [thresholdSentence(threshold)];
   const { reason: _stall, ...measured } = threshold;
   if (measured.value === null) return [];
   const reason = "too few samples outside the stalls miss the limit";

@@ -1,6 +1,6 @@
 /** Puts all caveats of a result on one line, and lists their details. */
 import { groupBy } from "../../../base/group-by.ts";
-import { type Caveat, caveatNameOf, caveatOf } from "../../model/caveats.ts";
+import { type Caveat, caveatNameOf, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
 import { decideOutcome, type Evidence, leadingReason } from "../../model/outcome.ts";
 import type { ValueQualifier } from "../../model/qualifiers.ts";
 import { qualifiedText, shownQualifierText } from "../../model/released.ts";
@@ -14,7 +14,10 @@ const LIST = new Intl.ListFormat("en-GB");
 
 /** Says each effect and each of its causes once, however many runs and metrics had it. Null without caveats. */
 export function caveatLine(caveats: readonly Caveat[]): string | null {
-  const sentences = [...groupBy(caveats, ({ effect }) => effect)].map(([effect, alike]) => {
+  // Under a CPU limit, the run's use of all cores is the same cause in vaguer words.
+  const isLimited = caveats.some(({ name }) => name === "cpu-limit");
+  const shown = caveats.filter(({ name }) => !isLimited || name !== "all-cores");
+  const sentences = [...groupBy(shown, ({ effect }) => effect)].map(([effect, alike]) => {
     const causes = new Set(alike.flatMap(({ cause }) => cause ?? []));
     return causes.size === 0 ? `${effect}.` : `${effect}, because ${LIST.format(causes)}.`;
   });
@@ -35,6 +38,8 @@ export function valueCaveats(values: readonly QualifiedValue[]): readonly Caveat
   const uses = values.flatMap(({ name, qualifiers = [] }) => qualifiers.map((qualifier) => ({ name, qualifier })));
   return [...groupBy(uses, ({ qualifier }) => shownQualifierText(qualifier))].flatMap(([text, alike]) => {
     const detail = `${[...new Set(alike.map(({ name }) => name))].join(", ")}: ${text}.`;
+    const first = alike[0]?.qualifier;
+    if (first?.kind === "cpu-limit") return [cpuLimitCaveat(first.cores, detail)];
     const causes = new Set(alike.map(({ qualifier }) => caveatNameOf(qualifier)));
     return [...causes].map((cause) => caveatOf(cause, detail));
   });

@@ -1,9 +1,11 @@
 /** Says what limited a run's latencies and rates, if it was not the store. */
+
 import { groupBy } from "../../../base/group-by.ts";
 import { sum } from "../../../base/sum.ts";
 import { lengthOf } from "../../metrics/intervals.ts";
 import { saturationsOf, stallsWithin, usedAllCores, wasLimitedByHost, wasSaturated } from "../../metrics/limits.ts";
-import { type Caveat, type CaveatName, caveatOf } from "../../model/caveats.ts";
+import { type Caveat, type CaveatName, caveatOf, cpuLimitCaveat } from "../../model/caveats.ts";
+import { cpuLimitOf, cpuLimitText } from "../../model/cores.ts";
 import { formatCount, formatDuration, formatRate, plural } from "../../model/format.ts";
 import type { IntervalSummary, NamedIntervalSummary, Samples, Starvation } from "../../model/samples.ts";
 import { starvationText } from "../../model/starvation.ts";
@@ -22,6 +24,8 @@ export interface Limit {
   readonly evidence: string;
   /** For the load generator: it mostly waited for a core. */
   readonly lackedCpu?: true;
+  /** The host's CPU limit in cores, if the run used it up or was throttled by it. */
+  readonly cpuLimit?: number;
 }
 
 const LIST = new Intl.ListFormat("en-GB");
@@ -30,8 +34,20 @@ const LIST = new Intl.ListFormat("en-GB");
 export function limitText(limits: readonly Limit[]): string | null {
   const [first] = limits;
   if (first === undefined) return null;
-  if (limits.length === 1) return `Limited by ${first.name}: ${first.evidence}`;
-  return `Limited by ${LIST.format(limits.map(({ name }) => name))}`;
+  const cpuLimit = cpuLimitIn(limits);
+  const under = cpuLimit === undefined ? "" : `, under ${cpuLimitText(cpuLimit)}`;
+  if (limits.length === 1) return `Limited by ${first.name}: ${first.evidence}${under}`;
+  return `Limited by ${LIST.format(limits.map(({ name }) => name))}${under}`;
+}
+
+function cpuLimitIn(limits: readonly Limit[]): number | undefined {
+  return limits.find(({ cpuLimit }) => cpuLimit !== undefined)?.cpuLimit;
+}
+
+/** The caveat of a limit's own cause, and that of the CPU limit behind it. */
+function caveatsOf(limit: Limit, detail: string): readonly Caveat[] {
+  const own = caveatOf(causeOf(limit), detail);
+  return limit.cpuLimit === undefined ? [own] : [cpuLimitCaveat(limit.cpuLimit, detail), own];
 }
 
 function causeOf({ name, lackedCpu }: Limit): CaveatName {
@@ -39,14 +55,15 @@ function causeOf({ name, lackedCpu }: Limit): CaveatName {
 }
 
 export function limitCaveats(limits: readonly Limit[]): readonly Caveat[] {
-  return limits.map((limit) => caveatOf(causeOf(limit), `${limitText([limit])}.`));
+  return limits.flatMap((limit) => caveatsOf(limit, `${limitText([limit])}.`));
 }
 
 /** The caveats of a series, given the limits of each of its runs. */
 export function seriesCaveats(runs: readonly (readonly Limit[])[]): readonly Caveat[] {
   return [...groupBy(runs.flat(), ({ name }) => name)].flatMap(([name, alike]) => {
     const detail = `Limited by ${name} in ${formatCount(alike.length)} of ${plural(runs.length, "run")}.`;
-    return [...new Set(alike.map(causeOf))].map((cause) => caveatOf(cause, detail));
+    const caveats = alike.flatMap((limit) => caveatsOf(limit, detail));
+    return [...new Map(caveats.map((caveat) => [caveat.cause, caveat])).values()];
   });
 }
 
@@ -103,10 +120,13 @@ export function limitsIn(
   if (loadedRows.some(usedAllCores)) {
     const saturated = formatDuration(sum(loadedRows.map(({ cpuSaturatedNs = 0 }) => cpuSaturatedNs)));
     const whole = formatDuration(sum(loadedRows.map(({ durationNs }) => durationNs)));
-    limits.push({ name: "the run's use of all cores", evidence: `for ${saturated} of ${whole}` });
+    const cpuLimit = cpuLimitOf(samples.environment);
+    const evidence = `for ${saturated} of ${whole}`;
+    limits.push({ name: "the run's use of all cores", evidence, ...(cpuLimit !== null && { cpuLimit }) });
   }
 
-  if (loadedRows.some(wasLimitedByHost)) limits.push(hostLimit(stallsIn(samples, loaded)));
+  if (loadedRows.some(wasLimitedByHost))
+    limits.push(hostLimit(stallsIn(samples, loaded), samples.environment.usableCores));
 
   const [warming, ...later] = loaded.filter(({ warmingRatio }) => warmingRatio !== undefined);
   if (warming !== undefined) {
@@ -117,10 +137,11 @@ export function limitsIn(
 }
 
 /** Only the cause of the longest stall fits the line. */
-export function hostLimit(stalls: readonly Starvation[]): Limit {
+export function hostLimit(stalls: readonly Starvation[], usableCores: number | undefined): Limit {
   const [longest] = stalls.toSorted((a, b) => lengthOf([b]) - lengthOf([a]));
   const alike = stalls.filter(({ cause, resource }) => cause === longest?.cause && resource === longest?.resource);
-  return { name: "the host", evidence: starvationText(alike) };
+  const isThrottled = usableCores !== undefined && stalls.some(({ cause }) => cause === "throttling");
+  return { name: "the host", evidence: starvationText(alike), ...(isThrottled && { cpuLimit: usableCores }) };
 }
 
 /** The stalls within the phases of these intervals, or else the last one before, whose aftermath reached them. */

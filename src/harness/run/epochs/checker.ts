@@ -93,7 +93,7 @@ export class EpochChecker {
     this.#carry = result.carry;
     this.#merged = mergeEpochs(this.#merged, result);
     const { operations, watchEvents, watchers, entries, leases, events, untilNs } = segment;
-    const { disrupted, stalled } = measurements;
+    const { disrupted, stalled, throttled } = measurements;
     this.#accumulator.add({
       operations,
       watchEvents,
@@ -105,6 +105,7 @@ export class EpochChecker {
       untilNs,
       disrupted,
       stalled,
+      throttled,
     });
     const samples = samplesWith(measurements, (run) =>
       facts.isLast ? this.#accumulator.samples(run) : this.#accumulator.interim(run),

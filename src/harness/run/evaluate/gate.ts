@@ -5,6 +5,7 @@ import { hasHealthyInterval } from "../../metrics/healthy.ts";
 import type { Interval } from "../../metrics/intervals.ts";
 import { measureOf } from "../../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
+import { cpuLimitText } from "../../model/cores.ts";
 import { NO_METRICS_ADVICE } from "../../model/doubts.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { HEALTHY, type Metric, OPEN_LOOP, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -55,6 +56,7 @@ export function concludeThreshold(
   { isStalled = false, isSlowed = false, qualifiers }: Circumstances = {},
 ): { readonly result: ThresholdResult; readonly evidence: Evidence } {
   if (isSlowed && result.verdict === "missed" && result.beyondTiming !== true) return missedWhenSlowed(result);
+  if (result.verdict === "missed" && result.cpuLimit !== undefined) return missedWhenThrottled(result, result.cpuLimit);
   const evidence = thresholdEvidence(result);
   const isMissedInStalls = result.verdict === "missed" && result.onlyInStalls === true;
   if (!isStalled && !isMissedInStalls)
@@ -76,6 +78,15 @@ function withQualifiers(evidence: Evidence, qualifiers: readonly ValueQualifier[
   return amended({ ...evidence, ...evidenceFields(qualifiers) }, ({ summary }, wording) => ({
     summary: wording === "stored" ? qualifiedText(summary, qualifiers, wording) : summary,
   }));
+}
+
+function missedWhenThrottled(result: ThresholdResult, cores: number): ReturnType<typeof concludeThreshold> {
+  const excused = amended(thresholdEvidence(result), ({ summary }) => ({ summary: `${summary}, but ${STALLED}` }));
+  const qualified = withQualifiers(excused, qualifiersOf(result, [{ kind: "cpu-limit", cores }]));
+  return {
+    result: { ...result, verdict: "inconclusive", reason: `${cpuLimitText(cores)} throttled the run` },
+    evidence: waive("stalled-metric", { ...qualified, advice: `Raise ${cpuLimitText(cores)}, or send less load.` }),
+  };
 }
 
 function missedWhenSlowed(result: ThresholdResult): ReturnType<typeof concludeThreshold> {

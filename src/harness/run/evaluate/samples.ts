@@ -124,6 +124,8 @@ export function measurementsOf(
   const { events } = journal;
   const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
   const members = initialMemberNames(subject.cluster);
+  // Members with a CPU limit of their own may be slow because of that, whatever the host's quota does.
+  const throttled = plan.resources.cpus === null ? starvation.filter(({ cause }) => cause === "throttling") : [];
   return {
     run,
     command,
@@ -133,6 +135,7 @@ export function measurementsOf(
     events,
     disrupted: disruptionsOf(events, members, plan.faults, recoveryNs).spans.spans,
     stalled: new Stalls(starvation, recoveryNs).all.spans,
+    throttled,
     unsent,
     cpu,
     server,

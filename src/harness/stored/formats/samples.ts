@@ -38,6 +38,7 @@ const requests = z.object({
   unfinishedNs: number.optional(),
   inFaults: z.object({ okPerSecond: number, isUnavailable: z.boolean() }).optional(),
   perSecond: number,
+  unthrottledPerSecond: number.nullish(),
   latency,
   withTimeoutsNs: z.record(text, number).optional(),
 });

@@ -96,6 +96,7 @@ const threshold = z.object({
   interval: z.object({ low: z.number(), high: z.number() }).optional(),
   beyondTiming: z.literal(true).optional(),
   onlyInStalls: z.literal(true).optional(),
+  cpuLimit: number.optional(),
   isLowerBound: z.literal(true).optional(),
   lacksMetrics: z.literal(true).optional(),
   partial: z.object({ coveredNs: number, phaseNs: number, instead: text }).optional(),

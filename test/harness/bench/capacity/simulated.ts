@@ -37,6 +37,7 @@ export interface Behaviour {
   readonly delayMs?: number;
   readonly busy?: number;
   readonly resources?: Partial<ResourceUse>;
+  readonly usableCores?: number;
   readonly roundTrips?: Samples["environment"]["roundTrips"];
   /** The results of the checks, other than passes. */
   readonly evidence?: readonly Evidence[];
@@ -165,6 +166,7 @@ function samplesOf(plan: Plan, rate: number, behaviour: Behaviour): Samples {
     platform: "linux x64",
     cpu: "simulated",
     cores: 8,
+    ...(behaviour.usableCores && { usableCores: behaviour.usableCores }),
     filesystem: "ext4",
     fsyncP99Ns: 1e6,
   };

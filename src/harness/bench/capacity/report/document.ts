@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import type { Capacity, CapacityResult, RateStep } from "../../../model/capacity.ts";
+import { coresText } from "../../../model/cores.ts";
 import { formatDuration, formatMetric, formatRate, NO_VALUE } from "../../../model/format.ts";
 import { asShown } from "../../../model/wording.ts";
 import { type Html, html } from "../../../report/document/html.ts";
@@ -262,7 +263,7 @@ function setup({ plan, phase, leftOut, tookMs, searches }: CapacityResult): Bloc
     facts.push(
       [
         "host",
-        `${host.cpu}, ${host.cores} cores, ${host.platform}, ${host.filesystem}, fsync p99 ${formatDuration(host.fsyncP99Ns)}`,
+        `${host.cpu}, ${coresText(host)}, ${host.platform}, ${host.filesystem}, fsync p99 ${formatDuration(host.fsyncP99Ns)}`,
       ],
       ["faultline", `${host.faultlineVersion} on Node ${host.node}`],
     );
