@@ -7,7 +7,7 @@ import { comparedPlan } from "../harness/bench/compare/compared-plan.ts";
 import { comparedMetrics, readLimits, withDefaultLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase } from "../harness/bench/compare/load.ts";
 import { measuresOfCase } from "../harness/bench/costs/cases/catalogue.ts";
-import { COST_MEASURES } from "../harness/metrics/cost-measures.ts";
+import { COST_EXCEPTIONS, COST_MEASURES } from "../harness/metrics/cost-measures.ts";
 import { planMetrics } from "../harness/metrics/known.ts";
 import {
   COST_MEASURE_NAMES,
@@ -224,7 +224,7 @@ function described(name: string, plan: Plan, more: readonly string[], others: re
   };
 }
 
-/** Each default limit is listed once for all cases, after the `limits` that override it. */
+/** Each default limit is listed once for all cases, after the `limits` and the exceptions that override it. */
 function describedCosts(
   name: string,
   settings: CostSettings,
@@ -234,13 +234,17 @@ function describedCosts(
   const cases = casesOf(settings);
   const measures = COST_MEASURE_NAMES.filter((measure) => cases.some((one) => measuresOfCase(one).includes(measure)));
   const defaults = measures.map((measure) => `cost.CASE.${measure} ${COST_MEASURES[measure].factor}x`);
+  const exceptions = COST_EXCEPTIONS.flatMap(({ pattern, appliesTo, measures, factor }) =>
+    factor !== undefined && cases.some(appliesTo) ? measures.map((one) => `cost.${pattern}.${one} ${factor}x`) : [],
+  );
   const metrics = cases.flatMap((costCase) =>
     measuresOfCase(costCase).map((measure) => ({
       name: costMetricName(costCase, measure),
       unit: COST_MEASURES[measure].unit,
     })),
   );
-  return { name, checks: [], thresholds: [...limits, ...defaults], metrics, ...(warnings.length > 0 && { warnings }) };
+  const thresholds = [...limits, ...exceptions, ...defaults];
+  return { name, checks: [], thresholds, metrics, ...(warnings.length > 0 && { warnings }) };
 }
 
 /** Missing files are only warnings, because only `pack` needs an application's `files`. */

@@ -1,10 +1,10 @@
 /** The measures of a plan with `costs`: their definitions, default limits and floors. */
-import type { CostMeasureName, RatioBound } from "../model/costs.ts";
+import type { CostCase, CostMeasureName, CostMetric, CostRequest, RatioBound } from "../model/costs.ts";
 import { LIMIT_MAX } from "../model/limit.ts";
 import type { MetricUnit } from "../model/metric.ts";
 
 /** The measures that are read around a burst, and those that are read after it. */
-export const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs"] as const;
+export const COUNTERS = ["cpu", "allocated", "peer-bytes", "wal-bytes", "syncs", "commits"] as const;
 export const GAUGES = ["heap", "goroutines", "open-files"] as const;
 
 interface CostMeasure {
@@ -64,6 +64,13 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
     factor: 1.3,
     floor: 0.1,
   },
+  commits: {
+    label: "commits",
+    definition: "The commits of all members' databases per request. The floor includes those of a 100 ms timer.",
+    unit: "count",
+    factor: 2,
+    floor: 0.1,
+  },
   duration: {
     label: "duration",
     definition: "How long a job takes.",
@@ -83,6 +90,22 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   "get-latency": {
     label: "get latency",
     definition: "The mean latency of an open loop of linearizable gets beside a job.",
+    unit: "ns",
+    factor: 2,
+    floor: 2e6,
+    isTimed: true,
+  },
+  "keepalive-latency": {
+    label: "keepalive latency",
+    definition: "The mean latency of an open loop of keepalives beside a job.",
+    unit: "ns",
+    factor: 2,
+    floor: 2e6,
+    isTimed: true,
+  },
+  "watch-latency": {
+    label: "watch latency",
+    definition: "The mean time from sending one of the small puts beside a job until its watch event arrives.",
     unit: "ns",
     factor: 2,
     floor: 2e6,
@@ -111,6 +134,52 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
 };
 
+const LISTS: readonly CostRequest[] = [
+  "list",
+  "list-stream",
+  "list-keys",
+  "list-old",
+  "list-sorted",
+  "list-filtered",
+  "page",
+  "page-ascending",
+  "page-descending",
+];
+
+/** Cases that have another default limit or floor than their measure's. */
+interface Exception extends Partial<Pick<CostMeasure, "factor" | "floor">> {
+  /** Stands for the cases in the name of a metric, for people. */
+  readonly pattern: string;
+  readonly appliesTo: (costCase: CostCase) => boolean;
+  readonly measures: readonly CostMeasureName[];
+}
+
+export const COST_EXCEPTIONS: readonly Exception[] = [
+  // A list allocates so much for its keys that the allocation repeats more closely than that of other requests.
+  {
+    pattern: "LIST",
+    appliesTo: (costCase) => costCase.kind === "request" && LISTS.includes(costCase.request),
+    measures: ["allocated"],
+    factor: 1.25,
+  },
+  // These measures follow the size of batches. A faster build collects smaller batches, and so has more of them.
+  {
+    pattern: "concurrent-REQUEST",
+    appliesTo: ({ kind }) => kind === "concurrent",
+    measures: ["peer-bytes", "wal-bytes", "syncs", "commits"],
+    factor: 3,
+  },
+  // This floor is 200 bytes for each of the 10,000 writes.
+  { pattern: "many-writes", appliesTo: ({ name }) => name === "many-writes", measures: ["heap"], floor: 2e6 },
+];
+
+/** The measure of one case, with the default limit and the floor that apply to that case. */
+export function costMeasureOf({ costCase, measure }: CostMetric): CostMeasure {
+  const usual = COST_MEASURES[measure];
+  const exception = COST_EXCEPTIONS.find((one) => one.measures.includes(measure) && one.appliesTo(costCase));
+  return { ...usual, factor: exception?.factor ?? usual.factor, floor: exception?.floor ?? usual.floor };
+}
+
 /** Whether a ratio is nearer to no change than to the limit, on a logarithmic scale. */
 export function isWellWithin(ratio: number, factor: number): boolean {
   return ratio <= Math.sqrt(factor);
@@ -120,8 +189,8 @@ export function isWellWithin(ratio: number, factor: number): boolean {
 const FLOOR_SPREAD = 10;
 
 /** A limit that accepts `ratio` with the margin of the default limit, or else the widest that is valid. */
-export function acceptingFactor(measure: CostMeasureName, ratio: number, bound?: RatioBound): number {
-  const isUncertain = bound === "lower" && COUNTERS.some((counter) => counter === measure);
-  const margin = isUncertain ? FLOOR_SPREAD : COST_MEASURES[measure].factor;
+export function acceptingFactor(metric: CostMetric, ratio: number, bound?: RatioBound): number {
+  const isUncertain = bound === "lower" && COUNTERS.some((counter) => counter === metric.measure);
+  const margin = isUncertain ? FLOOR_SPREAD : costMeasureOf(metric).factor;
   return Math.min(LIMIT_MAX.factor, Number((Math.max(ratio, 1) * margin).toPrecision(2)));
 }

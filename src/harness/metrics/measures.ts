@@ -18,7 +18,7 @@ import {
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase, type Plan } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
-import { COST_MEASURES } from "./cost-measures.ts";
+import { costMeasureOf } from "./cost-measures.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Span } from "./intervals.ts";
 import {
@@ -473,9 +473,9 @@ export function measureOf(name: string): Measure | undefined {
 }
 
 /** A comparison measures a cost around the case's requests, so no run's samples have it. */
-function costRow({ measure }: CostMetric): Measure {
+function costRow(metric: CostMetric): Measure {
   return {
-    ...COST_MEASURES[measure],
+    ...costMeasureOf(metric),
     better: "lower",
     aggregation: "single value",
     subjects: [],

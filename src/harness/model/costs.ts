@@ -105,6 +105,16 @@ const ADMIN_REQUESTS = {
   "revoke-permission": "revocation of a permission",
 } as const;
 
+/** The commonest requests, which are also sent by many clients at once. */
+const CONCURRENT_REQUESTS = {
+  get: "get",
+  "get-serializable": "serializable get",
+  put: "put",
+  "txn-update": "conditional update",
+  keepalive: "keepalive",
+  "watch-event": "put with watchers",
+} as const;
+
 /** In the order in which they run: a compaction removes the old revisions that the earlier ones read. */
 const JOBS = {
   logins: "series of logins",
@@ -117,12 +127,19 @@ const JOBS = {
   defragment: "defragmentation",
 } as const;
 
+/** These jobs run last, because they make the store grow. */
+const WRITING_JOBS = {
+  "many-writes": "series of many single writes",
+  "heavy-writes": "series of heavy concurrent writes",
+} as const;
+
 export type KvRequest = keyof typeof KV_REQUESTS | "compact";
 export type LeaseRequest = keyof typeof LEASE_REQUESTS;
 export type WatchRequestName = keyof typeof WATCH_REQUESTS;
 export type AdminRequest = keyof typeof ADMIN_REQUESTS;
 export type CostRequest = KvRequest | LeaseRequest | WatchRequestName | AdminRequest;
-export type CostJob = keyof typeof JOBS;
+export type ConcurrentRequest = keyof typeof CONCURRENT_REQUESTS;
+export type CostJob = keyof typeof JOBS | keyof typeof WRITING_JOBS;
 
 /** Who sends a case's requests. Authentication is disabled for `anonymous`. */
 export type Caller = "anonymous" | "user" | "root";
@@ -135,6 +152,7 @@ export type CostCase = {
 } & (
   | { readonly kind: "idle" }
   | { readonly kind: "request"; readonly request: CostRequest }
+  | { readonly kind: "concurrent"; readonly request: ConcurrentRequest }
   | { readonly kind: "job"; readonly job: CostJob }
 );
 
@@ -146,6 +164,16 @@ function requestCases(labels: Partial<Record<CostRequest, string>>, caller: Call
     name: caller === "user" ? `user-${request}` : request,
     label: caller === "user" ? `a user's ${label}` : `a ${label}`,
   }));
+}
+
+function concurrentCase([request, label]: readonly [string, string]): CostCase {
+  return {
+    kind: "concurrent",
+    request: request as ConcurrentRequest,
+    caller: "anonymous",
+    name: `concurrent-${request}`,
+    label: `a ${label} under load`,
+  };
 }
 
 function jobCase([name, label]: readonly [string, string]): CostCase {
@@ -168,13 +196,18 @@ export const COST_CASES: readonly CostCase[] = [
   ...requestCases(ADMIN_REQUESTS, "root"),
   ...Object.entries(JOBS).map(jobCase),
   ...requestCases({ compact: "compaction of one revision" }, "anonymous"),
+  ...Object.entries(CONCURRENT_REQUESTS).map(concurrentCase),
+  ...Object.entries(WRITING_JOBS).map(jobCase),
 ];
 
 /**
  * The revision of each case's method, by its name. Raise it with any edit that changes the case's values, so that a
- * suite does not compare them with older ones. Default: 1.
+ * suite does not compare them with older ones. Default: 1, the method of release 0.7.0. Since revision 2, both builds
+ * are warmed up first.
  */
-export const CASE_REVISIONS: Readonly<Record<string, number>> = {};
+export const CASE_REVISIONS: Readonly<Record<string, number>> = Object.fromEntries(
+  COST_CASES.filter(({ kind }) => kind !== "idle").map(({ name }) => [name, 2]),
+);
 
 export const COST_MEASURE_NAMES = [
   "cpu",
@@ -183,9 +216,12 @@ export const COST_MEASURE_NAMES = [
   "peer-bytes",
   "wal-bytes",
   "syncs",
+  "commits",
   "duration",
   "put-latency",
   "get-latency",
+  "keepalive-latency",
+  "watch-latency",
   "heap",
   "goroutines",
   "open-files",

@@ -41,7 +41,7 @@ function flawedBuild(name: string, methods: string): string {
   return `ts=${folder}`;
 }
 
-function start(name: string, b: string, cases: string) {
+function start(name: string, b: string, cases: string, ...options: string[]) {
   const out = join(workspace.folder, `${name}-out`);
   const command = new Faultline([
     "compare",
@@ -55,6 +55,7 @@ function start(name: string, b: string, cases: string) {
     "7",
     "--out",
     out,
+    ...options,
   ]);
   const ended = command.ended.then((result) => {
     assert.ok(existsSync(out), result.stderr);
@@ -96,10 +97,16 @@ test("a call that only the new build refuses fails, and the later cases are stil
     `deleteRange: (request, caller) =>
     request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`,
   );
-  const { code, comparison } = await start("refusing", build, "delete-range, keepalive").ended;
+  const cases = "delete-range, keepalive, hash, concurrent-put";
+  const { code, comparison } = await start("refusing", build, cases).ended;
   assert.equal(code, 1);
   assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
-  assert.ok(comparison.pairs[0].b["cost.keepalive.cpu"] > 0);
+  const [{ b }] = comparison.pairs;
+  for (const metric of ["keepalive.cpu", "keepalive.commits", "hash.keepalive-latency", "hash.watch-latency"])
+    assert.ok(b[`cost.${metric}`] > 0, metric);
+  // Concurrent puts are logged once each, and share their syncs.
+  const walBytes = b["cost.concurrent-put.wal-bytes"];
+  assert.ok(walBytes > 1000 && walBytes < 1300 && b["cost.concurrent-put.syncs"] < 1, JSON.stringify(b));
 });
 
 test("a build that saves work with a wrong response has a violation", async () => {
@@ -122,6 +129,31 @@ test("a crash fails the comparison, and its logs stay", async () => {
   const [{ kind, details }] = comparison.outcome.reasons;
   assert.deepEqual([code, kind, comparison.pairs.length], [1, "crash", 1]);
   assert.deepEqual(readdirSync(details[0].replace("logs: ", "")), ["n1.log"]);
+});
+
+for (const [mutant, cases, metric] of [
+  ["costly-txn", "concurrent-txn-update", "cost.concurrent-txn-update.cpu"],
+  ["unbatched-reads", "get, concurrent-get", "cost.concurrent-get.cpu"],
+  ["slow-put", "put", "cost.put.latency"],
+])
+  nightlyTest(`mutant:${mutant} fails for ${metric}`, async () => {
+    const { code, stdout, comparison } = await start(mutant, `mutant:${mutant}`, cases, "--set", "members=3").ended;
+    assert.equal(code, 1, stdout);
+    assert.equal(comparison.judged.find(({ figure }) => figure === metric).decision, "fail", stdout);
+  });
+
+nightlyTest("what a store keeps for each write shows after many writes, without that of the set-up", async () => {
+  const build = flawedBuild(
+    "hoarding",
+    `put(request, caller) {
+    (globalThis.kept ??= []).push(new Array(60).fill(0.5));
+    return real.put(request, caller);
+  }`,
+  );
+  const { comparison } = await start("hoarding", build, "many-writes").ended;
+  const { decision, b } = comparison.judged.find(({ figure }) => figure === "cost.many-writes.heap");
+  assert.equal(decision, "fail");
+  assert.ok(b > 10_000 * 480 && b < 20_000 * 480, `${b}`);
 });
 
 nightlyTest("what the first request of a warm-up leaks counts for its case, and for no later one", async () => {
@@ -156,7 +188,9 @@ nightlyTest("a job that blocks its member delays the open loop beside it", async
   const duration = seconds("duration");
   assert.ok(duration >= 2, `${duration}`);
   // Requests arrive evenly, so they wait for half of the job. A closed loop would have one that waits for all of it.
-  for (const share of ["put-latency", "get-latency"].map((measure) => seconds(measure) / duration))
+  for (const share of ["put-latency", "get-latency", "keepalive-latency", "watch-latency"].map(
+    (measure) => seconds(measure) / duration,
+  ))
     assert.ok(share > 0.25 && share < 0.75, `${share}`);
 });
 

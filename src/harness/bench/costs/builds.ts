@@ -1,6 +1,8 @@
-/** Finds a build for a comparison of costs, with the flags that the measurements need. */
+/** Finds a build for a comparison of costs, with the flags that it needs, and tells which measures are comparable. */
+import type { CostMeasureName } from "../../model/costs.ts";
 import type { LaunchedTarget, Plan, PlanFlags } from "../../model/plan.ts";
 import { variableOf } from "../../plan/effective-settings.ts";
+import { compareVersions } from "../../policy/known-issues.ts";
 import { GO_ETCD_FORMAT } from "../../targets/go-etcd.ts";
 import { describeTarget } from "../../targets/resolve.ts";
 import type { ServerBuild } from "../../targets/target.ts";
@@ -13,6 +15,8 @@ const BATCH_FLAG = "compaction-batch-limit";
  * does on a slow disk.
  */
 const BATCH_REVISIONS = 4000;
+/** Earlier releases of Go etcd count most WAL bytes twice: when they buffer them, and when they flush the buffer. */
+const COUNTS_WAL_BYTES_ONCE_SINCE = "3.6.0-rc.0";
 
 /** `allTargets` are those that are compared with each other. Rejects as `findBuild` does. */
 export function findCostBuild(
@@ -46,4 +50,14 @@ export function costFlags(
     ...(haveBatches && isFree(BATCH_FLAG) && { [BATCH_FLAG]: BATCH_REVISIONS }),
     ...flags,
   };
+}
+
+/** The measures whose counters mean one thing in one of the builds and another in the other. */
+export function measuresDefinedDifferently(
+  builds: readonly Pick<ServerBuild, "version">[],
+): readonly CostMeasureName[] {
+  const countTwice = builds.map(
+    ({ version }) => version !== undefined && compareVersions(version, COUNTS_WAL_BYTES_ONCE_SINCE) < 0,
+  );
+  return new Set(countTwice).size > 1 ? ["wal-bytes"] : [];
 }

@@ -2,7 +2,7 @@
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { COST_MEASURES } from "../../metrics/cost-measures.ts";
-import { COST_MEASURE_NAMES, type CostCase } from "../../model/costs.ts";
+import { COST_MEASURE_NAMES, type CostCase, type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import {
   decideOutcome,
@@ -108,9 +108,10 @@ export function concludeCosts(
       ...ofLimits,
       ...(problems.some(({ kind }) => isFailure(kind))
         ? []
-        : [...unmeasuredEvidence(unmeasured), ...unmetered.map((limit) => unmeteredEvidence(limit, limits))]),
+        : [...unmeasuredEvidence(unmeasured), ...unmetered.map((limit) => unmeteredEvidence(limit, findings))]),
       ...skipEvidence(findings),
       ...lackEvidence(findings),
+      ...incomparableMeasures(findings).map(incomparableEvidence),
       ...passes,
     ],
   );
@@ -173,15 +174,31 @@ function unmeasuredEvidence(cases: readonly CostCase[]): readonly Evidence[] {
 
 /**
  * The evidence for a limit whose metric was not measured. If `costs.cases` excludes its case, it is only a warning,
- * because the command that repeats one case keeps the limits of all cases.
+ * because the command that repeats one case keeps the limits of all cases. So it is if the builds define its counter
+ * differently, because the same limits must serve the comparisons before and after such an upgrade.
  */
-function unmeteredEvidence(limit: Limit, applied: readonly Limit[]): Evidence {
+function unmeteredEvidence(limit: Limit, findings: CostFindings): Evidence {
   const subject = limitSubject(limit);
-  if (!applied.includes(limit))
-    return { subject, kind: "warning", summary: `The ${subject} has no effect: costs.cases leaves out its case` };
+  const ineffective = (cause: string): Evidence => ({
+    subject,
+    kind: "warning",
+    summary: `The ${subject} has no effect: ${cause}`,
+  });
+  if (!findings.limits.includes(limit)) return ineffective("costs.cases leaves out its case");
+  if (incomparableMeasures(findings).some((measure) => measure === splitCostMetric(limit.figure)?.measure))
+    return ineffective("the two builds count its measure differently");
   const summary = `${limit.figure} has a limit, but was not measured on both builds`;
   const advice = "Remove the limit if a build lacks its case or its measure. The heap needs `--enable-pprof`.";
   return { subject, kind: "inconclusive", cause: "no-result", summary, advice };
+}
+
+function incomparableMeasures({ samples }: CostFindings): readonly CostMeasureName[] {
+  return samples[0]?.incomparable ?? [];
+}
+
+function incomparableEvidence(measure: CostMeasureName): Evidence {
+  const summary = `Left out what the two builds count differently: ${COST_MEASURES[measure].label}`;
+  return { subject: "measures", kind: "warning", summary };
 }
 
 function skipEvidence({ samples, names }: CostFindings): readonly Evidence[] {

@@ -31,8 +31,8 @@ interface ConnectionOptions {
 
 /** The owner must call `close`, which also ends the streams. */
 export class Connection {
+  readonly deadlineMs: number;
   readonly #calls: Calls;
-  readonly #deadlineMs: number;
 
   constructor({ endpoint, network, login, deadlineMs }: ConnectionOptions) {
     const { address, secure } = parseEndpoint(endpoint);
@@ -45,20 +45,20 @@ export class Connection {
       prng: new Prng(address.port),
     });
     this.#calls = login === null ? channel : new LoggedInChannel(channel, login, nodeClock);
-    this.#deadlineMs = deadlineMs;
+    this.deadlineMs = deadlineMs;
   }
 
   /** Rejects with `GrpcError`. */
   call<Request, Response>(method: Method<Request, Response>, request: NoInfer<Input<Request>>): Promise<Response> {
     return new Promise((resolve, reject) => {
-      this.#calls.unary(method, messageOf(method, request), { timeoutMs: this.#deadlineMs }, (error, response) =>
+      this.#calls.unary(method, messageOf(method, request), { timeoutMs: this.deadlineMs }, (error, response) =>
         error === null ? resolve(response as Response) : reject(error),
       );
     });
   }
 
   stream<Request, Response>(method: Method<Request, Response>): Stream<Request, Response> {
-    return new Stream(this.#calls, method, this.#deadlineMs);
+    return new Stream(this.#calls, method, this.deadlineMs);
   }
 
   close(): void {

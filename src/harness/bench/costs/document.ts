@@ -96,6 +96,7 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
 
 function titleOf({ kind, caller }: CostCase): string {
   if (kind === "idle") return "The idle store: its costs per second, and all that it holds";
+  if (kind === "concurrent") return "Requests of many clients at once";
   return kind === "job" ? "Heavy jobs, and small requests beside them" : CALLER_TITLES[caller];
 }
 
@@ -122,8 +123,8 @@ function stepsFor(result: CostResult, comparison: Comparison, { bisect }: CostCo
   const facts = { changes: [lead], ...stepFields(comparison), ...(bisect !== undefined && { bisect }) };
   const step = pairedStep(lead, facts, comparison.command);
   if (result.decision === "inconclusive") return [step];
-  const { figure, ratio, bound, measure } = result;
-  const limit = `${figure} ${acceptingFactor(measure, ratio, bound)}x`;
+  const { figure, ratio, bound } = result;
+  const limit = `${figure} ${acceptingFactor(result, ratio, bound)}x`;
   return [
     step,
     {
@@ -148,7 +149,7 @@ function methodSection(comparison: Comparison): ResultSection {
     only: ["page"],
     folded: true,
     blocks: [
-      "Each case ran alone, equally often on both builds, while the other build rested. A case that was not well within its limits was repeated on new clusters. The values are those of the pair with the median ratio.",
+      "Both builds were warmed up with the same requests. Each case then ran alone, equally often on both builds, while the other build rested. A case that was not well within its limits was repeated on new clusters. The values are those of the pair with the median ratio.",
       {
         facts: [
           [nameOfA, `${buildA}; syncs: ${syncText(a)}`],

@@ -1,6 +1,6 @@
 /** The limits of a comparison of costs: one factor for each case and measure. */
 import { nearest } from "../../../base/nearest.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { costMeasureOf } from "../../metrics/cost-measures.ts";
 import { type CostSettings, casesOf, costMetricName, DEFAULT_COSTS } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import type { Limit } from "../compare/comparison.ts";
@@ -17,7 +17,8 @@ export function withDefaultCostLimits(settings: CostSettings, explicit: readonly
   return casesOf(settings).flatMap((costCase) =>
     measuresOfCase(costCase).map((measure) => {
       const metric = costMetricName(costCase, measure);
-      return explicit.find(({ figure }) => figure === metric) ?? limitOf(metric, COST_MEASURES[measure].factor);
+      const { factor } = costMeasureOf({ costCase, measure });
+      return explicit.find(({ figure }) => figure === metric) ?? limitOf(metric, factor);
     }),
   );
 }

@@ -1,8 +1,9 @@
 /** Measures one case on both builds: the same requests, equally often, on one build at a time. */
-import { type ActiveCase, workOf } from "./cases/catalogue.ts";
+import { type ActiveCase, clientsOf, workOf } from "./cases/catalogue.ts";
 import type { Costs } from "./readings.ts";
 import { CaseRun, type CostSide, type Pace } from "./side.ts";
 import { type Both, eachSide, inTurn, type Side, together } from "./sides.ts";
+import { type Turns, takingTurns, turnLength } from "./turns.ts";
 
 /** A burst takes `cpuMs` of the cheaper build's CPU, unless the slower build would need more than `wallMs` for it. */
 const BURST = { cpuMs: 300, wallMs: 600 } as const;
@@ -12,10 +13,15 @@ const WARM_UP = { cpuMs: 80, wallMs: 100 } as const;
  * which has as many requests, would be too short to measure.
  */
 const LOPSIDED = { ratio: 40, stretch: 4 } as const;
-/** The number of requests in a burst. With at least three, one slow response cannot determine the median. */
+/** The requests of a burst. With at least three of each client, one slow response cannot determine the median. */
 const COUNT = { min: 3, max: 5000 } as const;
 /** A burst is repeated with more requests if it falls short of `BURST` by more than this factor. */
 const SHORTFALL_MAX = 4;
+/**
+ * The builds take turns only if their paces are within this ratio. The faster build would otherwise be idle for most of
+ * its burst, and its idle rate would drown its costs.
+ */
+const TURNS_RATIO_MAX = 4;
 
 /** How many requests take the CPU or wall time in `aim`, given what one request takes on each build. */
 export function countFor(aim: Pace, { a, b }: Both<Pace>, countMax: number = COUNT.max): number {
@@ -26,14 +32,25 @@ export function countFor(aim: Pace, { a, b }: Both<Pace>, countMax: number = COU
   return Math.floor(Math.min(byCpu, byWall, countMax));
 }
 
-/** Warms both builds up in growing rounds, and returns the number of requests for a burst. */
-export async function warmUp(runs: Both<CaseRun>, costCase: ActiveCase): Promise<number> {
+interface Burst {
+  readonly count: number;
+  readonly hasTurns: boolean;
+}
+
+/** Repeats the case's request on both builds in growing rounds, and returns how its burst is to be sent. */
+export async function rehearse(runs: Both<CaseRun>, costCase: ActiveCase): Promise<Burst> {
   const { countMax = COUNT.max } = workOf(costCase);
-  for (let count = 1; ; ) {
+  const clients = clientsOf(costCase);
+  for (let count = clients; ; ) {
     const paces = await together((side) => runs[side].warmUp(count));
     const next = countFor(WARM_UP, paces, countMax / 3);
-    if (next < 2 * count) return Math.max(COUNT.min, countFor(BURST, paces, countMax));
-    count = next;
+    if (next >= 2 * count) {
+      count = next;
+      continue;
+    }
+    const burst = Math.max(COUNT.min * clients, countFor(BURST, paces, countMax));
+    const areClose = Math.abs(Math.log(paces.a.wallMs / paces.b.wallMs)) < Math.log(TURNS_RATIO_MAX);
+    return { count: burst, hasTurns: areClose && turnLength(burst, clients) < burst };
   }
 }
 
@@ -55,17 +72,18 @@ export async function withCase<Result>(
 /** Rejects with `SideFailure`. */
 export async function measureCase(sides: Both<CostSide>, costCase: ActiveCase, first: Side): Promise<Both<Costs>> {
   const costs = await withCase(sides, costCase, async (runs) => {
-    const measureRound = async (count: number): Promise<Both<Costs>> => {
+    const measureRound = async (count: number, hasTurns = false): Promise<Both<Costs>> => {
       const sends = await together((side) => runs[side].prepare(count));
-      await together((side) => sides[side].meter.rest());
-      const measured = await inTurn(first, (side) =>
-        costCase.kind === "job" ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count),
-      );
+      await together((side) => (workOf(costCase).ignoresSetUp ? sides[side].settle() : sides[side].meter.rest()));
+      const measure = (side: Side, turns?: Turns): Promise<Costs> =>
+        costCase.kind === "job" ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count, turns);
+      const measured = await (hasTurns ? takingTurns(first, measure) : inTurn(first, measure));
       await together((side) => runs[side].cleanUp());
       return measured;
     };
     if (costCase.kind === "job") return await measureRound(1);
-    return await fullBurst(await warmUp(runs, costCase), measureRound, workOf(costCase).countMax);
+    const { count, hasTurns } = await rehearse(runs, costCase);
+    return await fullBurst(count, (each) => measureRound(each, hasTurns), workOf(costCase).countMax);
   });
   const remains = await together((side) => sides[side].remains());
   return eachSide((side) => ({ ...costs[side], values: { ...costs[side].values, ...remains[side] } }));

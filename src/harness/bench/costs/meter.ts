@@ -6,6 +6,7 @@ import type { Cluster } from "../../cluster/cluster.ts";
 import type { Scrape } from "../../cluster/scrape.ts";
 import { threadCpuNs } from "../../host/pid.ts";
 import { pidsOf } from "../../run/observe/host-meter.ts";
+import { durationNs } from "./open-loop.ts";
 import { type Overhead, overheadOf, type Reading, type Values } from "./readings.ts";
 
 const HTTP_TIMEOUT_MS = 30_000;
@@ -36,6 +37,13 @@ export class CostMeter {
     return this.#threadsNs.size === 0 ? undefined : sum([...this.#threadsNs.values()]);
   }
 
+  /** The CPU time of the store during `work`, or else the time that `work` takes. */
+  async cpuNsOf(work: () => Promise<unknown>): Promise<number> {
+    const beforeNs = this.cpuNs();
+    const wallNs = await durationNs(work);
+    return beforeNs === undefined ? wallNs : (this.cpuNs() ?? 0) - beforeNs;
+  }
+
   /** Reads the counters directly around `work`. The CPU time leaves out the scrapes wherever it can. */
   async around(work: () => Promise<unknown>): Promise<readonly [Reading, Reading]> {
     const first = await this.scrape();
@@ -51,7 +59,8 @@ export class CostMeter {
   async overhead(): Promise<Overhead> {
     const long = await this.around(() => sleep(IDLE_MS));
     const brief = await this.around(() => Promise.resolve());
-    const overhead = overheadOf(brief, long, CPU_RESOLUTION_NS[this.cpuNs() === undefined ? "metrics" : "scheduler"]);
+    const cpuResolutionNs = CPU_RESOLUTION_NS[this.cpuNs() === undefined ? "metrics" : "scheduler"];
+    const overhead = overheadOf(brief, long, cpuResolutionNs, this.#cluster.members.length);
     this.#restingCores = REST.cores + (overhead.perSecond.cpu ?? 0) / 1e9;
     return overhead;
   }
@@ -83,6 +92,7 @@ export class CostMeter {
       "peer-bytes": total(({ counters }) => counters?.peerSentBytes),
       "wal-bytes": total(({ counters }) => counters?.walBytes),
       syncs: total(({ walFsync }) => walFsync?.count),
+      commits: total(({ backendCommit }) => backendCommit?.count),
       goroutines: total(({ goroutines }) => goroutines),
       "open-files": total(({ openFiles }) => openFiles),
     };

@@ -1,5 +1,5 @@
 /** One sample of a comparison of costs: fills two fresh clusters, and measures the cases on both. */
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, costMeasureOf } from "../../metrics/cost-measures.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import { type CostCase, type CostMeasureName, costMetricName } from "../../model/costs.ts";
 import { isFailure } from "../../model/outcome.ts";
@@ -10,6 +10,7 @@ import type { Bench, BenchBuild, BenchOptions } from "../compare/bench.ts";
 import type { Pair } from "../compare/comparison.ts";
 import { syncsOf } from "../compare/syncs.ts";
 import { hostLimitText, nowNs, waitMeterOf } from "../stalls.ts";
+import { measuresDefinedDifferently } from "./builds.ts";
 import { measuresOfCase, whyLacking } from "./cases/catalogue.ts";
 import { type CostPairRequest, withCostClusters } from "./clusters.ts";
 import { measureCase } from "./measure.ts";
@@ -17,8 +18,10 @@ import { type Circumstances, interpret, type Problem, type Skip, syncProblems } 
 import { type Costs, floored } from "./readings.ts";
 import type { CostSide } from "./side.ts";
 import { type Both, inTurn, SIDES, SideFailure, together } from "./sides.ts";
+import { warmUpPair } from "./warm-up.ts";
 
 const FILL = { name: "fill", label: "a write that fills the store" } as const;
+const WARM_UP = { name: "warm-up", label: "a request of the warm-up" } as const;
 const AUTH_SETUP = { name: "users", label: "a request that sets up authentication" } as const;
 const RESUMPTION = { name: "resumption", label: "a get after a failed case" } as const;
 const SYNC_PROBE_MS = 3000;
@@ -31,6 +34,8 @@ export interface CostPair {
   readonly refused: readonly string[];
   /** The measures that a build did not report in some case. */
   readonly lacked: Both<ReadonlySet<CostMeasureName>>;
+  /** The measures that were left out because the builds define them differently. Default: none. */
+  readonly incomparable?: readonly CostMeasureName[];
   /** The results of the sync probe, as in `SafetyResult`. */
   readonly flushed: Both<number | null>;
 }
@@ -41,8 +46,8 @@ interface ProbedPairRequest extends CostPairRequest {
 }
 
 /**
- * An interrupt, or any error but a refusal, ends the pair with the cases that it has measured until then. Rejects as
- * `withClusters` does.
+ * An interrupt, or any error but a refusal or a silent stream, ends the pair with the cases that it has measured until
+ * then. Rejects as `withClusters` does.
  */
 export async function runCostPair(request: ProbedPairRequest, options: BenchOptions): Promise<CostPair> {
   return await new PairRunner(request, options).run();
@@ -58,6 +63,7 @@ class PairRunner {
   readonly #skipped: Skip[] = [];
   readonly #refused: string[] = [];
   readonly #lacked: Both<Set<CostMeasureName>> = { a: new Set(), b: new Set() };
+  readonly #incomparable: readonly CostMeasureName[];
   #flushed: CostPair["flushed"] = { a: null, b: null };
   #waits: WaitMeter | null = null;
   #hasEnded = false;
@@ -65,6 +71,7 @@ class PairRunner {
   constructor(request: ProbedPairRequest, options: BenchOptions) {
     this.#request = request;
     this.#options = options;
+    this.#incomparable = measuresDefinedDifferently(SIDES.map((side) => request.builds[side].runtime.builds.initial));
   }
 
   async run(): Promise<CostPair> {
@@ -84,6 +91,7 @@ class PairRunner {
       skipped: this.#skipped,
       refused: this.#refused,
       lacked: this.#lacked,
+      incomparable: this.#incomparable,
       flushed: this.#flushed,
     };
   }
@@ -115,6 +123,13 @@ class PairRunner {
       await together((side) => sides[side].store.fill());
       return await together((side) => sides[side].measureIdle());
     });
+    if (cases.some(({ kind }) => kind !== "idle")) {
+      status("warming up both stores");
+      await this.#attempt(WARM_UP, true, async () => {
+        await warmUpPair(sides);
+        await together((side) => sides[side].settle());
+      });
+    }
     for (const [index, costCase] of cases.entries()) {
       if (idle === null || this.#hasEnded) return;
       status(`case ${index + 1} of ${cases.length}, ${costCase.label}`);
@@ -153,21 +168,22 @@ class PairRunner {
     const { builds, cases } = this.#request;
     const { step, isSetUp } = circumstances;
     const isSameStore = storeOf(builds.a) === storeOf(builds.b);
-    const { problems, skip, isRefusal } = interpret(errors, { ...circumstances, isSameStore });
+    const { problems, skip, isRefusal, isPostponed = false } = interpret(errors, { ...circumstances, isSameStore });
     this.#problems.push(...problems);
     if (skip !== undefined) this.#skipped.push(skip);
     else if (isRefusal) {
       const dependent = step === AUTH_SETUP ? cases.filter(({ caller }) => caller !== "anonymous") : cases;
       this.#refused.push(...[step, ...(isSetUp ? dependent : [])].map(({ name }) => name));
     }
-    this.#hasEnded = isSetUp || !isRefusal;
+    this.#hasEnded = isSetUp || !(isRefusal || isPostponed);
   }
 
   #record(costCase: CostCase, costs: Both<Costs>, hasHostStalled: boolean): void {
     for (const measure of measuresOfCase(costCase)) {
       if (measure === "peer-bytes" && this.#request.plan.members === 1) continue;
+      if (this.#incomparable.includes(measure)) continue;
       for (const side of SIDES) if (costs[side].values[measure] === undefined) this.#lacked[side].add(measure);
-      const values = floored(measure, costs.a, costs.b);
+      const values = floored(measure, costs.a, costs.b, costMeasureOf({ costCase, measure }).floor);
       if (values === null) continue;
       const metric = costMetricName(costCase, measure);
       for (const side of SIDES) this.#values[side][metric] = values[side];

@@ -29,6 +29,8 @@ interface Interpretation {
   readonly skip?: Skip;
   /** Whether the store only refused the request. The other cases can still run, and this one is not repeated. */
   readonly isRefusal: boolean;
+  /** Whether the other cases can still run, and the next pair tries this one again. Default: false. */
+  readonly isPostponed?: boolean;
 }
 
 export interface Circumstances {
@@ -71,14 +73,15 @@ export function interpret(errors: Partial<Both<StoreError>>, circumstances: Circ
     isRefusal: true,
   });
   // A store may lack a request on a stream by ignoring it, as etcd's gRPC proxy does with progress requests.
-  if (!isSetUp && !hasHostStalled && errors.a instanceof StreamSilence && errors.b instanceof StreamSilence)
-    return skip("a", "does not respond, and neither does the other build");
+  const isIgnored = !isSetUp && errors.a instanceof StreamSilence && errors.b instanceof StreamSilence;
+  if (isIgnored && !hasHostStalled) return skip("a", "does not respond, and neither does the other build");
 
   const disruptions = failed.flatMap(({ side, error }) => {
     const disruption = disruptionOf(error, circumstances);
     return disruption === null ? [] : problem(side, ...disruption);
   });
-  if (disruptions.length > 0) return { problems: disruptions, isRefusal: false };
+  // After a stall it is open whether the stores have ignored the request, but they probably still serve all others.
+  if (disruptions.length > 0) return { problems: disruptions, isRefusal: false, isPostponed: isIgnored };
 
   if (errors.a === undefined) {
     if (!isSetUp && !isSameStore && isUnimplemented(errors.b)) return skip("b");

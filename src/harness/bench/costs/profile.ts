@@ -12,9 +12,10 @@ import { writeProfiles } from "../../stored/profiles/files.ts";
 import type { BenchOptions } from "../compare/bench.ts";
 import type { RegressionProfile } from "../compare/comparison.ts";
 import { type CostPairRequest, withCostClusters } from "./clusters.ts";
-import { warmUp, withCase } from "./measure.ts";
+import { rehearse, withCase } from "./measure.ts";
 import type { CaseRun, CostSide } from "./side.ts";
 import { type Both, eachSide, inTurn, SIDES, SideFailure, together } from "./sides.ts";
+import { warmUpPair } from "./warm-up.ts";
 
 const PROFILED: Phase = { ...IDLE, name: "case", durationMs: 3000, measured: true };
 /** How long to wait for the members' profilers to start. A short job could otherwise end before they do. */
@@ -59,15 +60,14 @@ async function profileBoth(
   costCase: CostCase,
   note: (text: string) => void,
 ): Promise<Both<Profiled>> {
-  await together(async (side) => {
-    await sides[side].store.fill();
-    await sides[side].store.authenticateFor(costCase.caller);
-  });
+  await together((side) => sides[side].store.fill());
   // The idle store's costs are per second.
   if (costCase.kind === "idle")
     return await together((side) => profile(sides[side], note, async () => PROFILED.durationMs / 1000));
+  await warmUpPair(sides);
+  await together((side) => sides[side].store.authenticateFor(costCase.caller));
   return await withCase(sides, costCase, async (runs) => {
-    const count = costCase.kind === "job" ? null : await warmUp(runs, costCase);
+    const count = costCase.kind === "job" ? null : (await rehearse(runs, costCase)).count;
     return await inTurn("a", (side) => profile(sides[side], note, (untilMs) => repeat(runs[side], count, untilMs)));
   });
 }

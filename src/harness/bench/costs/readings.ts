@@ -18,6 +18,7 @@ export interface Overhead {
   readonly perReading: Values;
   /** The least CPU time between two readings that their clock can measure. */
   readonly cpuResolutionNs: number;
+  readonly members: number;
 }
 
 /** One build's values in one case. */
@@ -28,7 +29,9 @@ export interface Costs {
 }
 
 /** The error of each counter over a burst, apart from the idle rate: a heartbeat more, or the scrape's buffers. */
-const BURST_ERROR = { allocated: 3e6, "peer-bytes": 1000, "wal-bytes": 200, syncs: 2 } as const;
+const BURST_ERROR = { allocated: 3e6, "peer-bytes": 1000, "wal-bytes": 200, syncs: 2, commits: 2 } as const;
+/** While a member has writes, a timer commits its database this often. That is the default of Go etcd and etcd-ts. */
+const TIMED_COMMITS_PER_SECOND = 10;
 
 function valuesOf<Name extends CostMeasureName>(names: readonly Name[], read: (name: Name) => number): Values {
   const entries = names.map((name) => [name, read(name)] as const);
@@ -45,6 +48,7 @@ export function overheadOf(
   brief: readonly [Reading, Reading],
   long: readonly [Reading, Reading],
   cpuResolutionNs: number,
+  members: number,
 ): Overhead {
   const secondsOf = ([from, to]: typeof brief): number => (to.atMs - from.atMs) / 1000;
   const riseIn = ([from, to]: typeof brief, name: CostMeasureName): number => rise(from.values, to.values, name);
@@ -54,6 +58,7 @@ export function overheadOf(
     perSecond: valuesOf(COUNTERS, rate),
     perReading: valuesOf(COUNTERS, (name) => Math.max(0, riseIn(long, name) - rate(name) * secondsOf(long))),
     cpuResolutionNs,
+    members,
   };
 }
 
@@ -68,7 +73,9 @@ export function burstCosts(before: Reading, after: Reading, count: number, overh
   const idle = (name: CostMeasureName): number => (overhead.perSecond[name] ?? Number.NaN) * seconds;
   const net = (name: CostMeasureName): number =>
     rise(before.values, after.values, name) - idle(name) - (overhead.perReading[name] ?? Number.NaN);
-  const errors = { ...BURST_ERROR, cpu: overhead.cpuResolutionNs };
+  // The commits of the timer follow the length of the burst, so they would only repeat what the latency says.
+  const commits = overhead.members * (BURST_ERROR.commits + TIMED_COMMITS_PER_SECOND * seconds);
+  const errors = { ...BURST_ERROR, cpu: overhead.cpuResolutionNs, commits };
   return {
     values: valuesOf(COUNTERS, (name) => net(name) / count),
     // The idle rate is an estimate, so a cost that is smaller than what was subtracted for it is noise.
@@ -86,16 +93,13 @@ export function floored(
   measure: CostMeasureName,
   ofA: Costs,
   ofB: Costs,
+  least: number = COST_MEASURES[measure].floor,
 ): { readonly a: number; readonly b: number; readonly floor: number } | null {
   const a = ofA.values[measure];
   const b = ofB.values[measure];
   if (a === undefined || b === undefined) return null;
   // A resolution raises the common floor only if its own build's value is below it, and so is not a measurement.
   const bound = (value: number, resolution = 0): number => (value < resolution ? resolution : 0);
-  const floor = Math.max(
-    COST_MEASURES[measure].floor,
-    bound(a, ofA.resolution[measure]),
-    bound(b, ofB.resolution[measure]),
-  );
+  const floor = Math.max(least, bound(a, ofA.resolution[measure]), bound(b, ofB.resolution[measure]));
   return { a: Math.max(a, floor), b: Math.max(b, floor), floor };
 }

@@ -16,7 +16,9 @@ import type { Connection, Stream } from "./connection.ts";
 
 /** Longer than any comparison, so that no lease expires. */
 export const TTL_SECONDS = 100_000;
-/** With many more writes in flight, some wait for a store on SQLite until they time out. */
+/** The number of clients that send at once in a concurrent case, and in the jobs that write. */
+export const CONCURRENT_CLIENTS = 64;
+/** If many more writes are in flight for a long time, some wait for a store on SQLite until they time out. */
 const IN_FLIGHT = 8;
 
 export type WatchStream = Stream<WatchRequest, WatchResponse>;
@@ -54,14 +56,18 @@ export function keysUnder(prefix: string, count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => keyAt(prefix, index));
 }
 
-/** Calls `send` for each index below `count`, several at a time. It is for requests that are not measured. */
-export async function sendAll<Result>(count: number, send: (index: number) => Promise<Result>): Promise<Result[]> {
+/** Calls `send` for each index below `count`. Each of the `clients` waits for its response before it sends again. */
+export async function sendAll<Result>(
+  count: number,
+  send: (index: number, client: number) => Promise<Result>,
+  clients: number = IN_FLIGHT,
+): Promise<Result[]> {
   const results: Result[] = [];
   let next = 0;
-  const sendRest = async (): Promise<void> => {
-    for (let index = next++; index < count; index = next++) results[index] = await send(index);
+  const sendRest = async (client: number): Promise<void> => {
+    for (let index = next++; index < count; index = next++) results[index] = await send(index, client);
   };
-  await allEnded(Array.from({ length: IN_FLIGHT }, sendRest));
+  await allEnded(Array.from({ length: clients }, (_, client) => sendRest(client)));
   return results;
 }
 
@@ -108,7 +114,7 @@ export async function receiveEvents(stream: WatchStream, count: number): Promise
 }
 
 /** A store refuses a watch by cancelling it. */
-async function nextOfWatch(stream: WatchStream): Promise<WatchResponse> {
+export async function nextOfWatch(stream: WatchStream): Promise<WatchResponse> {
   const response = await stream.next();
   if (response.canceled) throw new GrpcError(StatusCode.ABORTED, response.cancelReason || "the watch was cancelled");
   return response;

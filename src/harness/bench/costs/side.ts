@@ -1,21 +1,19 @@
 /** Measures the cases on one build. Both builds take each step together; pair.ts decides when. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
-import { KV } from "../../../proto/gen/rpc.ts";
 import { COST_MEASURES, GAUGES } from "../../metrics/cost-measures.ts";
 import type { Caller } from "../../model/costs.ts";
-import { allEnded } from "../../run/launch/with-cluster.ts";
-import { type ActiveCase, workOf } from "./cases/catalogue.ts";
+import { runBesideSmallRequests } from "./bystanders.ts";
+import { type ActiveCase, clientsOf, workOf } from "./cases/catalogue.ts";
 import type { Send } from "./cases/work.ts";
 import type { Connection } from "./connection.ts";
 import { CostMeter } from "./meter.ts";
-import { durationNs, meanLatencyNsBeside } from "./open-loop.ts";
+import { durationNs } from "./open-loop.ts";
 import { burstCosts, type Costs, idleCosts, type Overhead, remainsOf, type Values } from "./readings.ts";
-import { check, keyAt, revisionOf } from "./requests.ts";
-import { type FilledStore, SMALL_VALUE } from "./store.ts";
+import { CONCURRENT_CLIENTS, sendAll } from "./requests.ts";
+import type { FilledStore } from "./store.ts";
+import { type Turns, turnLength } from "./turns.ts";
 
-/** The rate of puts, and that of gets, beside a job. It leaves most of two slow cores to the job. */
-const BYSTANDERS_PER_SECOND = 50;
 /** Gauges that have grown are read again, because Go frees pooled buffers only in a second garbage collection. */
 const REREAD = { times: 2, afterMs: 100 } as const;
 
@@ -44,14 +42,18 @@ export class CostSide {
 
   /** Measures the idle store: gauges as totals, and counters per second. Call it first, once both stores are filled. */
   async measureIdle(): Promise<Costs> {
-    const { meter, store } = this;
-    await meter.rest();
-    // The garbage of the fill would otherwise be collected during the idle interval or an early case.
-    await Promise.all(store.cluster.members.map(({ name }) => meter.heapBytes(name)));
-    await this.#resetGauges();
-    this.#overhead = await meter.overhead();
+    await this.settle();
+    this.#overhead = await this.meter.overhead();
     const { values, resolution } = idleCosts(this.#overhead);
     return { values: { ...values, ...this.#gauges }, resolution };
+  }
+
+  /** Keeps the garbage of earlier work, such as the fill, and what it retains from counting for what follows. */
+  async settle(): Promise<void> {
+    const { meter, store } = this;
+    await meter.rest();
+    await Promise.all(store.cluster.members.map(({ name }) => meter.heapBytes(name)));
+    await this.#resetGauges();
   }
 
   /** Sets up auth for `caller`. The gauges are reset, so that users and tokens do not count as the next case's leak. */
@@ -100,12 +102,14 @@ export class CaseRun {
     this.#connection = store.connect(costCase.caller, workOf(costCase).viaFollower ? follower : store.leader);
   }
 
-  /** Sets up a round of `count` requests. The caller must call `cleanUp` after the round. */
-  async prepare(count: number): Promise<Send> {
+  /** Sets up a round of `count` requests, with own keys and streams for each client. Call `cleanUp` after the round. */
+  async prepare(count: number, clients: number = clientsOf(this.#case)): Promise<Send> {
     const { store } = this.#side;
     const afterwards = (cleanUp: () => unknown): void => void this.#cleanUps.push(cleanUp);
-    const round = { store, connection: this.#connection, count, prefix: store.scratch(), afterwards };
-    return await workOf(this.#case).prepare(round);
+    const round = { store, connection: this.#connection, count, afterwards };
+    const work = workOf(this.#case);
+    const sends = await sendAll(clients, async () => await work.prepare({ ...round, prefix: store.scratch() }));
+    return (index, client = 0) => (sends[client] as Send)(index);
   }
 
   async cleanUp(): Promise<void> {
@@ -113,55 +117,37 @@ export class CaseRun {
   }
 
   async warmUp(count: number): Promise<Pace> {
-    const { meter } = this.#side;
     const send = await this.prepare(count);
-    const beforeNs = meter.cpuNs();
     const startMs = performance.now();
-    for (let index = 0; index < count; index++) await send(index);
+    const cpuNs = await this.#side.meter.cpuNsOf(() => sendAll(count, send, clientsOf(this.#case)));
     const wallMs = performance.now() - startMs;
-    const cpuMs = beforeNs === undefined ? wallMs : ((meter.cpuNs() ?? 0) - beforeNs) / 1e6;
     await this.cleanUp();
-    return { cpuMs: cpuMs / count, wallMs: wallMs / count };
+    return { cpuMs: cpuNs / 1e6 / count, wallMs: wallMs / count };
   }
 
-  /** Sends a prepared round, one request at a time. */
-  async burst(send: Send, count: number): Promise<Costs> {
+  /** Sends a prepared round: in several parts if it has `turns`, and else in one. */
+  async burst(send: Send, count: number, turns?: Turns): Promise<Costs> {
     const { meter, overhead } = this.#side;
-    const { Bench } = await import("tinybench");
-    const bench = new Bench({ iterations: count, time: 0, warmup: false, throws: true });
-    let sent = 0;
-    // Without `async`, tinybench would call the function once more to find out what it returns.
-    bench.add(this.#case.name, () => send(sent++), { async: true });
-    const [before, after] = await meter.around(() => bench.run().then(() => meter.rest()));
-    const result = bench.tasks[0]?.result;
-    assert(result?.state === "completed" && sent === count, "the burst has sent each of its requests once");
+    const isConcurrent = this.#case.kind === "concurrent";
+    let latency = 0;
+    const [before, after] = await meter.around(async () => {
+      await turns?.first;
+      latency = await (isConcurrent ? nsBetweenResponses : medianLatencyNs)(send, count, turns);
+      turns?.end();
+      await meter.rest();
+    });
     const { values, resolution } = burstCosts(before, after, count, overhead);
-    return { values: { ...values, latency: result.latency.p50 * 1e6 }, resolution };
+    return { values: { ...values, latency }, resolution };
   }
 
   /** Runs a prepared job. The small requests have their own connection, so they do not queue behind its data. */
   async job(send: Send): Promise<Costs> {
     const { store, meter } = this.#side;
     const connection = store.connect(this.#case.caller);
-    const prefix = store.scratch();
-    const { putsPerSecond = BYSTANDERS_PER_SECOND } = workOf(this.#case);
-    const get = async (index: number): Promise<void> => {
-      const { kvs } = await connection.call(KV.Range, { key: store.key(index) });
-      check("the number of keys", kvs.length, 1);
-    };
-    const put = async (index: number): Promise<number> =>
-      revisionOf(await connection.call(KV.Put, { key: keyAt(prefix, index), value: SMALL_VALUE }));
     try {
-      // The first request also opens the connection.
-      await get(0);
-      const job = durationNs(() => send(0));
-      const [duration, ofPuts, ofGets] = await allEnded([
-        job,
-        meanLatencyNsBeside(job, putsPerSecond, put),
-        meanLatencyNsBeside(job, BYSTANDERS_PER_SECOND, get),
-      ]);
+      const values = await runBesideSmallRequests(() => send(0), store, connection, workOf(this.#case).putsPerSecond);
       await meter.rest();
-      return { values: { duration, "put-latency": ofPuts, "get-latency": ofGets }, resolution: {} };
+      return { values, resolution: {} };
     } finally {
       connection.close();
     }
@@ -170,4 +156,32 @@ export class CaseRun {
   close(): void {
     this.#connection.close();
   }
+}
+
+/** Sends one request at a time. */
+async function medianLatencyNs(send: Send, count: number, turns?: Turns): Promise<number> {
+  const { Bench } = await import("tinybench");
+  const bench = new Bench({ iterations: count, time: 0, warmup: false, throws: true });
+  let sent = 0;
+  const beforeEach = async (): Promise<void> => {
+    if (sent > 0 && sent % turnLength(count, 1) === 0) await turns?.pass();
+  };
+  // Without `async`, tinybench would call the function once more to find out what it returns.
+  bench.add("burst", () => send(sent++), { async: true, beforeEach });
+  await bench.run();
+  const result = bench.tasks[0]?.result;
+  assert(result?.state === "completed" && sent === count, "the burst has sent each of its requests once");
+  return result.latency.p50 * 1e6;
+}
+
+/** Sends with all concurrent clients. The result has no limit, and only tells whether the burst was long enough. */
+async function nsBetweenResponses(send: Send, count: number, turns?: Turns): Promise<number> {
+  const length = turns === undefined ? count : turnLength(count, CONCURRENT_CLIENTS);
+  let totalNs = 0;
+  for (let sent = 0; sent < count; sent += length) {
+    if (sent > 0) await turns?.pass();
+    const sendInTurn = (index: number, client: number): Promise<unknown> => send(sent + index, client);
+    totalNs += await durationNs(() => sendAll(Math.min(length, count - sent), sendInTurn, CONCURRENT_CLIENTS));
+  }
+  return totalNs / count;
 }

@@ -53,8 +53,9 @@ export class FilledStore {
   /** The lease that has `settings.leaseKeys` keys. */
   largeLease = 0n;
   readonly leasedPrefix: string;
+  /** Whether both builds have the capabilities, so that both stores get the same content and the same requests. */
+  readonly offers: (requires: readonly Capability[]) => boolean;
   readonly #subject: SystemUnderTest;
-  readonly #offers: (requires: readonly Capability[]) => boolean;
   readonly #prng: Prng;
   readonly #connections = new Set<Connection>();
   readonly #logins: Readonly<Record<Caller, Login | null>> = {
@@ -67,7 +68,6 @@ export class FilledStore {
   #isClosed = false;
   #scratchPrefixes = 0;
 
-  /** `offers` tells whether both builds have the capabilities, so that both stores get the same content. */
   constructor(subject: SystemUnderTest, leader: ClusterMember, offers: (requires: readonly Capability[]) => boolean) {
     const { costs, keys, seed } = subject.plan;
     assert(costs !== undefined, "the plan has costs");
@@ -75,7 +75,7 @@ export class FilledStore {
     this.cluster = subject.cluster;
     this.leader = leader;
     this.#subject = subject;
-    this.#offers = offers;
+    this.offers = offers;
     this.#prng = new Prng(seed);
     this.value = this.randomValue(costs.valueBytes);
     this.keys = prefixRange(`${keys.prefix}keys/`);
@@ -111,11 +111,11 @@ export class FilledStore {
     const connection = this.connect("anonymous");
     await this.requireSameTerm();
     await this.#fillKeys(connection);
-    if (this.#offers(LEASES)) {
+    if (this.offers(LEASES)) {
       [this.largeLease = 0n] = await sendAll(leases, () => grantLease(connection));
       await putAll(connection, keysUnder(this.leasedPrefix, leaseKeys), SMALL_VALUE, this.largeLease);
     }
-    if (this.#offers(["watch.key", "watch.prefix"])) {
+    if (this.offers(["watch.key", "watch.prefix"])) {
       const requests = keysUnder(this.scratch(), watches).map((key, i) => (i % 2 ? { key } : prefixRange(`${key}/`)));
       await createWatches(connection.stream(Watch.Watch), requests);
     }
@@ -167,7 +167,7 @@ export class FilledStore {
       modRevisions.set(key, revisionOf(response));
     };
     const write = async (some: readonly string[]): Promise<void> => {
-      if (this.#offers(BATCHES)) await putAll(connection, some, this.value);
+      if (this.offers(BATCHES)) await putAll(connection, some, this.value);
       else await sendAll(some.length, (index) => update(some[index] as string));
     };
     const revision = async (): Promise<number> => revisionOf(await connection.call(KV.Range, { key: this.key(0) }));
@@ -219,14 +219,16 @@ export async function putAll(
   keys: readonly string[],
   value: Uint8Array,
   lease = 0n,
+  clients?: number,
 ): Promise<void> {
-  await sendAll(Math.ceil(keys.length / BATCH_KEYS), async (batch) => {
+  const putBatch = async (batch: number): Promise<void> => {
     const success = keys
       .slice(batch * BATCH_KEYS, (batch + 1) * BATCH_KEYS)
       .map((key) => op.put({ key, value, lease }));
     const { responses } = await connection.call(KV.Txn, { success });
     check("the number of responses", responses.length, success.length);
-  });
+  };
+  await sendAll(Math.ceil(keys.length / BATCH_KEYS), putBatch, clients);
 }
 
 /** Splits a sequence wherever a key repeats, because a transaction may write each key only once. */

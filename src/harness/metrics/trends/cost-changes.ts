@@ -1,14 +1,14 @@
 /** Reads the costs in a suite's history, which keeps only a ratio for each of the hundreds that have not moved. */
 import { splitCostMetric } from "../../model/costs.ts";
 import type { EntryComparison, PairedChange } from "../../model/suite-run.ts";
-import { COST_MEASURES } from "../cost-measures.ts";
+import { COST_MEASURES, costMeasureOf } from "../cost-measures.ts";
 
 /** Whether a cost has improved, or has exceeded its limit. An excess that only one pair has shown may be noise. */
 export function hasCostMoved({ metric, status, pairs, change, limit, isImprovement }: PairedChange): boolean {
   if (status === "FAIL" || isImprovement === true || (pairs > 1 && change > limit.share)) return true;
   // A cost beyond its default limit has also moved. If a raised limit lets it pass, it may get no second pair.
   const parts = splitCostMetric(metric);
-  return status === "PASS" && parts !== null && 1 + change > COST_MEASURES[parts.measure].factor;
+  return status === "PASS" && parts !== null && 1 + change > costMeasureOf(parts).factor;
 }
 
 /** The names of the costs that have moved in any of the comparisons. Only these are followed over suite runs. */
@@ -26,7 +26,8 @@ export function changesWith({ changes, costs }: EntryComparison, metrics: readon
     const ofCase = costs[parts.costCase.name];
     const ratio = ofCase?.ratios[parts.measure];
     if (ratio === undefined) return [];
-    const { unit, factor } = COST_MEASURES[parts.measure];
+    // Under the first revision of its method, every case had the default limit of its measure.
+    const { unit, factor } = ofCase?.revision === undefined ? COST_MEASURES[parts.measure] : costMeasureOf(parts);
     const limit = { text: `${metric} ${factor}x`, share: factor - 1, factor, required: true };
     const pairs = ofCase?.pairs ?? 1;
     return [{ metric, unit, pairs, change: ratio - 1, low: null, high: null, limit, status: "PASS" }];

@@ -5,7 +5,7 @@ import type { CostPairRequest } from "../../bench/costs/clusters.ts";
 import { type CostPair, runCostPair } from "../../bench/costs/pair.ts";
 import { profileCost } from "../../bench/costs/profile.ts";
 import type { Side } from "../../bench/costs/sides.ts";
-import type { CostCase } from "../../model/costs.ts";
+import { type CostCase, splitCostMetric } from "../../model/costs.ts";
 import { statusOf } from "../../model/outcome.ts";
 import { resultOf } from "../../run/series/series.ts";
 import type { Revision } from "../../targets/revision.ts";
@@ -54,7 +54,7 @@ export class CostSymptom extends PairedSymptom<CostQuestion> {
 }
 
 /** A build can be cheap by being wrong, so a pair with a problem is discarded even if it measured the cost. */
-export function costObservation({ pair, problems, skipped }: CostPair, metric: string): Observation {
+export function costObservation({ pair, problems, skipped, incomparable = [] }: CostPair, metric: string): Observation {
   const runOf = (wanted: Side) => ({
     reasons: problems.flatMap(({ side, evidence }) =>
       side === wanted && statusOf(evidence.kind) !== "PASS" ? evidence : [],
@@ -67,9 +67,8 @@ export function costObservation({ pair, problems, skipped }: CostPair, metric: s
   const floor = pair.floors?.[metric];
   if (a !== undefined && b !== undefined) return { kind: "measured", a, b, ...(floor !== undefined && { floor }) };
   const [skip] = skipped;
-  const why =
-    skip === undefined
-      ? "a build does not report it"
-      : `${skip.side === "a" ? "the good end" : "this build"} ${skip.reason}`;
+  const isIncomparable = incomparable.some((measure) => measure === splitCostMetric(metric)?.measure);
+  const ofMeasure = isIncomparable ? "the two builds count it differently" : "a build does not report it";
+  const why = skip === undefined ? ofMeasure : `${skip.side === "a" ? "the good end" : "this build"} ${skip.reason}`;
   return { kind: "inconclusive", reason: `${metric} was not measured: ${why}` };
 }

@@ -3,7 +3,7 @@
 import type { Comparison } from "../../bench/compare/comparison.ts";
 import { changeRecord, stepFields } from "../../bench/compare/record.ts";
 import { costRecord, costResults } from "../../bench/costs/results.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { costMeasureOf } from "../../metrics/cost-measures.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import {
   CASE_REVISIONS,
@@ -41,7 +41,7 @@ export function comparisonRecord(
 
 function isPlainPass(change: PairedChange): boolean {
   const parts = splitCostMetric(change.metric);
-  const hasDefaultLimit = parts !== null && change.limit.factor === COST_MEASURES[parts.measure].factor;
+  const hasDefaultLimit = parts !== null && change.limit.factor === costMeasureOf(parts).factor;
   return hasDefaultLimit && change.status === "PASS" && !hasCostMoved(change);
 }
 

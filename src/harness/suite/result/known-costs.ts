@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../base/assert.ts";
 import { type CostLimit, parseCostLimit } from "../../bench/costs/limits.ts";
-import { acceptingFactor, COST_MEASURES, isWellWithin } from "../../metrics/cost-measures.ts";
+import { acceptingFactor, costMeasureOf, isWellWithin } from "../../metrics/cost-measures.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { capitalize } from "../../model/format.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
@@ -55,7 +55,7 @@ export function acceptingLimits({ comparison }: Attempt): readonly string[] {
   if (failedCases.size > LISTED_COSTS_MAX) return [];
   return exceeded
     .filter(({ costCase, change }) => failedCases.has(costCase) && 1 + change < LIMIT_MAX.factor)
-    .map(({ metric, measure, change, bound }) => `${metric} ${acceptingFactor(measure, 1 + change, bound)}x`);
+    .map((cost) => `${cost.metric} ${acceptingFactor(cost, 1 + cost.change, cost.bound)}x`);
 }
 
 function validLimit(text: string): CostLimit {
@@ -67,5 +67,5 @@ function validLimit(text: string): CostLimit {
 function defaultFactor({ figure }: CostLimit): number {
   const parts = splitCostMetric(figure);
   assert(parts !== null, "the limit is on a cost", { figure });
-  return COST_MEASURES[parts.measure].factor;
+  return costMeasureOf(parts).factor;
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { headCaveats } from "../../../../src/harness/bench/compare/text.ts";
-import { costFlags } from "../../../../src/harness/bench/costs/builds.ts";
+import { costFlags, measuresDefinedDifferently } from "../../../../src/harness/bench/costs/builds.ts";
 import { concludeCosts, openCases } from "../../../../src/harness/bench/costs/conclude.ts";
 import { readCostLimits, withDefaultCostLimits } from "../../../../src/harness/bench/costs/limits.ts";
 import { costResults, evaluateCosts } from "../../../../src/harness/bench/costs/results.ts";
@@ -128,6 +128,37 @@ test("the measures that a build lacks are named", () => {
     "Left out what new does not report: heap",
     "Left out what neither build reports: goroutines",
   ]);
+});
+
+test("WAL bytes are left out between a build that counts them twice and one that does not", () => {
+  const between = (...versions) => measuresDefinedDifferently(versions.map((version) => ({ version })));
+  for (const old of ["3.4.23", "3.5.9", "3.6.0-alpha.0"]) assert.deepEqual(between("3.6.11", old), ["wal-bytes"]);
+  assert.deepEqual(between("3.5.9", undefined), ["wal-bytes"]);
+  assert.deepEqual([between("3.4.23", "3.5.21"), between("3.6.0", "3.7.5"), between("3.7.5", undefined)], [[], [], []]);
+
+  const samples = [sample({ [CPU]: 1 }, { incomparable: ["wal-bytes"] })];
+  const limited = concludeCosts(findings(samples, ["cost.get.wal-bytes 1.1x"]));
+  assert.equal(limited.exitCode, 0);
+  assert.deepEqual(warnings(limited), [
+    "The limit cost.get.wal-bytes 1.1x has no effect: the two builds count its measure differently",
+    "Left out what the two builds count differently: WAL bytes",
+  ]);
+  assert.equal(concludeCosts(findings(samples, ["cost.get.allocated 2x"])).exitCode, 3);
+});
+
+test("lists have a closer limit on allocation, and concurrent cases a wider one on what follows their batches", () => {
+  const exitCode = (metric, ratio, texts = []) => {
+    const samples = Array(5).fill(sample({ [metric]: ratio }));
+    return concludeCosts(findings(samples, texts, { ...SETTINGS, cases: [metric.split(".")[1]] })).exitCode;
+  };
+  for (const name of ["list", "user-list-keys", "page"]) assert.equal(exitCode(`cost.${name}.allocated`, 1.35), 1);
+  for (const name of ["get", "list-users"]) assert.equal(exitCode(`cost.${name}.allocated`, 1.35), 0);
+  assert.equal(exitCode("cost.list.allocated", 1.35, ["cost.list.allocated 1.5x"]), 0);
+  for (const measure of ["syncs", "peer-bytes"]) {
+    const metric = `cost.concurrent-put.${measure}`;
+    assert.deepEqual([exitCode(metric, 2.9), exitCode(metric, 3.1), exitCode(`cost.put.${measure}`, 2.9)], [0, 1, 1]);
+  }
+  assert.deepEqual([exitCode("cost.concurrent-put.cpu", 1.8), exitCode("cost.concurrent-put.allocated", 1.6)], [1, 1]);
 });
 
 test("two disrupted pairs are made up for, but not three", () => {

@@ -46,3 +46,16 @@ test("a build that skips syncs fails, unless the baseline is known to skip them 
   assert.deepEqual(found(null, 0), ["b violation"]);
   assert.deepEqual(found(0, 0), ["a warning", "b warning"]);
 });
+
+test("only a stream that is silent on both builds during a stall leaves the pair to go on with a doubt", () => {
+  const after = (errors, changes) => {
+    const usual = { step: { name: "get", label: "a get" }, isSetUp: false, isSameStore: true, hasHostStalled: true };
+    const { problems, isPostponed } = interpret(errors, { ...usual, ...changes });
+    assert.ok(problems.length > 0 && problems.every(({ evidence }) => evidence.cause === "host-stall"));
+    return isPostponed ? "goes on" : "ends";
+  };
+  assert.equal(after({ a: IGNORED, b: IGNORED }), "goes on");
+  assert.equal(after({ b: IGNORED }), "ends");
+  assert.equal(after({ a: SILENCE, b: SILENCE }), "ends");
+  assert.equal(after({ a: IGNORED, b: IGNORED }, { isSetUp: true }), "ends");
+});

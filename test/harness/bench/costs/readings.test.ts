@@ -20,7 +20,7 @@ function interval(seconds: number, requests: number) {
   ];
 }
 
-const OVERHEAD = overheadOf(interval(0.25, 0), interval(2.25, 0), 5e6);
+const OVERHEAD = overheadOf(interval(0.25, 0), interval(2.25, 0), 5e6, 3);
 const costs = (values, resolution = {}) => ({ values, resolution });
 
 test("a burst's costs leave out the idle rate and the scrape", () => {
@@ -47,6 +47,18 @@ test("a slow burst, whose idle share is larger, does not look more costly than a
 test("the resolution of a costly build's long burst does not raise the cheap build's value", () => {
   const { a, b } = floored("cpu", costs({ cpu: 2e5 }, { cpu: 1e5 }), costs({ cpu: 30e6 }, { cpu: 2e6 }));
   assert.equal(b / a, 150);
+});
+
+test("the commits of a timer do not count, however slow the burst, but a commit after each write does", () => {
+  const burst = (seconds: number, commits: number) => {
+    const [before, after] = [0, 1].map((end) => ({ atMs: end * seconds * 1000, values: { commits: end * commits } }));
+    return burstCosts(before, after, 100, { ...OVERHEAD, perSecond: { commits: 0 }, perReading: { commits: 0 } });
+  };
+  const ratio = (other) => {
+    const { a, b } = floored("commits", burst(0.3, 9), other);
+    return Math.round(b / a);
+  };
+  assert.deepEqual([ratio(burst(10, 303)), ratio(burst(0.6, 300))], [1, 20]);
 });
 
 test("what remains is the rise of each gauge that the store reports", () => {

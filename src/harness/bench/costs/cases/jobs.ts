@@ -4,16 +4,19 @@ import { KV, Lease, Maintenance } from "../../../../proto/gen/rpc.ts";
 import type { CostJob } from "../../../model/costs.ts";
 import { isCompacted } from "../../../model/etcd-errors.ts";
 import {
+  CONCURRENT_CLIENTS,
   check,
   createWatches,
   grantLease,
+  keyAt,
   keysUnder,
   prefixRange,
   receiveEvents,
   revisionOf,
+  sendAll,
   WrongResponse,
 } from "../requests.ts";
-import { LEASES, putAll, SMALL_VALUE } from "../store.ts";
+import { BATCHES, LEASES, putAll, SMALL_VALUE } from "../store.ts";
 import { logIn } from "./auth.ts";
 import { read } from "./kv.ts";
 import { openStream } from "./watch.ts";
@@ -21,6 +24,8 @@ import type { Round, Send, Work } from "./work.ts";
 
 /** How often a short job repeats its request. A single login or list would overlap too few of the small requests. */
 const SERIES_LENGTH = 5;
+/** Go etcd 3.6 shortens its Raft log after this many entries, so the log is as long after the writes as before. */
+const SINGLE_WRITES = 10_000;
 
 function series(send: (round: Round) => Promise<unknown>): (round: Round) => Send {
   return (round) => async () => {
@@ -95,6 +100,29 @@ function defragment(round: Round): Send {
   return () => round.connection.call(Maintenance.Defragment, {});
 }
 
+/**
+ * Each client overwrites one key, so the heap grows by what the store keeps for each write, and not by an index of new
+ * keys. The same writes come first as the set-up. They push the large entries of the fill out of the Raft log in
+ * memory, which would otherwise free tens of megabytes during the job, and so hide a leak.
+ */
+async function writeSingly({ store, connection, prefix }: Round): Promise<Send> {
+  const put = async (_: number, client: number): Promise<number> =>
+    revisionOf(await connection.call(KV.Put, { key: keyAt(prefix, client), value: store.value }));
+  const putAllOnce = (): Promise<unknown> => sendAll(SINGLE_WRITES, put, CONCURRENT_CLIENTS);
+  await putAllOnce();
+  return putAllOnce;
+}
+
+/** As many new keys as the store has, in large transactions, so that the members fall behind in applying them. */
+function writeHeavily({ store, connection, prefix, afterwards }: Round): Send {
+  const keys = keysUnder(prefix, store.settings.keys);
+  afterwards(async () => {
+    const { count } = await connection.call(KV.Range, { ...prefixRange(prefix), countOnly: true });
+    check("the number of keys that were written", count, keys.length);
+  });
+  return () => putAll(connection, keys, store.value, 0n, CONCURRENT_CLIENTS);
+}
+
 export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
   logins: { requires: [], prepare: series(logIn) },
   "large-lists": { requires: ["range.prefix"], prepare: listAll },
@@ -108,4 +136,6 @@ export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
   // Even a compaction without pauses lets a few puts through between batches, so a backlog needs a high put rate.
   compaction: { requires: ["etcd-api", "compact.physical", "compact.range"], putsPerSecond: 500, prepare: compact },
   defragment: { requires: ["etcd-api", "maintenance.defragment"], prepare: defragment },
+  "many-writes": { requires: [], ignoresSetUp: true, prepare: writeSingly },
+  "heavy-writes": { requires: [...BATCHES, "range.count-only"], prepare: writeHeavily },
 };

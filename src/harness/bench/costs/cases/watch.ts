@@ -95,7 +95,11 @@ async function requestProgress(round: Round): Promise<Send> {
 }
 
 /** A put, until its last event. One watch never has a filter, so that there is an event to wait for. */
-function fanOut(requires: readonly Capability[], { prevKv = false, filters = [] }: Input<WatchCreateRequest>): Work {
+export function fanOut(
+  requires: readonly Capability[],
+  { prevKv = false, filters = [] }: Input<WatchCreateRequest>,
+  watchers: number = WATCHERS,
+): Work {
   const prepare = async (round: Round): Promise<Send> => {
     const { store, connection, prefix } = round;
     const put = async (): Promise<number> =>
@@ -103,11 +107,11 @@ function fanOut(requires: readonly Capability[], { prevKv = false, filters = [] 
     const watch = { ...prefixRange(prefix), prevKv };
     const stream = openStream(round);
     let revision = await put();
-    await createWatches(stream, [watch, ...Array.from({ length: WATCHERS - 1 }, () => ({ ...watch, filters }))]);
+    await createWatches(stream, [watch, ...Array.from({ length: watchers - 1 }, () => ({ ...watch, filters }))]);
     return async () => {
       const previous = revision;
       revision = await put();
-      const [event] = (await receiveEvents(stream, filters.length === 0 ? WATCHERS : 1)).events;
+      const [event] = (await receiveEvents(stream, filters.length === 0 ? watchers : 1)).events;
       check("kv.mod_revision", event?.kv?.modRevision, revision);
       if (prevKv) check("prev_kv.mod_revision", event?.prevKv?.modRevision, previous);
     };

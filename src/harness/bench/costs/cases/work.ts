@@ -15,8 +15,8 @@ export interface Round {
   readonly afterwards: (cleanUp: () => unknown) => void;
 }
 
-/** Sends the round's request with this index, and checks the response. */
-export type Send = (index: number) => Promise<unknown>;
+/** Sends the round's request with this index, and checks the response. A case may have several concurrent clients. */
+export type Send = (index: number, client?: number) => Promise<unknown>;
 
 export interface Work {
   readonly requires: readonly Capability[];
@@ -28,6 +28,8 @@ export interface Work {
   readonly countMax?: number;
   /** For a job: the rate of the puts beside it, if it needs more than the usual one. */
   readonly putsPerSecond?: number;
+  /** Set if the growth of the heap counts from the end of `prepare`. Default: it includes `prepare`. */
+  readonly ignoresSetUp?: true;
   /** Sets up a round, which is not measured. */
   readonly prepare: (round: Round) => Send | Promise<Send>;
 }
