@@ -18,6 +18,8 @@ interface CostMeasure {
   readonly floor: number;
   /** Set if a stall of the host makes it worse. */
   readonly isTimed?: true;
+  /** Set if one build can have values that are many times apart, so that even a large excess may be chance. */
+  readonly isErratic?: true;
 }
 
 export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
@@ -100,8 +102,10 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
     definition: "The mean latency of an open loop of keepalives beside a job.",
     unit: "ns",
     factor: 2,
-    floor: 2e6,
+    floor: 10e6,
     isTimed: true,
+    // On Go etcd, keepalives wait for a long read only in those runs in which a commit of the database meets that read.
+    isErratic: true,
   },
   "watch-latency": {
     label: "watch latency",

@@ -65,9 +65,10 @@ export function openCases(findings: CostFindings): readonly CostCase[] {
   return cases.filter((one) => !closed.includes(one.name) && (wanted.has(one) || !measured.has(one)));
 }
 
-function needsAnotherPair({ figure, factor, costCase }: CostResult, pairs: readonly Pair[]): boolean {
+function needsAnotherPair({ figure, factor, costCase, measure }: CostResult, pairs: readonly Pair[]): boolean {
   const ratios = ratiosOf(pairs, figure);
-  if (decideCost(ratios, factor) === "inconclusive" || decideImprovement(ratios, factor) === "open") return true;
+  const decision = decideCost(ratios, factor, COST_MEASURES[measure].isErratic);
+  if (decision === "inconclusive" || decideImprovement(ratios, factor) === "open") return true;
   // A job runs only once in a pair, so a host stall during A's job can hide a regression in B.
   return ratios.length === 1 && costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure));
 }

@@ -43,7 +43,7 @@ export function evaluateCosts(pairs: readonly Pair[], limits: readonly Limit[]):
       // With so few pairs, one outlier would move the Hodges-Lehmann estimate.
       median: Math.expm1(median(ratios.map(Math.log))),
       limit,
-      decision: pairsBeyond === 0 ? "pass" : decideCost(ratios, factor),
+      decision: pairsBeyond === 0 ? "pass" : decideCost(ratios, factor, COST_MEASURES[measure].isErratic),
       large: false,
       pairsBeyond,
       pairsNeeded: null,

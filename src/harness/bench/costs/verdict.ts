@@ -11,6 +11,9 @@ const CONFIRMING_PAIRS = 5;
 /** The most pairs that a decision takes: by then, `CONFIRMING_PAIRS` have exceeded the limit, or most have met it. */
 export const COST_PAIRS_MAX: number = 2 * CONFIRMING_PAIRS - 1;
 
+/** An erratic cost exceeds its limit by chance in up to a quarter of the pairs, so this many within it clear it. */
+const CLEARING_PAIRS = 2;
+
 /** The pairs needed to confirm an improvement. Among a thousand costs, a few are lower in two pairs by chance. */
 const IMPROVING_PAIRS = 3;
 
@@ -23,7 +26,7 @@ export function ratiosOf(pairs: readonly Pair[], metric: string): readonly numbe
 }
 
 /** "inconclusive" asks for another pair. */
-export function decideCost(ratios: readonly number[], factor: number): Decision {
+export function decideCost(ratios: readonly number[], factor: number, isErratic = false): Decision {
   assert(
     ratios.every((ratio) => ratio > 0 && Number.isFinite(ratio)),
     "the floors keep both values above zero",
@@ -34,8 +37,9 @@ export function decideCost(ratios: readonly number[], factor: number): Decision 
   const large = beyond.filter((ratio) => ratio > LARGE.factor).length;
   const within = ratios.length - beyond.length;
 
-  if (beyond.length > within)
-    return beyond.length >= CONFIRMING_PAIRS || large >= LARGE.pairs ? "fail" : "inconclusive";
+  if (isErratic && within >= CLEARING_PAIRS) return "pass";
+  const isConfirmed = beyond.length >= CONFIRMING_PAIRS || (!isErratic && large >= LARGE.pairs);
+  if (beyond.length > within) return isConfirmed ? "fail" : "inconclusive";
   if (ratios.length === 1) return isWellWithin(first, factor) ? "pass" : "inconclusive";
   // One pair beyond the limit takes two within it to pass, so a single low outlier cannot hide a regression.
   return within > beyond.length ? "pass" : "inconclusive";

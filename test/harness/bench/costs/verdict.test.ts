@@ -35,3 +35,9 @@ test("the most pairs that a comparison runs always decide, as their majority doe
     }),
   );
 });
+
+test("an erratic cost fails only in five pairs, however large it is, and two pairs within the limit clear it", () => {
+  const decided = (...ratios) => decideCost(ratios, 2, true);
+  assert.deepEqual([decided(20, 20, 20, 20), decided(20, 1, 20, 20, 20, 20)], ["inconclusive", "fail"]);
+  assert.deepEqual([decided(1), decided(20, 1), decided(20, 20, 1, 20, 1)], ["pass", "inconclusive", "pass"]);
+});
