@@ -68,7 +68,8 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   commits: {
     label: "commits",
-    definition: "The commits of all members' databases per request. The floor includes those of a 100 ms timer.",
+    definition:
+      "The commits of all members' databases per request that writes. The floor includes those of a 100 ms timer.",
     unit: "count",
     factor: 2,
     floor: 0.1,
@@ -117,7 +118,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   heap: {
     label: "heap",
-    definition: "What a case, with its warm-up, adds to the leader's heap after a forced collection.",
+    definition: "What a case, with its trial rounds, adds to the leader's heap after a forced collection.",
     unit: "bytes",
     factor: 1.25,
     floor: 10e6,

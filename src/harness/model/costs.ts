@@ -201,13 +201,12 @@ export const COST_CASES: readonly CostCase[] = [
 ];
 
 /**
- * The revision of each case's method, by its name. Raise it with any edit that changes the case's values, so that a
- * suite does not compare them with older ones. Default: 1, the method of release 0.7.0. Since revision 2, both builds
- * are warmed up first.
+ * The revision of the method that all cases share. Raise it with any edit that changes the values of all cases, so that
+ * a suite does not compare them with older ones. Release 0.7.0 had revision 1, without a warm-up.
  */
-export const CASE_REVISIONS: Readonly<Record<string, number>> = Object.fromEntries(
-  COST_CASES.filter(({ kind }) => kind !== "idle").map(({ name }) => [name, 2]),
-);
+export const COSTS_REVISION = 2;
+/** The higher revision of each case that has changed on its own since then, by its name. */
+export const CASE_REVISIONS: Readonly<Record<string, number>> = {};
 
 export const COST_MEASURE_NAMES = [
   "cpu",

@@ -217,6 +217,8 @@ export interface EntryComparison {
    * undecided, or have a limit of the user's.
    */
   readonly costs?: Readonly<Record<string, CaseRatios>>;
+  /** The revision of the method of those cases that have none of their own. Absent for the first. */
+  readonly costsRevision?: number;
   /** The command that bisects the two builds, without its `--limit`. Only if the target is surely worse. */
   readonly bisect?: string;
   /** The value of `--against` that pins the tested build. Only beside `bisect`, and for a commit or a release. */
@@ -236,7 +238,7 @@ export interface CaseRatios {
   readonly ratios: Readonly<Record<string, number>>;
   /** The pairs that ran the case. Default: 1. */
   readonly pairs?: number;
-  /** The revision of the case's method; absent for the first. */
+  /** The revision of the case's method. Default: the comparison's `costsRevision`. */
   readonly revision?: number;
 }
 

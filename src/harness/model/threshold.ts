@@ -26,7 +26,7 @@ export interface ThresholdResult extends Threshold {
   readonly reason?: string;
   /** Set on a miss that a slow host cannot explain: the measure is not timed, or its untimed part misses the limit. */
   readonly beyondTiming?: true;
-  /** Set on a miss that stalls explain: too few requests outside them missed a latency, or see `cpuLimit`. */
+  /** Set on a miss that stalls explain: too few requests outside them missed a latency, or the run was throttled. */
   readonly onlyInStalls?: true;
   /** The host's CPU limit in cores, if its throttling explains a missed throughput. */
   readonly cpuLimit?: number;

@@ -52,7 +52,7 @@ export const costsSchema: z.ZodType<CostSettings> = z
     when: ({ issues }) => issues.length === 0,
   })
   .describe(
-    "Instead of phases: fills a store, and measures each kind of request alone. Only for `compare` and `bisect`.",
+    "Instead of phases: fills a store, and measures what each kind of request costs. Only for `compare` and `bisect`.",
   );
 
 /** Whether a plan in plan syntax has the key. A plugin's workload of that name replaces it. */

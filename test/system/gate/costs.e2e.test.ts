@@ -102,7 +102,7 @@ test("a call that only the new build refuses fails, and the later cases are stil
   assert.equal(code, 1);
   assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
   const [{ b }] = comparison.pairs;
-  for (const metric of ["keepalive.cpu", "keepalive.commits", "hash.keepalive-latency", "hash.watch-latency"])
+  for (const metric of ["keepalive.cpu", "concurrent-put.commits", "hash.keepalive-latency", "hash.watch-latency"])
     assert.ok(b[`cost.${metric}`] > 0, metric);
   // Concurrent puts are logged once each, and share their syncs.
   const walBytes = b["cost.concurrent-put.wal-bytes"];

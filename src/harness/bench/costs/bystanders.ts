@@ -18,7 +18,7 @@ import {
   TTL_SECONDS,
   type WatchStream,
 } from "./requests.ts";
-import { type FilledStore, LEASES, SMALL_VALUE } from "./store.ts";
+import { type FilledStore, SMALL_VALUE } from "./store.ts";
 
 /** The rate of each kind of request. It leaves most of two slow cores to the job. */
 const PER_SECOND = 50;
@@ -41,7 +41,7 @@ export async function runBesideSmallRequests(
   // The first request also opens the connection.
   await get(0);
   // The lease has no keys, because some builds check every key of a lease in each keepalive.
-  const lease = store.offers([...LEASES, "lease.keep-alive", "lease.revoke"]) ? await grantLease(connection) : null;
+  const lease = store.sendsKeepalives ? await grantLease(connection) : null;
   const events = store.offers(["watch.prefix"]) ? await EventLatencies.open(connection, prefix) : null;
   const put = async (index: number): Promise<number> => {
     events?.expectOne();

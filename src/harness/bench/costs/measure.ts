@@ -7,7 +7,7 @@ import { type Turns, takingTurns, turnLength } from "./turns.ts";
 
 /** A burst takes `cpuMs` of the cheaper build's CPU, unless the slower build would need more than `wallMs` for it. */
 const BURST = { cpuMs: 300, wallMs: 600 } as const;
-const WARM_UP = { cpuMs: 80, wallMs: 100 } as const;
+const TRIAL = { cpuMs: 80, wallMs: 100 } as const;
 /**
  * If one build is `ratio` times slower, its burst may take `stretch` times as long. Otherwise the faster build's burst,
  * which has as many requests, would be too short to measure.
@@ -37,13 +37,13 @@ interface Burst {
   readonly hasTurns: boolean;
 }
 
-/** Repeats the case's request on both builds in growing rounds, and returns how its burst is to be sent. */
+/** Repeats the case's request on both builds in growing trial rounds, and returns how its burst is to be sent. */
 export async function rehearse(runs: Both<CaseRun>, costCase: ActiveCase): Promise<Burst> {
   const { countMax = COUNT.max } = workOf(costCase);
   const clients = clientsOf(costCase);
   for (let count = clients; ; ) {
     const paces = await together((side) => runs[side].warmUp(count));
-    const next = countFor(WARM_UP, paces, countMax / 3);
+    const next = countFor(TRIAL, paces, countMax / 3);
     if (next >= 2 * count) {
       count = next;
       continue;
@@ -85,12 +85,12 @@ export async function measureCase(sides: Both<CostSide>, costCase: ActiveCase, f
     const { count, hasTurns } = await rehearse(runs, costCase);
     return await fullBurst(count, (each) => measureRound(each, hasTurns), workOf(costCase).countMax);
   });
-  const remains = await together((side) => sides[side].remains());
+  const remains = await together((side) => sides[side].remains(costCase));
   return eachSide((side) => ({ ...costs[side], values: { ...costs[side].values, ...remains[side] } }));
 }
 
 /**
- * Measures a burst, and repeats it with more requests if it was too short. That happens after a stall in the warm-up,
+ * Measures a burst, and repeats it with more requests if it was too short. That happens after a stall in a trial round,
  * and the measurement floors of a short burst would hide any cost.
  */
 export async function fullBurst(

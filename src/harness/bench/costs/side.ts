@@ -1,7 +1,7 @@
 /** Measures the cases on one build. Both builds take each step together; pair.ts decides when. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { assert } from "../../../base/assert.ts";
-import { COST_MEASURES, GAUGES } from "../../metrics/cost-measures.ts";
+import { costMeasureOf, GAUGES } from "../../metrics/cost-measures.ts";
 import type { Caller } from "../../model/costs.ts";
 import { runBesideSmallRequests } from "./bystanders.ts";
 import { type ActiveCase, clientsOf, workOf } from "./cases/catalogue.ts";
@@ -17,7 +17,7 @@ import { type Turns, turnLength } from "./turns.ts";
 /** Gauges that have grown are read again, because Go frees pooled buffers only in a second garbage collection. */
 const REREAD = { times: 2, afterMs: 100 } as const;
 
-/** What one request of a warm-up took. */
+/** What one request of a trial round took. */
 export interface Pace {
   readonly cpuMs: number;
   readonly wallMs: number;
@@ -74,13 +74,15 @@ export class CostSide {
     this.#gauges = { heap, goroutines: scraped.goroutines, "open-files": scraped["open-files"] };
   }
 
-  /** How much the gauges have grown since their previous reading, which preceded the case's warm-up. */
-  async remains(): Promise<Values> {
+  /** How much the gauges have grown since their previous reading, which preceded the case's trial rounds. */
+  async remains(costCase: ActiveCase): Promise<Values> {
     const before = this.#gauges;
     for (let rereads = 0; ; rereads++) {
       await this.#resetGauges();
       const remains = remainsOf(before, this.#gauges);
-      const isNothing = GAUGES.every((name) => (remains[name] ?? 0) <= COST_MEASURES[name].floor);
+      const isNothing = GAUGES.every(
+        (measure) => (remains[measure] ?? 0) <= costMeasureOf({ costCase, measure }).floor,
+      );
       if (isNothing || rereads === REREAD.times) return remains;
       await sleep(REREAD.afterMs);
     }

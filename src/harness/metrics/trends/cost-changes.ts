@@ -18,7 +18,8 @@ export function movedCosts(comparisons: readonly EntryComparison[]): readonly st
 }
 
 /** The comparison's `changes`, and one for each of the costs `metrics` of which it has kept only the ratio. */
-export function changesWith({ changes, costs }: EntryComparison, metrics: readonly string[]): readonly PairedChange[] {
+export function changesWith(comparison: EntryComparison, metrics: readonly string[]): readonly PairedChange[] {
+  const { changes, costs, costsRevision } = comparison;
   if (costs === undefined) return changes;
   const unmoved = metrics.flatMap((metric): readonly PairedChange[] => {
     const parts = splitCostMetric(metric);
@@ -26,8 +27,8 @@ export function changesWith({ changes, costs }: EntryComparison, metrics: readon
     const ofCase = costs[parts.costCase.name];
     const ratio = ofCase?.ratios[parts.measure];
     if (ratio === undefined) return [];
-    // Under the first revision of its method, every case had the default limit of its measure.
-    const { unit, factor } = ofCase?.revision === undefined ? COST_MEASURES[parts.measure] : costMeasureOf(parts);
+    // Under the first revision of the method, every case had the default limit of its measure.
+    const { unit, factor } = costsRevision === undefined ? COST_MEASURES[parts.measure] : costMeasureOf(parts);
     const limit = { text: `${metric} ${factor}x`, share: factor - 1, factor, required: true };
     const pairs = ofCase?.pairs ?? 1;
     return [{ metric, unit, pairs, change: ratio - 1, low: null, high: null, limit, status: "PASS" }];
@@ -42,7 +43,7 @@ export function isPlannedCost({ costs }: EntryComparison, metric: string): boole
 }
 
 /** The revision of the method that measured a cost. Undefined for the first one, and for any other metric. */
-export function costRevision({ costs }: EntryComparison, metric: string): number | undefined {
+export function costRevision({ costs, costsRevision }: EntryComparison, metric: string): number | undefined {
   const parts = splitCostMetric(metric);
-  return parts === null ? undefined : costs?.[parts.costCase.name]?.revision;
+  return parts === null ? undefined : (costs?.[parts.costCase.name]?.revision ?? costsRevision);
 }

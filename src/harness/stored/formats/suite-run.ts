@@ -63,6 +63,7 @@ export const ENTRY_COMPARISON: Format<EntryComparison> = format(
     pinned: z.object({ target: text, build: BUILD }),
     changes: z.array(pairedChange),
     costs: z.record(text, caseRatios).optional(),
+    costsRevision: number.optional(),
     bisect: text.optional(),
     newPin: text.optional(),
     isProfiled: z.literal(true).optional(),

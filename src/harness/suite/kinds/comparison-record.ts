@@ -8,6 +8,7 @@ import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import {
   CASE_REVISIONS,
   COST_MEASURE_NAMES,
+  COSTS_REVISION,
   type CostCase,
   type CostSettings,
   casesOf,
@@ -36,6 +37,7 @@ export function comparisonRecord(
     ...common,
     changes: changes.filter(({ metric }) => !plain.has(metric)),
     costs: Object.fromEntries(casesOf(settings).map((costCase) => [costCase.name, caseRecord(costCase, plain)])),
+    costsRevision: COSTS_REVISION,
   };
 }
 

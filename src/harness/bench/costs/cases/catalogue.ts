@@ -24,6 +24,9 @@ const CONCURRENT_WORK: Readonly<Record<ConcurrentRequest, Work>> = {
   ...REQUEST_WORK,
   "watch-event": fanOut([], {}, WATCHERS_PER_CLIENT),
 };
+/** The requests that leave the database nothing to commit. */
+const WRITES_NOTHING =
+  /^(get|list|page|count|txn-(read|conflict)|keepalive|time-to-live|leases|auth-status)|^watch(-(range|cancel|stream|drop|old|progress))?$/;
 const NEEDS_HISTORY: readonly Capability[] = ["range.revision", "watch.history", "compact.physical"];
 
 export type ActiveCase = Exclude<CostCase, { kind: "idle" }>;
@@ -41,8 +44,10 @@ export function clientsOf({ kind }: ActiveCase): number {
 export function measuresOfCase(costCase: CostCase): readonly CostMeasureName[] {
   if (costCase.kind === "job")
     return ["duration", "put-latency", "get-latency", "keepalive-latency", "watch-latency", ...GAUGES];
+  if (costCase.kind === "idle") return [...COUNTERS, ...GAUGES];
+  const counters = COUNTERS.filter((counter) => counter !== "commits" || !WRITES_NOTHING.test(costCase.request));
   // The latency of a concurrent case would mostly show how fast faultline itself can send.
-  return costCase.kind === "request" ? [...COUNTERS, "latency", ...GAUGES] : [...COUNTERS, ...GAUGES];
+  return costCase.kind === "request" ? [...counters, "latency", ...GAUGES] : [...counters, ...GAUGES];
 }
 
 /** Why the build is known to lack what the case sends, as words that follow its name. Null if it should serve it. */

@@ -106,15 +106,18 @@ export function fanOut(
       revisionOf(await connection.call(KV.Put, { key: keyAt(prefix, 0), value: store.value }));
     const watch = { ...prefixRange(prefix), prevKv };
     const stream = openStream(round);
-    let revision = await put();
+    let revision: number | undefined;
     await createWatches(stream, [watch, ...Array.from({ length: watchers - 1 }, () => ({ ...watch, filters }))]);
-    return async () => {
+    const send = async (): Promise<void> => {
       const previous = revision;
       revision = await put();
       const [event] = (await receiveEvents(stream, filters.length === 0 ? watchers : 1)).events;
       check("kv.mod_revision", event?.kv?.modRevision, revision);
       if (prevKv) check("prev_kv.mod_revision", event?.prevKv?.modRevision, previous);
     };
+    // The key is created only now. Behind a proxy, a watch may start on a member that has not applied an earlier put.
+    await send();
+    return send;
   };
   return { requires: [...PUTS, "watch.prefix", ...requires], prepare };
 }

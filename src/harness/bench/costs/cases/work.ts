@@ -3,7 +3,7 @@ import type { Capability } from "../../../model/capabilities.ts";
 import type { Connection } from "../connection.ts";
 import type { FilledStore } from "../store.ts";
 
-/** One series of a case's requests on one build: a warm-up or the measured burst. A job is a single request. */
+/** One series of a case's requests on one build: a trial round or the measured burst. A job is a single request. */
 export interface Round {
   readonly store: FilledStore;
   /** A connection that is logged in as the case's caller. */
