@@ -106,10 +106,13 @@ export const LEASE_ROWS: readonly Row[] = [
     t.rejects(Lease.LeaseRevoke, { id: unknownLease(t) }, LEASE_NOT_FOUND),
   ),
   row("lease.list", "LeaseLeases lists the leases", CLUSTER_WIDE, async (t) => {
-    const ids = [await grant(t), await grant(t), await grant(t)];
-    const hasAll = (all: LeaseStatus[]): boolean => ids.every((id) => all.some((one) => one.id === id));
-    const leases = new Matcher(`a list with ${ids.join(", ")}`, hasAll);
-    await t.call(Lease.LeaseLeases, {}, { leases });
+    const expectListed = async (ids: readonly bigint[]): Promise<void> => {
+      const hasAll = (all: LeaseStatus[]): boolean => ids.every((id) => all.some((one) => one.id === id));
+      await t.call(Lease.LeaseLeases, {}, { leases: new Matcher(`a list with ${ids.join(", ")}`, hasAll) });
+    };
+    const first = await grant(t);
+    await expectListed([first]);
+    await expectListed([first, await grant(t), await grant(t)]);
   }),
   row(
     "lease.expiry",

@@ -12,8 +12,8 @@ import { CLUSTER_WIDE, KUBERNETES, type Row, row } from "../row.ts";
 import { Stream } from "../stream.ts";
 import { FAR_FUTURE, FUTURE_REVISION, NO_KEY } from "./errors.ts";
 
-/** etcd's first two chunks have 10 and 20 keys, so one chunk is neither the first nor the last. */
-const STREAMED_KEYS = 35;
+/** etcd's first two chunks have 10 and 20 keys, so these ranges have two chunks and three. */
+const STREAMED_KEYS = [14, 35];
 /**
  * These follow the keys a, b and c. A store may read one key beyond a limit, to learn whether there are more. With only
  * three keys, it would have read them all, and could count, sort and filter just those.
@@ -25,6 +25,24 @@ async function expectFirst(t: Probe, range: Input<RangeRequest>, first: Stored):
   const request = { ...t.all, ...range, limit: 1 };
   const response = await t.attempt(KV.Range, request);
   if (!(response instanceof GrpcError)) t.check(KV.Range, request, { kvs: [first], more: true }, response);
+}
+
+/** The chunks of a RangeStream over the row's keys must add up to these. */
+async function expectStreamed(t: Probe, kvs: readonly Stored[]): Promise<void> {
+  const stream = new Stream(t, KV.RangeStream, t.all);
+  let all = RangeResponse.create();
+  try {
+    await stream.drain(({ rangeResponse: chunk }) => {
+      all = { ...(chunk ?? all), kvs: [...all.kvs, ...(chunk?.kvs ?? [])] };
+    });
+  } catch (error) {
+    // kube-apiserver falls back to Range only on this code, and fails the list on any other.
+    const isUnsupported = error instanceof RowEnded && error.status === "unsupported";
+    if (!isUnsupported || stream.error?.code === StatusCode.UNIMPLEMENTED) throw error;
+    throw new RowEnded("wrong", `${error.message}, expected a response or UNIMPLEMENTED`, error.exchange);
+  }
+  const header = { revision: atLeast(kvs.at(-1)?.modRevision ?? 0) };
+  stream.check({ rangeResponse: { header, kvs, count: kvs.length, more: false } }, { rangeResponse: all });
 }
 
 export const RANGE_ROWS: readonly Row[] = [
@@ -159,20 +177,9 @@ export const RANGE_ROWS: readonly Row[] = [
   row("range.empty-key", "An empty key is an error", CLUSTER_WIDE, (t) => t.rejects(KV.Range, {}, NO_KEY)),
   row("range.stream", "RangeStream returns the range in chunks", { kubernetes: "optional", since: 7 }, async (t) => {
     const kvs: Stored[] = [];
-    for (let i = 0; i < STREAMED_KEYS; i++) kvs.push(await create(t, `k${10 + i}`));
-    const stream = new Stream(t, KV.RangeStream, t.all);
-    let all = RangeResponse.create();
-    try {
-      await stream.drain(({ rangeResponse: chunk }) => {
-        all = { ...(chunk ?? all), kvs: [...all.kvs, ...(chunk?.kvs ?? [])] };
-      });
-    } catch (error) {
-      // kube-apiserver falls back to Range only on this code, and fails the list on any other.
-      const isUnsupported = error instanceof RowEnded && error.status === "unsupported";
-      if (!isUnsupported || stream.error?.code === StatusCode.UNIMPLEMENTED) throw error;
-      throw new RowEnded("wrong", `${error.message}, expected a response or UNIMPLEMENTED`, error.exchange);
+    for (const count of STREAMED_KEYS) {
+      while (kvs.length < count) kvs.push(await create(t, `k${10 + kvs.length}`));
+      await expectStreamed(t, kvs);
     }
-    const header = { revision: atLeast(kvs.at(-1)?.modRevision ?? 0) };
-    stream.check({ rangeResponse: { header, kvs, count: kvs.length, more: false } }, { rangeResponse: all });
   }),
 ];
