@@ -4,7 +4,7 @@ import { assert } from "../base/assert.ts";
 import { readLimits } from "../harness/bench/compare/limits.ts";
 import { comparedPhase, NO_COMPARED_PHASE } from "../harness/bench/compare/load.ts";
 import { readCostLimits } from "../harness/bench/costs/limits.ts";
-import { CASE_REVISIONS, COSTS_REVISION, splitCostMetric } from "../harness/model/costs.ts";
+import { revisionOfCase, splitCostMetric } from "../harness/model/costs.ts";
 import type { Plan } from "../harness/model/plan.ts";
 import { readLaunchedTarget } from "../harness/plan/target.ts";
 import type { ResultDocument } from "../harness/report/document/result.ts";
@@ -126,5 +126,5 @@ function costQuestion({ limit: text, duration, keepFaults }: Options): CostQuest
   if (limit === undefined) throw new CommandError(`faultline: --limit: ${errors[0]?.message}`);
   const { costCase } = splitCostMetric(limit.figure) ?? {};
   assert(costCase !== undefined, "the limit is on a cost");
-  return { limit, costCase, revision: CASE_REVISIONS[costCase.name] ?? COSTS_REVISION };
+  return { limit, costCase, revision: revisionOfCase(costCase) };
 }

@@ -43,6 +43,7 @@ export async function whyMustHaveCallsOf(minor: number, target: Target, cluster:
       return timeout.aborted
         ? `it may be an etcd that has this call: the request for ${member}'s /metrics timed out`
         : null;
+    // An etcd has every call of its release, so UNIMPLEMENTED from it is a defect.
     return isEtcdSince(response.body.toString("latin1"), minor) ? "it reports to be an etcd that has this call" : null;
   };
   const objections = await Promise.all(cluster.members.map(({ name }) => objectionOf(name)));

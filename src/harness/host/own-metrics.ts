@@ -51,15 +51,16 @@ export function isForwarded(response: HttpResponse): boolean {
   return response.contentType === FORWARDED_TYPE && isEtcdSince(pageOf(response) ?? "", 4);
 }
 
-/**
- * Whether these metrics are those of Go etcd or etcd-ts, in a release since 3.`minor`. Such a store has every call of
- * that release, so UNIMPLEMENTED from it is a defect.
- */
+/** Whether these metrics are those of Go etcd or etcd-ts, in a release since 3.`minor`. */
 export function isEtcdSince(metrics: string, minor: number): boolean {
-  const series = new Exposition(metrics, ["etcd_server_", "etcd_ts_"]);
-  if (series.has("etcd_ts_client_queue_bytes")) return true;
-  const [version = ""] = series.values("etcd_server_version", "server_version");
-  return series.has("etcd_server_go_version") && Number(/^3\.(\d+)\./.exec(version)?.[1]) >= minor;
+  if (new Exposition(metrics, ["etcd_ts_"]).has("etcd_ts_client_queue_bytes")) return true;
+  return Number(/^3\.(\d+)\./.exec(goEtcdVersionIn(metrics) ?? "")?.[1]) >= minor;
+}
+
+/** The release of Go etcd whose metrics these are. Undefined for any other store. */
+export function goEtcdVersionIn(metrics: string): string | undefined {
+  const series = new Exposition(metrics, ["etcd_server_"]);
+  return series.has("etcd_server_go_version") ? series.values("etcd_server_version", "server_version")[0] : undefined;
 }
 
 /** Reads the named metrics, on a connection of its own. Resolves with null if the process gives none. */

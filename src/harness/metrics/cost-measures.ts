@@ -185,6 +185,10 @@ export function costMeasureOf({ costCase, measure }: CostMetric): CostMeasure {
   return { ...usual, factor: exception?.factor ?? usual.factor, floor: exception?.floor ?? usual.floor };
 }
 
+export function isErratic(measure: CostMeasureName): boolean {
+  return COST_MEASURES[measure].isErratic === true;
+}
+
 /** Whether a ratio is nearer to no change than to the limit, on a logarithmic scale. */
 export function isWellWithin(ratio: number, factor: number): boolean {
   return ratio <= Math.sqrt(factor);

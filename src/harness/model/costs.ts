@@ -205,8 +205,13 @@ export const COST_CASES: readonly CostCase[] = [
  * a suite does not compare them with older ones. Release 0.7.0 had revision 1, without a warm-up.
  */
 export const COSTS_REVISION = 2;
-/** The higher revision of each case that has changed on its own since then, by its name. */
+/** How often each case has changed on its own since release 0.8.0, by its name. No entry is ever removed. */
 export const CASE_REVISIONS: Readonly<Record<string, number>> = {};
+
+/** The revision of one case's method. It is a sum, so that it rises with both kinds of change. */
+export function revisionOfCase({ name }: CostCase): number {
+  return COSTS_REVISION + (CASE_REVISIONS[name] ?? 0);
+}
 
 export const COST_MEASURE_NAMES = [
   "cpu",

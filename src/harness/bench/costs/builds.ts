@@ -52,12 +52,10 @@ export function costFlags(
   };
 }
 
-/** The measures whose counters mean one thing in one of the builds and another in the other. */
-export function measuresDefinedDifferently(
-  builds: readonly Pick<ServerBuild, "version">[],
-): readonly CostMeasureName[] {
-  const countTwice = builds.map(
-    ({ version }) => version !== undefined && compareVersions(version, COUNTS_WAL_BYTES_ONCE_SINCE) < 0,
+/** The measures whose counters two builds define differently. A version is undefined unless the build is Go etcd. */
+export function measuresDefinedDifferently(versions: readonly (string | undefined)[]): readonly CostMeasureName[] {
+  const countTwice = versions.map(
+    (version) => version !== undefined && compareVersions(version, COUNTS_WAL_BYTES_ONCE_SINCE) < 0,
   );
   return new Set(countTwice).size > 1 ? ["wal-bytes"] : [];
 }

@@ -1,7 +1,7 @@
 /** Turns the pairs of a comparison of costs into evidence and an outcome. It has no side effects. */
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { COST_MEASURE_NAMES, type CostCase, type CostMeasureName, splitCostMetric } from "../../model/costs.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import {
@@ -67,8 +67,8 @@ export function openCases(findings: CostFindings): readonly CostCase[] {
 
 function needsAnotherPair({ figure, factor, costCase, measure }: CostResult, pairs: readonly Pair[]): boolean {
   const ratios = ratiosOf(pairs, figure);
-  const decision = decideCost(ratios, factor, COST_MEASURES[measure].isErratic);
-  if (decision === "inconclusive" || decideImprovement(ratios, factor) === "open") return true;
+  const decision = decideCost(ratios, factor, isErratic(measure));
+  if (decision === "inconclusive" || decideImprovement(ratios, factor, isErratic(measure)) === "open") return true;
   // A job runs only once in a pair, so a host stall during A's job can hide a regression in B.
   return ratios.length === 1 && costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure));
 }

@@ -4,6 +4,7 @@ import { sum } from "../../../base/sum.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { Scrape } from "../../cluster/scrape.ts";
+import { goEtcdVersionIn } from "../../host/own-metrics.ts";
 import { threadCpuNs } from "../../host/pid.ts";
 import { pidsOf } from "../../run/observe/host-meter.ts";
 import { durationNs } from "./open-loop.ts";
@@ -96,6 +97,13 @@ export class CostMeter {
       goroutines: total(({ goroutines }) => goroutines),
       "open-files": total(({ openFiles }) => openFiles),
     };
+  }
+
+  /** The release of Go etcd that the first member names in its metrics. Undefined for any other store. */
+  async goEtcdVersion(): Promise<string | undefined> {
+    const cluster = this.#cluster;
+    const response = await cluster.httpGet(cluster.members[0]?.name ?? "", "/metrics", HTTP_TIMEOUT_MS);
+    return goEtcdVersionIn(response?.body.toString("latin1") ?? "");
   }
 
   /** The member's heap after a forced collection. Undefined if it does not serve that. */

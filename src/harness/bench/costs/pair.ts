@@ -11,8 +11,9 @@ import type { Pair } from "../compare/comparison.ts";
 import { syncsOf } from "../compare/syncs.ts";
 import { hostLimitText, nowNs, waitMeterOf } from "../stalls.ts";
 import { measuresDefinedDifferently } from "./builds.ts";
-import { measuresOfCase, whyLacking } from "./cases/catalogue.ts";
+import { measuresOfCase, whyLacking, workOf } from "./cases/catalogue.ts";
 import { type CostPairRequest, withCostClusters } from "./clusters.ts";
+import { type KeepaliveHandling, probeKeepalives } from "./keepalive-probe.ts";
 import { measureCase } from "./measure.ts";
 import { type Circumstances, interpret, type Problem, type Skip, syncProblems } from "./problems.ts";
 import { type Costs, floored } from "./readings.ts";
@@ -63,7 +64,8 @@ class PairRunner {
   readonly #skipped: Skip[] = [];
   readonly #refused: string[] = [];
   readonly #lacked: Both<Set<CostMeasureName>> = { a: new Set(), b: new Set() };
-  readonly #incomparable: readonly CostMeasureName[];
+  #incomparable: readonly CostMeasureName[] = [];
+  #keepalives: Both<KeepaliveHandling> = { a: "responds", b: "responds" };
   #flushed: CostPair["flushed"] = { a: null, b: null };
   #waits: WaitMeter | null = null;
   #hasEnded = false;
@@ -71,7 +73,6 @@ class PairRunner {
   constructor(request: ProbedPairRequest, options: BenchOptions) {
     this.#request = request;
     this.#options = options;
-    this.#incomparable = measuresDefinedDifferently(SIDES.map((side) => request.builds[side].runtime.builds.initial));
   }
 
   async run(): Promise<CostPair> {
@@ -79,6 +80,7 @@ class PairRunner {
     const cases = this.#request.cases.filter((costCase) => !this.#skipsAsLacking(costCase));
     status("starting both clusters");
     const problems = await withCostClusters(this.#request, this.#options, async (sides, benches) => {
+      await this.#findIncomparable(sides);
       if (this.#request.probesSyncs) await this.#probeSyncs(sides, benches);
       const waits = waitMeterOf([sides.a.store.cluster, sides.b.store.cluster], plan);
       this.#waits = waits;
@@ -107,6 +109,24 @@ class PairRunner {
     return false;
   }
 
+  /** A target file names no release, so its members are asked for theirs. */
+  async #findIncomparable(sides: Both<CostSide>): Promise<void> {
+    const { builds } = this.#request;
+    const { a, b } = await together(
+      async (side) => builds[side].runtime.builds.initial.version ?? (await sides[side].meter.goEtcdVersion()),
+    );
+    this.#incomparable = measuresDefinedDifferently([a, b]);
+  }
+
+  /** If only one build holds keepalives back, the case runs, and shows that. */
+  #skipsAsHeldBack(costCase: CostCase): boolean {
+    const areHeldBack = SIDES.every((side) => this.#keepalives[side] === "holds-back");
+    if (!areHeldBack || costCase.kind === "idle" || !workOf(costCase).requires.includes("lease.keep-alive"))
+      return false;
+    this.#skipped.push({ name: costCase.name, side: "a", reason: "holds back its responses to repeated keepalives" });
+    return true;
+  }
+
   /** The disk counts the flushes of all processes, so the builds are probed one at a time. */
   async #probeSyncs(sides: Both<CostSide>, benches: Both<Bench>): Promise<void> {
     this.#flushed = await inTurn("a", (side) =>
@@ -126,12 +146,16 @@ class PairRunner {
     if (cases.some(({ kind }) => kind !== "idle")) {
       status("warming up both stores");
       await this.#attempt(WARM_UP, true, async () => {
+        this.#keepalives = await together((side) => probeKeepalives(sides[side].store));
+        const sendsKeepalives = SIDES.every((side) => this.#keepalives[side] === "responds");
+        for (const side of SIDES) sides[side].store.sendsKeepalives = sendsKeepalives;
         await warmUpPair(sides);
         await together((side) => sides[side].settle());
       });
     }
     for (const [index, costCase] of cases.entries()) {
       if (idle === null || this.#hasEnded) return;
+      if (this.#skipsAsHeldBack(costCase)) continue;
       status(`case ${index + 1} of ${cases.length}, ${costCase.label}`);
       await this.#attempt(AUTH_SETUP, true, () => together((side) => sides[side].authenticateFor(costCase.caller)));
       const startNs = nowNs();
@@ -182,7 +206,11 @@ class PairRunner {
     for (const measure of measuresOfCase(costCase)) {
       if (measure === "peer-bytes" && this.#request.plan.members === 1) continue;
       if (this.#incomparable.includes(measure)) continue;
-      for (const side of SIDES) if (costs[side].values[measure] === undefined) this.#lacked[side].add(measure);
+      for (const side of SIDES) {
+        // Neither build gets keepalives if one does not respond to them, and only that one is named.
+        const isBlameless = measure === "keepalive-latency" && this.#keepalives[side] === "responds";
+        if (costs[side].values[measure] === undefined && !isBlameless) this.#lacked[side].add(measure);
+      }
       const values = floored(measure, costs.a, costs.b, costMeasureOf({ costCase, measure }).floor);
       if (values === null) continue;
       const metric = costMetricName(costCase, measure);

@@ -1,7 +1,7 @@
 /** The result of each limit on a cost, as it is stored and as it is shown. */
 import { assert } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { COST_MEASURES, isErratic } from "../../metrics/cost-measures.ts";
 import { type CostMetric, type RatioBound, splitCostMetric } from "../../model/costs.ts";
 import { formatMetric } from "../../model/format.ts";
 import type { PairedChange } from "../../model/suite-run.ts";
@@ -43,7 +43,7 @@ export function evaluateCosts(pairs: readonly Pair[], limits: readonly Limit[]):
       // With so few pairs, one outlier would move the Hodges-Lehmann estimate.
       median: Math.expm1(median(ratios.map(Math.log))),
       limit,
-      decision: pairsBeyond === 0 ? "pass" : decideCost(ratios, factor, COST_MEASURES[measure].isErratic),
+      decision: pairsBeyond === 0 ? "pass" : decideCost(ratios, factor, isErratic(measure)),
       large: false,
       pairsBeyond,
       pairsNeeded: null,
@@ -75,7 +75,8 @@ export function costResults({ judged, pairs }: Pick<Comparison, "judged" | "pair
       (side) => withFloor.filter((pair) => pair[side][figure] === pair.floors?.[figure]).length > result.pairs / 2,
     );
     const parts = partsOf(result.limit);
-    const isImprovement = decideImprovement(ratiosOf(pairs, figure), parts.factor) === "confirmed";
+    const isImprovement =
+      decideImprovement(ratiosOf(pairs, figure), parts.factor, isErratic(parts.measure)) === "confirmed";
     return { ...result, ...parts, ratio: 1 + result.median, isFloor, bound: boundOf(isFloor), isImprovement };
   });
 }

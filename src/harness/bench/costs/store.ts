@@ -5,7 +5,7 @@ import { Login } from "../../../client/login.ts";
 import { op } from "../../../client/txn.ts";
 import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { PermissionType } from "../../../proto/gen/authpb.ts";
-import { Auth, KV, Lease, Watch } from "../../../proto/gen/rpc.ts";
+import { Auth, KV, Watch } from "../../../proto/gen/rpc.ts";
 import type { Cluster, ClusterMember } from "../../cluster/cluster.ts";
 import { PASSWORD, ROOT } from "../../cluster/credentials.ts";
 import type { Capability } from "../../model/capabilities.ts";
@@ -36,8 +36,6 @@ export const USER = "user";
 export const SMALL_VALUE: Uint8Array = new Uint8Array(16).fill(1);
 /** Below etcd's limits for one transaction: 128 operations and 1.5 MiB. */
 export const BATCH_KEYS = 100;
-/** How long a store at rest may take for a keepalive, before it is taken to hold it back. */
-const KEEPALIVE_PROBE_MS = 3000;
 
 /** The owner must call `close`. Its methods reject with `GrpcError` or `WrongResponse`. */
 export class FilledStore {
@@ -100,11 +98,8 @@ export class FilledStore {
     return Uint8Array.from({ length: bytes }, () => this.#prng.below(256));
   }
 
-  connect(
-    caller: Caller,
-    { clientEndpoint: endpoint }: ClusterMember = this.leader,
-    deadlineMs: number = this.#subject.plan.clients.deadlineMs,
-  ): Connection {
+  connect(caller: Caller, { clientEndpoint: endpoint }: ClusterMember = this.leader): Connection {
+    const { deadlineMs } = this.#subject.plan.clients;
     const { network } = this.#subject;
     const connection = new Connection({ endpoint, network, login: this.#logins[caller], deadlineMs });
     this.#connections.add(connection);
@@ -143,28 +138,6 @@ export class FilledStore {
     this.#isAuthEnabled = isWanted;
     await this.#catchUp(caller);
     return true;
-  }
-
-  /**
-   * Whether the filled store responds to a repeated keepalive at once. etcd's gRPC proxy does not: it renews a lease at
-   * its own pace, and responds only then.
-   */
-  async answersEachKeepalive(): Promise<boolean> {
-    if (!this.offers([...LEASES, "lease.keep-alive", "lease.revoke"])) return false;
-    const connection = this.connect("anonymous", this.leader, KEEPALIVE_PROBE_MS);
-    try {
-      const stream = connection.stream(Lease.LeaseKeepAlive);
-      for (let sent = 0; sent < 2; sent++) {
-        stream.send({ id: this.largeLease });
-        await stream.next();
-      }
-      return true;
-    } catch (error) {
-      if (error instanceof GrpcError) return false;
-      throw error;
-    } finally {
-      connection.close();
-    }
   }
 
   /** After an election, the two builds would no longer get their requests in the same role. */

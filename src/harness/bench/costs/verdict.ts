@@ -26,30 +26,47 @@ export function ratiosOf(pairs: readonly Pair[], metric: string): readonly numbe
 }
 
 /** "inconclusive" asks for another pair. */
-export function decideCost(ratios: readonly number[], factor: number, isErratic = false): Decision {
+export function decideCost(ratios: readonly number[], factor: number, isErratic: boolean): Decision {
   assert(
     ratios.every((ratio) => ratio > 0 && Number.isFinite(ratio)),
     "the floors keep both values above zero",
   );
   const [first] = ratios;
   if (first === undefined) return "inconclusive";
+  if (isErratic && ratios.length > 1) return decideErratic(ratios, factor);
   const beyond = ratios.filter((ratio) => ratio > factor);
   const large = beyond.filter((ratio) => ratio > LARGE.factor).length;
   const within = ratios.length - beyond.length;
 
-  if (isErratic && within >= CLEARING_PAIRS) return "pass";
-  const isConfirmed = beyond.length >= CONFIRMING_PAIRS || (!isErratic && large >= LARGE.pairs);
+  const isConfirmed = beyond.length >= CONFIRMING_PAIRS || large >= LARGE.pairs;
   if (beyond.length > within) return isConfirmed ? "fail" : "inconclusive";
   if (ratios.length === 1) return isWellWithin(first, factor) ? "pass" : "inconclusive";
   // One pair beyond the limit takes two within it to pass, so a single low outlier cannot hide a regression.
   return within > beyond.length ? "pass" : "inconclusive";
 }
 
+/** The count that is reached first decides, so that pairs which run for another cost cannot undo a failure. */
+function decideErratic(ratios: readonly number[], factor: number): Decision {
+  let [beyond, within] = [0, 0];
+  for (const ratio of ratios) {
+    if (ratio > factor) beyond++;
+    else within++;
+    if (beyond === CONFIRMING_PAIRS) return "fail";
+    if (within === CLEARING_PAIRS) return "pass";
+  }
+  return "inconclusive";
+}
+
 /**
  * Whether B is better by more than the limit's `factor`. "open" asks for another pair. An improvement decides no
- * outcome, so it gets no further pair once one has contradicted it.
+ * outcome, so it gets no further pair once one has contradicted it, and none for an erratic cost.
  */
-export function decideImprovement(ratios: readonly number[], factor: number): "confirmed" | "open" | "absent" {
+export function decideImprovement(
+  ratios: readonly number[],
+  factor: number,
+  isErratic: boolean,
+): "confirmed" | "open" | "absent" {
+  if (isErratic) return "absent";
   const better = ratios.filter((ratio) => ratio < 1 / factor).length;
   if (better >= IMPROVING_PAIRS && better > ratios.length / 2) return "confirmed";
   return better === ratios.length ? "open" : "absent";

@@ -53,10 +53,7 @@ export function nextWarmUpCount(rounds: readonly WarmUpRound[], elapsedMs: numbe
 export async function warmUpPair(sides: Both<CostSide>): Promise<void> {
   const scraped = await together((side) => sides[side].meter.scrape());
   const areInGo = SIDES.every((side) => scraped[side].goroutines !== undefined);
-  const answers = await together((side) => sides[side].store.answersEachKeepalive());
-  const sendsKeepalives = answers.a && answers.b;
-  for (const side of SIDES) sides[side].store.sendsKeepalives = sendsKeepalives;
-  const cases = MIX.filter(({ request }) => sendsKeepalives || request !== "keepalive");
+  const cases = MIX.filter(({ request }) => sides.a.store.sendsKeepalives || request !== "keepalive");
   await withMix(sides, cases, [], async (mix) => {
     const rounds: WarmUpRound[] = [];
     const startMs = performance.now();

@@ -4,7 +4,7 @@ import { evaluateLimits, isLarge } from "../../bench/compare/changes.ts";
 import type { Limit, Pair } from "../../bench/compare/comparison.ts";
 import { plannedLooks } from "../../bench/compare/schedule.ts";
 import { decideCost } from "../../bench/costs/verdict.ts";
-import { COST_MEASURES } from "../../metrics/cost-measures.ts";
+import { isErratic } from "../../metrics/cost-measures.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { median } from "../../stats/median.ts";
 import type { Observation } from "./record.ts";
@@ -31,10 +31,9 @@ export function differenceOf(badEnd: readonly Observation[], limit: Limit): Symp
 /** Like `differenceOf`, by the rule for a cost. */
 export function costDifferenceOf(badEnd: readonly Observation[], { figure, share }: Limit): Symptom["difference"] {
   const cost = splitCostMetric(figure);
-  const isErratic = cost !== null && COST_MEASURES[cost.measure].isErratic;
   const ratios = measured(badEnd).map(({ a, b }) => b / a);
   for (let count = 1; count <= ratios.length; count++) {
-    const decision = decideCost(ratios.slice(0, count), 1 + share, isErratic);
+    const decision = decideCost(ratios.slice(0, count), 1 + share, cost !== null && isErratic(cost.measure));
     if (decision !== "inconclusive") return decision === "fail" ? "accepted" : "absent";
   }
   return "open";

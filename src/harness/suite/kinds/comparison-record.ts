@@ -6,13 +6,13 @@ import { costRecord, costResults } from "../../bench/costs/results.ts";
 import { costMeasureOf } from "../../metrics/cost-measures.ts";
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import {
-  CASE_REVISIONS,
   COST_MEASURE_NAMES,
   COSTS_REVISION,
   type CostCase,
   type CostSettings,
   casesOf,
   costMetricName,
+  revisionOfCase,
   splitCostMetric,
 } from "../../model/costs.ts";
 import type { CaseRatios, EntryComparison, PairedChange } from "../../model/suite-run.ts";
@@ -53,12 +53,12 @@ function caseRecord(costCase: CostCase, changes: ReadonlyMap<string, PairedChang
     return change === undefined ? [] : { ...change, measure };
   });
   const pairs = Math.max(1, ...own.map((change) => change.pairs));
-  const revision = CASE_REVISIONS[costCase.name];
+  const revision = revisionOfCase(costCase);
   return {
     ratios: Object.fromEntries(
       own.map(({ measure, change }) => [measure, Number((1 + change).toPrecision(RATIO_DIGITS))]),
     ),
     ...(pairs > 1 && { pairs }),
-    ...(revision !== undefined && { revision }),
+    ...(revision !== COSTS_REVISION && { revision }),
   };
 }

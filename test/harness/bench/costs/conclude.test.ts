@@ -131,7 +131,7 @@ test("the measures that a build lacks are named", () => {
 });
 
 test("WAL bytes are left out between a build that counts them twice and one that does not", () => {
-  const between = (...versions) => measuresDefinedDifferently(versions.map((version) => ({ version })));
+  const between = (...versions) => measuresDefinedDifferently(versions);
   for (const old of ["3.4.23", "3.5.9", "3.6.0-alpha.0"]) assert.deepEqual(between("3.6.11", old), ["wal-bytes"]);
   assert.deepEqual(between("3.5.9", undefined), ["wal-bytes"]);
   assert.deepEqual([between("3.4.23", "3.5.21"), between("3.6.0", "3.7.5"), between("3.7.5", undefined)], [[], [], []]);

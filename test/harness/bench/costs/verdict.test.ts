@@ -1,7 +1,7 @@
 /** The rule that decides a limit on a cost. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { COST_PAIRS_MAX, decideCost } from "../../../../src/harness/bench/costs/verdict.ts";
+import { COST_PAIRS_MAX, decideCost, decideImprovement } from "../../../../src/harness/bench/costs/verdict.ts";
 import fc from "../../../support/fast-check.ts";
 
 const ROWS = [
@@ -40,4 +40,10 @@ test("an erratic cost fails only in five pairs, however large it is, and two pai
   const decided = (...ratios) => decideCost(ratios, 2, true);
   assert.deepEqual([decided(20, 20, 20, 20), decided(20, 1, 20, 20, 20, 20)], ["inconclusive", "fail"]);
   assert.deepEqual([decided(1), decided(20, 1), decided(20, 20, 1, 20, 1)], ["pass", "inconclusive", "pass"]);
+  assert.equal(decided(20, 1, 20, 20, 20, 20, 1), "fail", "a pair that runs for another cost does not undo a failure");
+});
+
+test("three lower pairs confirm an improvement, except of an erratic cost", () => {
+  const decided = [false, true].map((isErratic) => decideImprovement([0.1, 0.1, 0.1], 2, isErratic));
+  assert.deepEqual(decided, ["confirmed", "absent"]);
 });

@@ -8,11 +8,15 @@ import { faultlineInProcess } from "../../../support/in-process.ts";
 const CPU = "cost.keepalive.cpu";
 
 test("the ends differ by the rule of a comparison, and later pairs do not reopen that", () => {
-  const difference = (...ratios: number[]) =>
-    costDifferenceOf(
-      ratios.map((b) => ({ kind: "measured", a: 1, b })),
-      { share: 0.7, factor: 1.7 },
-    );
+  const differenceIn =
+    (figure: string) =>
+    (...ratios: number[]) =>
+      costDifferenceOf(
+        ratios.map((b) => ({ kind: "measured", a: 1, b })),
+        { figure, share: 0.7, factor: 1.7 },
+      );
+  const difference = differenceIn(CPU);
+  assert.equal(differenceIn("cost.hash.keepalive-latency")(5, 5, 5), "open");
   assert.equal(difference(), "open");
   assert.equal(difference(1), "absent");
   assert.equal(difference(2, 2, 2, 2), "open");

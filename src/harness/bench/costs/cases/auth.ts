@@ -7,7 +7,7 @@ import type { AdminRequest } from "../../../model/costs.ts";
 import type { Connection } from "../connection.ts";
 import { check, keyAt, revisionOf, WrongResponse } from "../requests.ts";
 import { USER } from "../store.ts";
-import type { Round, Send, Work } from "./work.ts";
+import { type Round, reading, type Send, type Work } from "./work.ts";
 
 /** The most changes in a round. More would move the number of users and roles too far from the plan's. */
 const CHANGES_MAX = 40;
@@ -58,21 +58,23 @@ function checkNames(names: readonly string[], { store }: Round): void {
 
 export const AUTH_WORK: Readonly<Record<AdminRequest, Work>> = {
   login: query(logIn),
-  "auth-status": {
-    ...query(async ({ connection }) => check("enabled", (await connection.call(Auth.AuthStatus, {})).enabled, true)),
-    requires: ["auth.status"],
-    since: "3.5.0",
-  },
-  "get-user": query(async ({ connection }) => {
-    const { roles } = await connection.call(Auth.UserGet, { name: USER });
-    check("roles", roles.join(), USER);
+  ...reading({
+    "auth-status": {
+      ...query(async ({ connection }) => check("enabled", (await connection.call(Auth.AuthStatus, {})).enabled, true)),
+      requires: ["auth.status"],
+      since: "3.5.0",
+    },
+    "get-user": query(async ({ connection }) => {
+      const { roles } = await connection.call(Auth.UserGet, { name: USER });
+      check("roles", roles.join(), USER);
+    }),
+    "get-role": query(async ({ connection }) => {
+      const { perm } = await connection.call(Auth.RoleGet, { role: USER });
+      check("the number of permissions", perm.length, 1);
+    }),
+    "list-users": query(async (round) => checkNames((await round.connection.call(Auth.UserList, {})).users, round)),
+    "list-roles": query(async (round) => checkNames((await round.connection.call(Auth.RoleList, {})).roles, round)),
   }),
-  "get-role": query(async ({ connection }) => {
-    const { perm } = await connection.call(Auth.RoleGet, { role: USER });
-    check("the number of permissions", perm.length, 1);
-  }),
-  "list-users": query(async (round) => checkNames((await round.connection.call(Auth.UserList, {})).users, round)),
-  "list-roles": query(async (round) => checkNames((await round.connection.call(Auth.RoleList, {})).roles, round)),
   "add-user": change(addUser, { after: [deleteUser] }),
   "delete-user": change(deleteUser, { before: [addUser] }),
   "change-password": change(changePassword, {}),

@@ -24,9 +24,6 @@ const CONCURRENT_WORK: Readonly<Record<ConcurrentRequest, Work>> = {
   ...REQUEST_WORK,
   "watch-event": fanOut([], {}, WATCHERS_PER_CLIENT),
 };
-/** The requests that leave the database nothing to commit. */
-const WRITES_NOTHING =
-  /^(get|list|page|count|txn-(read|conflict)|keepalive|time-to-live|leases|auth-status)|^watch(-(range|cancel|stream|drop|old|progress))?$/;
 const NEEDS_HISTORY: readonly Capability[] = ["range.revision", "watch.history", "compact.physical"];
 
 export type ActiveCase = Exclude<CostCase, { kind: "idle" }>;
@@ -45,7 +42,7 @@ export function measuresOfCase(costCase: CostCase): readonly CostMeasureName[] {
   if (costCase.kind === "job")
     return ["duration", "put-latency", "get-latency", "keepalive-latency", "watch-latency", ...GAUGES];
   if (costCase.kind === "idle") return [...COUNTERS, ...GAUGES];
-  const counters = COUNTERS.filter((counter) => counter !== "commits" || !WRITES_NOTHING.test(costCase.request));
+  const counters = COUNTERS.filter((counter) => counter !== "commits" || !workOf(costCase).writesNothing);
   // The latency of a concurrent case would mostly show how fast faultline itself can send.
   return costCase.kind === "request" ? [...counters, "latency", ...GAUGES] : [...counters, ...GAUGES];
 }

@@ -23,7 +23,7 @@ import {
   WrongResponse,
 } from "../requests.ts";
 import { BATCH_KEYS, BATCHES, type FilledStore, LEASES, putAll, SMALL_VALUE } from "../store.ts";
-import type { Round, Send, Work } from "./work.ts";
+import { type Round, reading, type Send, type Work } from "./work.ts";
 
 export const PUTS: readonly Capability[] = ["etcd-api", "put.create", "put.overwrite"];
 /** The page size of kubectl. */
@@ -190,20 +190,26 @@ async function compact({ connection, count, prefix, afterwards }: Round): Promis
 }
 
 export const KV_WORK: Readonly<Record<KvRequest, Work>> = {
-  get: get([]),
-  "get-serializable": get(["etcd-api", "range.serializable"], () => ({ serializable: true })),
-  "get-follower": { ...get([]), viaFollower: true },
-  "get-old": get(["range.revision"], ({ oldRevision }) => ({ revision: oldRevision })),
-  list: list([]),
-  "list-stream": { requires: ["etcd-api", "range.stream"], since: "3.7.0", prepare: streamList },
-  "list-keys": list(["range.keys-only"], () => ({ keysOnly: true })),
-  "list-old": list(["range.revision"], ({ oldRevision }) => ({ revision: oldRevision })),
-  "list-sorted": list(["range.sort-target"], () => ({ sortTarget: SortTarget.MOD, sortOrder: SortOrder.DESCEND })),
-  "list-filtered": { requires: ["etcd-api", "range.interval", "range.revision-filters"], prepare: listUnchanged },
-  page: page([], SortOrder.NONE),
-  "page-ascending": page(["etcd-api", "range.sort-key"], SortOrder.ASCEND),
-  "page-descending": page(["etcd-api", "range.sort-key"], SortOrder.DESCEND),
-  count: { requires: ["range.count-only"], prepare: countKeys },
+  ...reading({
+    get: get([]),
+    "get-serializable": get(["etcd-api", "range.serializable"], () => ({ serializable: true })),
+    "get-follower": { ...get([]), viaFollower: true },
+    "get-old": get(["range.revision"], ({ oldRevision }) => ({ revision: oldRevision })),
+    list: list([]),
+    "list-stream": { requires: ["etcd-api", "range.stream"], since: "3.7.0", prepare: streamList },
+    "list-keys": list(["range.keys-only"], () => ({ keysOnly: true })),
+    "list-old": list(["range.revision"], ({ oldRevision }) => ({ revision: oldRevision })),
+    "list-sorted": list(["range.sort-target"], () => ({ sortTarget: SortTarget.MOD, sortOrder: SortOrder.DESCEND })),
+    "list-filtered": { requires: ["etcd-api", "range.interval", "range.revision-filters"], prepare: listUnchanged },
+    page: page([], SortOrder.NONE),
+    "page-ascending": page(["etcd-api", "range.sort-key"], SortOrder.ASCEND),
+    "page-descending": page(["etcd-api", "range.sort-key"], SortOrder.DESCEND),
+    count: { requires: ["range.count-only"], prepare: countKeys },
+    "txn-conflict": { requires: ["txn.update-conflict"], prepare: conflict },
+    "txn-read": txn(["etcd-api", "txn.read-only"], ({ store }) => ({
+      success: keysUnder(store.keys.key, PAGE_KEYS).map((key) => op.range({ key })),
+    })),
+  }),
   put: put([]),
   "put-follower": { ...put([]), viaFollower: true },
   "put-large": { ...put([], (store) => ({ value: store.randomValue(LARGE_VALUE_BYTES) })), countMax: 30 },
@@ -219,13 +225,9 @@ export const KV_WORK: Readonly<Record<KvRequest, Work>> = {
   "delete-prev-kv": remove(["delete.range", "delete.prev-kv"], 50, true),
   "txn-create": txn(["txn.create"], ({ store, prefix }, index) => conditionalPut(keyAt(prefix, index), store.value, 0)),
   "txn-update": { requires: ["txn.update"], prepare: update },
-  "txn-conflict": { requires: ["txn.update-conflict"], prepare: conflict },
   "txn-delete": { requires: ["txn.delete"], prepare: deleteIfUnchanged },
   "txn-lease": txn(LEASES, ({ store: { leasedPrefix, largeLease } }) => ({
     success: [op.put({ key: keyAt(leasedPrefix, 0), value: SMALL_VALUE, lease: largeLease })],
-  })),
-  "txn-read": txn(["etcd-api", "txn.read-only"], ({ store }) => ({
-    success: keysUnder(store.keys.key, PAGE_KEYS).map((key) => op.range({ key })),
   })),
   "txn-batch": { ...txn(BATCHES, ({ prefix }) => putsUnder(prefix, BATCH_KEYS)), countMax: 50 },
   "txn-nested": txn([...BATCHES, "txn.nested"], ({ prefix }) => ({

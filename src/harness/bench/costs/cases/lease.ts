@@ -3,7 +3,7 @@ import { Lease } from "../../../../proto/gen/rpc.ts";
 import type { LeaseRequest } from "../../../model/costs.ts";
 import { check, grantLease, keyAt, keysUnder, revisionOf, sendAll, TTL_SECONDS } from "../requests.ts";
 import { LEASES, putAll, SMALL_VALUE } from "../store.ts";
-import type { Round, Send, Work } from "./work.ts";
+import { type Round, reading, type Send, type Work } from "./work.ts";
 
 const REVOKED_KEYS = 10;
 
@@ -55,14 +55,16 @@ function listLeases({ store, connection }: Round): Send {
 export const LEASE_WORK: Readonly<Record<LeaseRequest, Work>> = {
   grant: { requires: [...LEASES, "lease.revoke"], prepare: grant },
   revoke: { requires: [...LEASES, "lease.revoke"], countMax: 200, prepare: revoke },
-  keepalive: { requires: [...LEASES, "lease.keep-alive"], prepare: keepAlive },
-  "keepalive-follower": { requires: [...LEASES, "lease.keep-alive"], viaFollower: true, prepare: keepAlive },
-  "time-to-live": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, false) },
-  "time-to-live-follower": {
-    requires: [...LEASES, "lease.time-to-live"],
-    viaFollower: true,
-    prepare: (round) => timeToLive(round, false),
-  },
-  "time-to-live-keys": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, true) },
-  leases: { requires: [...LEASES, "lease.list"], prepare: listLeases },
+  ...reading({
+    keepalive: { requires: [...LEASES, "lease.keep-alive"], prepare: keepAlive },
+    "keepalive-follower": { requires: [...LEASES, "lease.keep-alive"], viaFollower: true, prepare: keepAlive },
+    "time-to-live": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, false) },
+    "time-to-live-follower": {
+      requires: [...LEASES, "lease.time-to-live"],
+      viaFollower: true,
+      prepare: (round) => timeToLive(round, false),
+    },
+    "time-to-live-keys": { requires: [...LEASES, "lease.time-to-live"], prepare: (round) => timeToLive(round, true) },
+    leases: { requires: [...LEASES, "lease.list"], prepare: listLeases },
+  }),
 };

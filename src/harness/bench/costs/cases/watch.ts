@@ -17,7 +17,7 @@ import {
 } from "../requests.ts";
 import { BATCHES, putAll } from "../store.ts";
 import { PUTS } from "./kv.ts";
-import type { Round, Send, Work } from "./work.ts";
+import { type Round, reading, type Send, type Work } from "./work.ts";
 
 const WATCHERS = 100;
 /** Several times the 128 responses that a stream of Go etcd buffers. */
@@ -136,16 +136,18 @@ async function fragment(round: Round): Promise<Send> {
 }
 
 export const WATCH_WORK: Readonly<Record<WatchRequestName, Work>> = {
-  watch: { requires: ["watch.key"], prepare: (round) => create(round, (key) => ({ key })) },
-  "watch-range": { requires: ["watch.prefix"], prepare: (round) => create(round, (key) => prefixRange(`${key}/`)) },
-  "watch-cancel": { requires: ["watch.key", "watch.cancel"], prepare: cancel },
-  "watch-stream": {
-    requires: ["watch.key"],
-    prepare: (round) => (index) => watchOnce(round, { key: round.store.key(index) }),
-  },
-  "watch-drop": { requires: ["watch.key", "watch.cancel"], countMax: 30, prepare: drop },
-  "watch-old": { requires: ["watch.key", "watch.history"], prepare: watchOld },
-  "watch-progress": { requires: [...PUTS, "watch.key", "watch.progress-request"], prepare: requestProgress },
+  ...reading({
+    watch: { requires: ["watch.key"], prepare: (round) => create(round, (key) => ({ key })) },
+    "watch-range": { requires: ["watch.prefix"], prepare: (round) => create(round, (key) => prefixRange(`${key}/`)) },
+    "watch-cancel": { requires: ["watch.key", "watch.cancel"], prepare: cancel },
+    "watch-stream": {
+      requires: ["watch.key"],
+      prepare: (round) => (index) => watchOnce(round, { key: round.store.key(index) }),
+    },
+    "watch-drop": { requires: ["watch.key", "watch.cancel"], countMax: 30, prepare: drop },
+    "watch-old": { requires: ["watch.key", "watch.history"], prepare: watchOld },
+    "watch-progress": { requires: [...PUTS, "watch.key", "watch.progress-request"], prepare: requestProgress },
+  }),
   "watch-event": fanOut([], {}),
   "watch-prev-kv": fanOut(["watch.prev-kv"], { prevKv: true }),
   "watch-filtered": fanOut(["watch.filters"], { filters: [FilterType.NOPUT] }),

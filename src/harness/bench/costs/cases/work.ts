@@ -24,6 +24,8 @@ export interface Work {
   readonly since?: string;
   /** Default: the requests go to the leader. */
   readonly viaFollower?: true;
+  /** Set if the requests leave the database nothing to commit. */
+  readonly writesNothing?: true;
   /** The most requests of a round, if each of them is slow to prepare or makes the store grow. */
   readonly countMax?: number;
   /** For a job: the rate of the puts beside it, if it needs more than the usual one. */
@@ -32,4 +34,10 @@ export interface Work {
   readonly ignoresSetUp?: true;
   /** Sets up a round, which is not measured. */
   readonly prepare: (round: Round) => Send | Promise<Send>;
+}
+
+/** Marks each of these works as one that writes nothing. */
+export function reading<Name extends string>(works: Readonly<Record<Name, Work>>): Readonly<Record<Name, Work>> {
+  const marked = Object.entries<Work>(works).map(([name, work]) => [name, { ...work, writesNothing: true }]);
+  return Object.fromEntries(marked) as Record<Name, Work>;
 }
