@@ -2,7 +2,7 @@
  * `snapshot restore`: turns a backup into the data directory of a member of a new cluster, like etcdutl
  * (snapshot/v3_snapshot.go). The directory is built under a temporary name and renamed once it is complete and durable.
  */
-import { existsSync, readdirSync } from "node:fs";
+import { type Dirent, existsSync, readdirSync } from "node:fs";
 import { mkdir, rm, rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { LogIndex, Revision, Term } from "../../base/ids.ts";
@@ -59,7 +59,7 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
   const dataDir = values.text("data-dir", "") || `${cluster.name}.etcd`;
   const isNew = !existsSync(dataDir);
   const notEmpty = (): Error => new EnvironmentError(`${dataDir} is not empty: choose another --data-dir`);
-  if (!isNew && readdirSync(dataDir).length > 0) throw notEmpty();
+  if (!isNew && !readdirSync(dataDir, { withFileTypes: true }).every(isOfNewVolume)) throw notEmpty();
   const disk = nodeDisk(dataDir);
   const unfinished = join(dataDir, UNFINISHED_FOLDER);
   let ownsUnfinished = false;
@@ -86,6 +86,11 @@ export async function restore(path: string, options: RestoreOptions): Promise<Re
       throw new EnvironmentError(messageOf(error));
     throw error;
   }
+}
+
+/** The root of a new ext4 volume has this folder. It belongs to fsck and to root, so nothing here looks into it. */
+function isOfNewVolume(entry: Dirent): boolean {
+  return entry.name === "lost+found" && entry.isDirectory();
 }
 
 /**

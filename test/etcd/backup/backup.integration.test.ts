@@ -221,6 +221,23 @@ test("restore rejects a non-empty directory, accepts an empty one, and keeps it 
   assert.deepEqual([readdirSync(dataDir), readFileSync(join(folder, "file"), "utf8")], [["member"], ""]);
 });
 
+test("restore accepts a new volume, and leaves its lost+found alone, also after a failure", async (context) => {
+  const folder = folderOf(context);
+  const [path, volume, other] = ["snap", "volume", "other"].map((name) => join(folder, name));
+  await write(path, BUMPED);
+  mkdirSync(join(volume, "lost+found"), { recursive: true });
+  writeFileSync(join(volume, "lost+found", "#12"), "kept");
+  await assert.rejects(restoreTo(volume, join(folder, "absent")));
+  assert.deepEqual(readdirSync(volume), ["lost+found"]);
+  await restoreTo(volume, path);
+  assert.deepEqual(readdirSync(volume), ["lost+found", "member"]);
+  assert.equal(readFileSync(join(volume, "lost+found", "#12"), "utf8"), "kept");
+  await assert.rejects(restoreTo(volume, path), /is not empty/);
+  mkdirSync(other);
+  writeFileSync(join(other, "lost+found"), "a file");
+  await assert.rejects(restoreTo(other, path), /is not empty/);
+});
+
 test("a restore on a full disk reports it and frees the space that it used", {
   skip: whyNoSmallDisk,
 }, async (context) => {
