@@ -11,7 +11,7 @@ import type { Leases } from "../lease/leases.ts";
 import type { MvccStore } from "../mvcc/store.ts";
 import type { MakeHeader } from "./header.ts";
 import type { Slices } from "./slices.ts";
-import { deleteSlice, type WriteState } from "./write.ts";
+import type { WriteState } from "./write.ts";
 
 export function applyLeaseGrant(
   store: MvccStore,
@@ -25,15 +25,15 @@ export function applyLeaseGrant(
 
 /** Revokes a lease and deletes its attached keys in key order. */
 export function* applyLeaseRevoke(
-  state: WriteState,
+  { store, leases, meter }: WriteState,
   { id }: LeaseRevokeRequest,
   makeHeader: MakeHeader,
 ): Slices<LeaseRevokeResponse | EtcdError> {
-  const { store, leases, meter } = state;
   if (leases.get(id) === null) return ETCD_ERRORS.leaseNotFound;
-  for (const key of leases.attachedTo(id)) {
+  for (const key of leases.release(id)) {
     if (meter.isFull) yield;
-    deleteSlice(state, { from: key, to: `${key}\0` }, null);
+    const { keys, bytes, scannedKeys } = store.deleteKey(key);
+    meter.spend(keys, bytes, scannedKeys);
   }
   leases.revoke(id);
   return { header: makeHeader(store.writeRevision) };

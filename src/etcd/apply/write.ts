@@ -79,7 +79,7 @@ export function* applyDeleteRange(
 }
 
 /** Deletes as many keys of a range as the slice has room for, and adds their last versions to `prevKvs`, if given. */
-export function deleteSlice(state: WriteState, range: KeyRange, prevKvs: StoredKeyValue[] | null): DeletedSlice {
+function deleteSlice(state: WriteState, range: KeyRange, prevKvs: StoredKeyValue[] | null): DeletedSlice {
   const { store, leases, meter } = state;
   const slice = store.deleteSlice(range, meter.left, prevKvs, leases.hasKeys ? leases.stageDeletion : null);
   meter.spend(slice.keys, slice.bytes, slice.scannedKeys);

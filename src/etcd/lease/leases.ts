@@ -60,7 +60,7 @@ const LOAD_BATCH = 1_000;
 
 interface LeaseRecord {
   lease: Lease;
-  readonly keys: SortedKeys;
+  keys: SortedKeys;
 }
 
 /** How the entry that is being applied has changed a lease's keys so far. */
@@ -123,14 +123,9 @@ export class Leases implements LeasesView {
   }
 
   keysOf(id: bigint): readonly string[] {
-    const keys = [...this.attachedTo(id)];
+    const keys = [...(this.#records.get(id)?.keys ?? [])];
     const staged = this.#staged.get(id);
     return staged === undefined ? keys : [...keys.filter((key) => !staged.joined.has(key)), ...staged.left].sort();
-  }
-
-  /** The keys of a lease in byte order, counting staged changes. The caller may detach each key that it receives. */
-  attachedTo(id: bigint): Iterable<string> {
-    return this.#records.get(id)?.keys ?? [];
   }
 
   isCovered(id: bigint, rangeOf: RangeOf): boolean {
@@ -161,11 +156,22 @@ export class Leases implements LeasesView {
     return null;
   }
 
-  /** Deletes a lease. The caller must delete its keys, all in one revision. */
+  /**
+   * Begins a revocation: yields the lease's keys in byte order, which the caller must delete in one revision before it
+   * calls `revoke`. Until then, readers still see all of them in the lease.
+   */
+  *release(id: bigint): Generator<string> {
+    const record = this.#revokedRecord(id);
+    for (const key of record.keys) {
+      this.#leaseOf.delete(key);
+      yield key;
+    }
+    record.keys = new SortedKeys();
+  }
+
+  /** Deletes a lease, and detaches the keys that `release` has not taken. */
   revoke(id: bigint): void {
-    const record = this.#records.get(id);
-    assert(record !== undefined, "a lease that is revoked exists", { id: hex(id) });
-    for (const key of record.keys) this.#leaseOf.delete(key);
+    for (const key of this.#revokedRecord(id).keys) this.#leaseOf.delete(key);
     this.#records.delete(id);
     this.#storage?.delete(BUCKET, bucketKey(id));
     this.#watcher?.revoked(id);
@@ -216,6 +222,12 @@ export class Leases implements LeasesView {
 
   commit(): void {
     if (this.#staged.size > 0) this.#staged.clear();
+  }
+
+  #revokedRecord(id: bigint): LeaseRecord {
+    const record = this.#records.get(id);
+    assert(record !== undefined, "a lease that is revoked exists", { id: hex(id) });
+    return record;
   }
 
   #stagedOf(id: bigint): Staged {

@@ -39,9 +39,9 @@ export class SortedKeys {
     return chunk?.[lowerBound(chunk, from)] ?? null;
   }
 
-  /** The caller may delete each key when it receives it, but must make no other change. */
+  /** The keys must not change during the iteration. */
   *[Symbol.iterator](): Generator<string> {
-    for (const chunk of this.#chunks.slice()) yield* chunk.slice();
+    for (const chunk of this.#chunks) yield* chunk;
   }
 
   /** The position of the first chunk that has a key not below `from`. */

@@ -417,6 +417,22 @@ export class MvccStore implements StoreView {
     return slice;
   }
 
+  /** Deletes one live key in the open revision, as `deleteSlice` would, but without a search of the ordered index. */
+  deleteKey(name: string): Omit<DeletedSlice, "deleted" | "next"> {
+    const key = Buffer.from(name, "latin1");
+    const slot = this.#loadedIndex().get(key);
+    assert(slot !== null && this.#table.version(slot) > 0, "a key that is deleted by its name is live");
+    this.#deletes++;
+    if (this.#open.holdsEvents) {
+      const previous = this.#load(slot, this.#table.newest(slot));
+      this.#delete(slot, previous);
+      return { keys: DECODED_WEIGHT, bytes: key.length + previous.value.length, scannedKeys: 1 };
+    }
+    this.#open.cover(key);
+    this.#deleteUnheld(slot);
+    return { keys: 1, bytes: key.length, scannedKeys: 1 };
+  }
+
   /** The recent cache may keep the key's last version: it is not asked again before a put has replaced that. */
   #deleteUnheld(slot: Slot): void {
     const main = this.#nextRevision();

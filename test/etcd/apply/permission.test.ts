@@ -96,7 +96,7 @@ test("a lease of 10,000 keys stays sorted, and its check visits one key per perm
     return [isCovered, visited];
   };
   assert.deepEqual(visitsWithoutB(), [false, "ab"]);
-  for (const key of leases.attachedTo(1n)) if (key.startsWith("b")) leases.attach(key, 0n);
+  for (const key of leases.keysOf(1n)) if (key.startsWith("b")) leases.attach(key, 0n);
   assert.deepEqual(leases.keysOf(1n), keys.filter((key) => !key.startsWith("b")).sort());
   assert.deepEqual(visitsWithoutB(), [true, "ac"]);
   leases.attach("b/", 1n);
