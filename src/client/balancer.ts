@@ -251,8 +251,7 @@ export class Balancer {
       search.close();
     }
     for (const route of stuck) {
-      const newRoute = (): Route => new Route(route.endpoint, this.#options, this.#probed);
-      const search = this.#searches.get(route) ?? new RouteSearch(route, newRoute, this.#options.prng, stuck.length);
+      const search = this.#searches.get(route) ?? new RouteSearch(route, this.#options.prng, stuck.length);
       this.#searches.set(route, search);
       const found = search.tick(nowMs);
       if (found === null) continue;

@@ -106,6 +106,7 @@ export class EtcdClient {
       messageLimits: options.messageLimits,
       login,
       interceptors,
+      choosesAddress: !pinned,
       wrapChannel: options.wrapChannel,
       healthChecks,
     });

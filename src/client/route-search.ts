@@ -1,6 +1,7 @@
 /**
  * Looks for a healthy member behind the endpoint of a faulty route. The endpoint may be a load balancer, such as a
- * Kubernetes Service, which keeps an open connection on its member but may lead a new one to another.
+ * Kubernetes Service, which keeps an open connection on its member but may lead a new one to another. It may also be a
+ * name with the addresses of several members.
  *
  * The faulty route stays open meanwhile. If its endpoint is a single member, or the whole cluster has no leader,
  * closing it would gain nothing, and would leave the outcome of its writes unknown.
@@ -50,7 +51,6 @@ function isOwnAddress({ endpoint, membership }: Route): boolean {
 /** Dials and probes one candidate at a time, and owns it until `tick` returns it. */
 export class RouteSearch {
   readonly #faulty: Route;
-  readonly #newRoute: () => Route;
   readonly #prng: Prng;
   readonly #backoffFactor: number;
   #candidate: Route | null = null;
@@ -60,11 +60,10 @@ export class RouteSearch {
   #backoffTicks: number;
 
   /** The client runs `searches` at once. Together they start at the pace of one. */
-  constructor(faulty: Route, newRoute: () => Route, prng: Prng, searches: number) {
+  constructor(faulty: Route, prng: Prng, searches: number) {
     this.#backoffTicks = Math.min(BACKOFF_MAX_TICKS, searches);
     this.#backoffFactor = BACKOFF_FACTOR ** searches;
     this.#faulty = faulty;
-    this.#newRoute = newRoute;
     this.#prng = prng;
   }
 
@@ -98,7 +97,7 @@ export class RouteSearch {
   }
 
   #dial(nowMs: number): void {
-    this.#candidate = this.#newRoute();
+    this.#candidate = this.#faulty.another();
     this.#candidate.check(nowMs, 0);
     this.#nextDialTick = this.#ticks + this.#backoffTicks * (0.5 + 0.5 * this.#prng.float());
     this.#backoffTicks = Math.min(BACKOFF_MAX_TICKS, this.#backoffTicks * this.#backoffFactor);

@@ -7,13 +7,14 @@
  */
 import type { Prng } from "../base/prng.ts";
 import type { Clock } from "../env/clock.ts";
-import type { StreamNetwork } from "../env/streams.ts";
+import type { AddressChoice, StreamNetwork } from "../env/streams.ts";
 import { GrpcChannel } from "../grpc/channel.ts";
 import type { ClientCall, UnaryDone } from "../grpc/connection.ts";
 import type { MessageLimits } from "../grpc/messages.ts";
 import { type GrpcError, StatusCode } from "../grpc/status.ts";
 import type { MemberListResponse, StatusResponse } from "../proto/gen/etcdserverpb.ts";
 import { Cluster, Health, Maintenance } from "../proto/gen/rpc.ts";
+import { DialOrder } from "./dial-order.ts";
 import type { Endpoint, EndpointHealth } from "./endpoints.ts";
 import { isFromEtcd, isFromLearner } from "./errors.ts";
 import { InterceptedChannel } from "./intercepted-channel.ts";
@@ -43,6 +44,8 @@ export interface RouteOptions {
   /** The auth token state that all channels share; null for a client without credentials. */
   readonly login: Login | null;
   readonly interceptors: readonly Interceptor[];
+  /** If false, the addresses of a name are dialled in the order of the resolver, whichever of them has failed. */
+  readonly choosesAddress: boolean;
   readonly wrapChannel?: ((channel: Calls, endpoint: Endpoint) => Calls) | undefined;
 }
 
@@ -66,6 +69,9 @@ export class Route {
   readonly #raw: GrpcChannel;
   readonly #intercepted: Calls;
   readonly #probed: () => void;
+  readonly #dialOrder: DialOrder;
+  /** The IP address that was dialled last. Null if the network does not tell. */
+  #ip: string | null = null;
   /** How many probes have been sent. */
   #probes = 0;
   #silentTicks = 0;
@@ -73,14 +79,24 @@ export class Route {
   #ticksSinceByte = Number.POSITIVE_INFINITY;
 
   /** `probed` is called after a probe has ended. Throws EndpointError. */
-  constructor(endpoint: Endpoint, options: RouteOptions, probed: () => void) {
+  constructor(endpoint: Endpoint, options: RouteOptions, probed: () => void, dialOrder: DialOrder = new DialOrder()) {
     const { clock, dialTimeoutMs, login, interceptors } = options;
     this.endpoint = endpoint;
     this.#options = options;
     this.#probed = probed;
+    this.#dialOrder = dialOrder;
+    const choice: AddressChoice = {
+      order: (ips) => dialOrder.order(ips),
+      // Most attempts that fail are never reported to the route, so each attempt counts against its address.
+      attempted: (ip) => {
+        this.#ip = ip;
+        dialOrder.demote(ip);
+      },
+    };
     this.#raw = new GrpcChannel({
       network: options.networkOf(endpoint),
       address: endpoint.address,
+      choice: options.choosesAddress ? choice : undefined,
       clock,
       prng: options.prng.fork(),
       dialTimeoutMs,
@@ -93,6 +109,11 @@ export class Route {
       interceptors.length === 0 ? this.#raw : new InterceptedChannel(this.#raw, endpoint.text, interceptors, clock);
     const channel = login === null ? this.#intercepted : new LoggedInChannel(this.#intercepted, login, clock);
     this.channel = options.wrapChannel?.(channel, endpoint) ?? channel;
+  }
+
+  /** A new route to the same endpoint. It avoids the addresses on which this one has failed. */
+  another(): Route {
+    return new Route(this.endpoint, this.#options, this.#probed, this.#dialOrder);
   }
 
   get isFaulty(): boolean {
@@ -145,6 +166,7 @@ export class Route {
     this.reason = isSilent ? NO_RESPONSE : causeOf(error);
     this.isLearner = error !== null && isFromLearner(error);
     this.observedAtMs = this.#options.clock.monotonicMs();
+    if (this.#ip !== null) this.#dialOrder.demote(this.#ip);
   }
 
   /** Records that a stream has stalled or ended without a cause. Keeps the reason if one is known. */

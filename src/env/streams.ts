@@ -46,7 +46,16 @@ export interface StreamNetwork {
    * Binds before it resolves; rejects with the system's error (its `code`, e.g. EADDRINUSE). Port 0 picks a free one.
    */
   listen(address: StreamAddress, accept: (stream: ByteStream) => void): Promise<StreamListener>;
-  connect(address: StreamAddress): ByteStream;
+  /** A network may ignore `choice`. Without one, it tries the addresses of a name in the order of the resolver. */
+  connect(address: StreamAddress, choice?: AddressChoice): ByteStream;
+}
+
+/** Lets the caller of `connect` choose among the IP addresses of a name. The first one that accepts is used. */
+export interface AddressChoice {
+  /** Returns the same addresses, in the order in which they are to be tried. */
+  order(ips: readonly string[]): readonly string[];
+  /** Called for each address that is tried. The last one is that of the connection. */
+  attempted(ip: string): void;
 }
 
 export interface StreamAddress {

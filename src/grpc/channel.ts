@@ -2,7 +2,7 @@
 import type { Method } from "../base/codec.ts";
 import type { Prng } from "../base/prng.ts";
 import type { Clock, Timer } from "../env/clock.ts";
-import type { StreamAddress, StreamNetwork } from "../env/streams.ts";
+import type { AddressChoice, StreamAddress, StreamNetwork } from "../env/streams.ts";
 import {
   type CallOptions,
   type ClientCall,
@@ -17,6 +17,8 @@ import { GrpcError, StatusCode } from "./status.ts";
 export interface ChannelOptions {
   readonly network: StreamNetwork;
   readonly address: StreamAddress;
+  /** Chooses among the IP addresses of a name, in each dial. Default: the order of the resolver. */
+  readonly choice?: AddressChoice | undefined;
   readonly clock: Clock;
   readonly prng: Prng;
   readonly authority?: string;
@@ -134,8 +136,8 @@ export class GrpcChannel {
   }
 
   #dial(): GrpcConnection {
-    const { network, address, clock, prng, authority, scheme, lingerMs } = this.#options;
-    const connection = new GrpcConnection(network.connect(address), {
+    const { network, address, choice, clock, prng, authority, scheme, lingerMs } = this.#options;
+    const connection = new GrpcConnection(network.connect(address, choice), {
       clock,
       lingerMs,
       messageLimits: this.#options.messageLimits,

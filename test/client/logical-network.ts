@@ -1,7 +1,7 @@
 /** One client's network in logical time, whose traffic a test can hold back, and the means to advance that time. */
 import assert from "node:assert/strict";
 import type { Clock } from "../../src/env/clock.ts";
-import type { ByteStream, StreamAddress, StreamHandler, StreamNetwork } from "../../src/env/streams.ts";
+import type { AddressChoice, ByteStream, StreamAddress, StreamHandler, StreamNetwork } from "../../src/env/streams.ts";
 import type { GrpcServer } from "../../src/grpc/server.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -141,6 +141,8 @@ export class LogicalNetwork implements StreamNetwork {
   timers = 0;
   /** Chooses the server for a new connection to `host`, as a load balancer does. */
   resolve = (host: string): string => host;
+  /** The names that have the addresses of several servers, as a headless Service has. */
+  readonly names = new Map<string, readonly string[]>();
   readonly #time: Clock;
   readonly #servers: ReadonlyMap<string, Pick<GrpcServer, "accept">>;
   readonly #held = new Set<string>();
@@ -188,8 +190,10 @@ export class LogicalNetwork implements StreamNetwork {
     assert.fail("a client does not listen");
   }
 
-  connect(address: StreamAddress): ByteStream {
-    const host = this.resolve(address.host);
+  connect(address: StreamAddress, choice?: AddressChoice): ByteStream {
+    const addresses = this.names.get(address.host);
+    const host = addresses === undefined ? this.resolve(address.host) : (choice?.order(addresses) ?? addresses)[0];
+    if (addresses !== undefined) choice?.attempted(host);
     const isHeld = (direction: Direction) => () => connection.isLost || this.#held.has(`${direction} ${host}`);
     const [near, far] = [new End(this.#time, isHeld("requests")), new End(this.#time, isHeld("responses"))];
     const connection = { host, near, isLost: false };

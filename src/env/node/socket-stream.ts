@@ -102,9 +102,18 @@ export class SocketStream implements ByteStream {
   }
 }
 
+/**
+ * The peer's IP address. Undefined for a Unix socket. A listener on "::" gets the address of an IPv4 peer in the form
+ * `::ffff:192.0.2.1`, which neither certificates nor DNS know.
+ */
+export function remoteIpOf(socket: net.Socket): string | undefined {
+  return socket.remoteAddress?.replace(/^::ffff:(?=.*\.)/i, "");
+}
+
 /** The peer's "host:port", or "@" for a Unix socket, as in Go. */
 export function remoteOf(socket: net.Socket): string {
-  return socket.remoteAddress === undefined ? "@" : `${socket.remoteAddress}:${socket.remotePort}`;
+  const ip = remoteIpOf(socket);
+  return ip === undefined ? "@" : `${ip}:${socket.remotePort}`;
 }
 
 /** The address in the form that `net.connect` and `Server.listen` take. */

@@ -4,7 +4,9 @@ import { statSync } from "node:fs";
 import net from "node:net";
 import tls from "node:tls";
 import { assert } from "../../base/assert.ts";
+import { authority } from "../../base/authority.ts";
 import type { ByteStream, StreamAddress, StreamListener, StreamNetwork } from "../streams.ts";
+import { lookupFor, reportAttempts } from "./address-choice.ts";
 import { commonNameOf, handshakeError, needsIssuers, type PeerRules, whyRejected } from "./peer-certificates.ts";
 import { readKeyPair, readPemFile, trustOnly } from "./pem.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
@@ -12,6 +14,7 @@ import {
   HIGH_WATER_MARK_BYTES,
   KEEP_ALIVE_MS,
   listenSockets,
+  remoteIpOf,
   remoteOf,
   SocketStream,
   socketAddress,
@@ -125,13 +128,14 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
       return listen(server, address, accept, { ...options, renew: renewServer, check });
     },
 
-    connect(address) {
+    connect(address, choice) {
       renew();
-      const remote = `${address.host}:${address.port}`;
+      const remote = authority(address.host, address.port);
       // SNI must not be an IP address. The certificate is still verified against it.
       const announced = net.isIP(address.host) === 0 ? address.host : "";
       const socket = tls.connect({
         ...socketAddress(address),
+        ...lookupFor(choice),
         secureContext: context,
         servername: options.serverName ?? announced,
         rejectUnauthorized: options.verifyServer ?? true,
@@ -146,6 +150,7 @@ export function tlsStreams(options: TlsOptions): TlsNetwork {
         },
         ...DIALLING,
       });
+      reportAttempts(socket, choice);
       if (!needsIssuers(options)) omitIssuers(socket);
       configureDialled(socket, options.handshakeTimeoutMs ?? HANDSHAKE_TIMEOUT_MS);
       return new SocketStream(socket, remote, "secureConnect");
@@ -307,12 +312,13 @@ async function authenticate(
   // As in etcd, a certificate without a common name still authenticates, with an empty user name.
   const commonName = commonNameOf(certificate) ?? "";
   const { checkAddress, handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS } = options;
-  if (reason !== null || checkAddress === undefined || socket.remoteAddress === undefined) return [reason, commonName];
+  const ip = remoteIpOf(socket);
+  if (reason !== null || checkAddress === undefined || ip === undefined) return [reason, commonName];
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<string>((resolve) => {
     timer = setTimeout(resolve, handshakeTimeoutMs, "the check of the client's address timed out").unref();
   });
-  const checked = checkAddress(certificate.raw, socket.remoteAddress).catch((error: Error) => error.message);
+  const checked = checkAddress(certificate.raw, ip).catch((error: Error) => error.message);
   const mismatch = await Promise.race([checked, timeout]);
   clearTimeout(timer);
   return [mismatch ?? (socket.destroyed ? "the connection was closed during the handshake" : null), commonName];

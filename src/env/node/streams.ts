@@ -1,5 +1,7 @@
 /** The real `StreamNetwork`, over plain TCP and Unix sockets. */
+import { authority } from "../../base/authority.ts";
 import type { StreamNetwork } from "../streams.ts";
+import { lookupFor, reportAttempts } from "./address-choice.ts";
 import { DirectSocket } from "./direct-socket.ts";
 import {
   HIGH_WATER_MARK_BYTES,
@@ -26,8 +28,9 @@ export const nodeStreams: StreamNetwork = {
     });
   },
 
-  connect(address) {
-    const socket = new DirectSocket(DIALLING).connect(socketAddress(address));
-    return new SocketStream(socket, `${address.host}:${address.port}`, "connect");
+  connect(address, choice) {
+    const socket = new DirectSocket(DIALLING).connect({ ...socketAddress(address), ...lookupFor(choice) });
+    reportAttempts(socket, choice);
+    return new SocketStream(socket, authority(address.host, address.port), "connect");
   },
 };

@@ -83,8 +83,7 @@ async function resolvesTo({ dns }: AltNames, address: string, resolver: Resolver
     const found = await resolver.addressesOf(name).catch(() => []);
     if (found.map(canonicalIp).includes(canonicalIp(address))) return true;
   }
-  // A listener on "::" reports IPv4 peers as IPv4-mapped addresses, which have no PTR records.
-  const found = await resolver.namesOf(address.replace(/^::ffff:(?=.*\.)/i, "")).catch(() => []);
+  const found = await resolver.namesOf(address).catch(() => []);
   return found
     .map((name) => name.replace(/\.$/, ""))
     .some((name) => dns.some((each) => (isWildcard(each) ? name.endsWith(each.slice(1)) : name === each)));

@@ -22,7 +22,7 @@ export function isIp(text: string): boolean {
 
 /** Returns the IP address in a stream's `remote`, or null if it has none, as on a Unix socket. */
 export function ipOf(remote: string): string | null {
-  const ip = remote.replace(/:\d+$/, "").replace(/^::ffff:(?=.*\.)/i, "");
+  const ip = remote.replace(/:\d+$/, "");
   return isIp(ip) ? ip : null;
 }
 

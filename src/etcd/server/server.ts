@@ -141,8 +141,8 @@ export async function startServer(
   const services = makeServices(config, served, trace);
   const pod = context === null ? null : new PodMembership(context, member, transport, services.membership);
   if (pod !== null) peerServer.unary(Peer.Join, (request) => pod.admit(request));
-  const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer);
-  const clientListeners = await listenForClients(config, clientNetwork, services);
+  const peerListeners = await listenAll("listen-peer-urls", config.listenPeerUrls, peerNetwork, peerServer, trace);
+  const clientListeners = await listenForClients(config, clientNetwork, services, trace);
   member.start();
   void pod?.run();
   const stop = stopper({ member, pod, corruption, services, clientListeners, peerListeners, peerServer, lock, trace });
@@ -247,11 +247,12 @@ async function listenForClients(
   config: Config,
   network: Network,
   services: Services,
+  trace: Trace,
 ): Promise<readonly StreamListener[]> {
   return [
-    ...(await listenAll("listen-client-urls", config.listenClientUrls, network, services.clients)),
-    ...(await listenAll("listen-client-http-urls", config.listenHttpUrls, network, services.http)),
-    ...(await listenAll("listen-metrics-urls", config.listenMetricsUrls, network, services.monitoring)),
+    ...(await listenAll("listen-client-urls", config.listenClientUrls, network, services.clients, trace)),
+    ...(await listenAll("listen-client-http-urls", config.listenHttpUrls, network, services.http, trace)),
+    ...(await listenAll("listen-metrics-urls", config.listenMetricsUrls, network, services.monitoring, trace)),
   ];
 }
 

@@ -38,6 +38,7 @@ export class Roster {
     }));
     this.network = {
       listen: (address, accept) => network.listen(address, accept),
+      // A client's choice among addresses is not passed on, because the history must name the member of each request.
       connect: (address) => {
         const route = this.#routeAt(address);
         return route === undefined ? network.connect(address) : tracked(network.connect(route.current.address), route);

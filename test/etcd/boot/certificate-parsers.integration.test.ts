@@ -57,7 +57,7 @@ test("a peer's address matches by IP entry, forward lookup or PTR record, and re
     [["10.0.0.3"], "10.0.0.1", false],
     [["10.0.0.3", "gone.test", "a.test"], "::ffff:10.0.0.1", true],
     [["a.test"], "10.0.0.2", false],
-    [["*.svc.test"], "::ffff:10.0.0.2", true],
+    [["*.svc.test"], "10.0.0.2", true],
     [["pod.deep.svc.test"], "10.0.0.2", true],
     [["*.vc.test", "svc.test"], "10.0.0.2", false],
   ];

@@ -103,8 +103,8 @@ test("with TLS, a peer at a new address needs the certificate for the name in it
 });
 
 test("only IP addresses are taken from a connection, and only host names are replaced", () => {
-  const remotes = ["10.0.0.7:41000", "::ffff:10.0.0.7:41000", "fd00::7:41000", "@", "beef.de:2380"];
-  assert.deepEqual(remotes.map(ipOf), ["10.0.0.7", "10.0.0.7", "fd00::7", null, null]);
+  const remotes = ["10.0.0.7:41000", "fd00::7:41000", "@", "beef.de:2380"];
+  assert.deepEqual(remotes.map(ipOf), ["10.0.0.7", "fd00::7", null, null]);
   const hosts = ["etcd-0.peers", "10.0.0.7", "fd00::7", "localhost"];
   assert.deepEqual(
     hosts.map((host) => isNamed({ host, port: 1 })),

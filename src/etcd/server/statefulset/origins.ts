@@ -58,7 +58,7 @@ export class PodOrigins implements Origins {
     this.#id = pending ?? (await volume.newPendingId());
     const server = new GrpcServer({ trace, clock: nodeClock });
     serveDescription(server, () => ({ ...this.#describeSelf(), initialState: UNKNOWN_STATE }));
-    const listeners = await listenAll("listen-peer-urls", config.listenPeerUrls, network, server);
+    const listeners = await listenAll("listen-peer-urls", config.listenPeerUrls, network, server, trace);
     try {
       return (await pollUntil(() => this.#attemptStart(), RETRY)) as Origin;
     } finally {
