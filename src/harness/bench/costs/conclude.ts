@@ -19,6 +19,7 @@ import { WAIVER_LIMITS, waive } from "../../policy/waivers.ts";
 import { pairedHeadline } from "../../report/text/paired-headline.ts";
 import { LARGE } from "../compare/changes.ts";
 import type { Comparison, Limit, Pair } from "../compare/comparison.ts";
+import { workOf } from "./cases/catalogue.ts";
 import type { CostPair } from "./pair.ts";
 import { caseSubject } from "./problems.ts";
 import {
@@ -70,7 +71,8 @@ function needsAnotherPair({ figure, factor, costCase, measure }: CostResult, pai
   const decision = decideCost(ratios, factor, isErratic(measure));
   if (decision === "inconclusive" || decideImprovement(ratios, factor, isErratic(measure)) === "open") return true;
   // A job runs only once in a pair, so a host stall during A's job can hide a regression in B.
-  return ratios.length === 1 && costCase.kind === "job" && pairs.some((pair) => hasStalled(pair, figure));
+  const isTimedJob = costCase.kind === "job" && !workOf(costCase).isForHeap;
+  return ratios.length === 1 && isTimedJob && pairs.some((pair) => hasStalled(pair, figure));
 }
 
 /** Whether a cost far exceeded its limit in the first pair, but met it in the second, which skips the decided cases. */

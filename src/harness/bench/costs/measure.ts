@@ -6,7 +6,7 @@ import { type Both, eachSide, inTurn, type Side, together } from "./sides.ts";
 import { type Turns, takingTurns, turnLength } from "./turns.ts";
 
 /** A burst takes `cpuMs` of the cheaper build's CPU, unless the slower build would need more than `wallMs` for it. */
-const BURST = { cpuMs: 300, wallMs: 600 } as const;
+const BURST = { cpuMs: 250, wallMs: 500 } as const;
 const TRIAL = { cpuMs: 80, wallMs: 100 } as const;
 /**
  * If one build is `ratio` times slower, its burst may take `stretch` times as long. Otherwise the faster build's burst,
@@ -74,7 +74,7 @@ export async function measureCase(sides: Both<CostSide>, costCase: ActiveCase, f
   const costs = await withCase(sides, costCase, async (runs) => {
     const measureRound = async (count: number, hasTurns = false): Promise<Both<Costs>> => {
       const sends = await together((side) => runs[side].prepare(count));
-      await together((side) => (workOf(costCase).ignoresSetUp ? sides[side].settle() : sides[side].meter.rest()));
+      await together((side) => (workOf(costCase).isForHeap ? sides[side].settle() : sides[side].meter.rest()));
       const measure = (side: Side, turns?: Turns): Promise<Costs> =>
         costCase.kind === "job" ? runs[side].job(sends[side]) : runs[side].burst(sends[side], count, turns);
       const measured = await (hasTurns ? takingTurns(first, measure) : inTurn(first, measure));

@@ -66,6 +66,13 @@ test("one pair does not clear a job during which the host stalled", () => {
   assert.deepEqual([open(sample({ [metric]: 1 })), open(stalled), open(stalled, stalled)], [0, 1, 0]);
 });
 
+test("a stall alone does not repeat the job that measures the heap", () => {
+  const metric = "cost.many-writes.put-latency";
+  const stalled = (ratio) => sample({ [metric]: ratio }, { pair: { qualifiers: { [metric]: STALL } } });
+  const open = (one) => openCases(findings([one], [], { ...SETTINGS, cases: ["many-writes"] })).length;
+  assert.deepEqual([open(stalled(1)), open(stalled(1.5))], [0, 1]);
+});
+
 test("a user's limit on a measure that a build lacks is no pass", () => {
   assert.equal(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.get.allocated 2x"])).exitCode, 3);
 });

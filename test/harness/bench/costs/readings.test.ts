@@ -82,5 +82,5 @@ test("a burst that a stalled warm-up has made too short is repeated at its full 
     counts.push(count);
     return { a: each, b: each };
   });
-  assert.deepEqual(counts, [3, 300]);
+  assert.deepEqual(counts, [3, 250]);
 });

@@ -136,6 +136,6 @@ export const JOB_WORK: Readonly<Record<CostJob, Work>> = {
   // Even a compaction without pauses lets a few puts through between batches, so a backlog needs a high put rate.
   compaction: { requires: ["etcd-api", "compact.physical", "compact.range"], putsPerSecond: 500, prepare: compact },
   defragment: { requires: ["etcd-api", "maintenance.defragment"], prepare: defragment },
-  "many-writes": { requires: [], ignoresSetUp: true, prepare: writeSingly },
+  "many-writes": { requires: [], isForHeap: true, prepare: writeSingly },
   "heavy-writes": { requires: [...BATCHES, "range.count-only"], prepare: writeHeavily },
 };

@@ -30,8 +30,11 @@ export interface Work {
   readonly countMax?: number;
   /** For a job: the rate of the puts beside it, if it needs more than the usual one. */
   readonly putsPerSecond?: number;
-  /** Set if the growth of the heap counts from the end of `prepare`. Default: it includes `prepare`. */
-  readonly ignoresSetUp?: true;
+  /**
+   * Set for a job that runs for what it leaves on the heap. That growth counts from the end of `prepare`, and a stall
+   * of the host is no reason to repeat the job. Default: the growth includes `prepare`.
+   */
+  readonly isForHeap?: true;
   /** Sets up a round, which is not measured. */
   readonly prepare: (round: Round) => Send | Promise<Send>;
 }
