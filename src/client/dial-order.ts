@@ -6,17 +6,28 @@
 /** Far more than the addresses of any cluster. */
 const REMEMBERED_MAX = 64;
 
-/** Prefers the addresses that have not been tried, and then the one whose attempt or failure is longest ago. */
+/**
+ * Prefers the address that has just worked, then those that have not been tried, and then the one whose attempt or
+ * failure is longest ago.
+ */
 export class DialOrder {
+  #working: string | null = null;
   /** The most recently demoted address is last. */
   #demoted: readonly string[] = [];
 
   order(ips: readonly string[]): readonly string[] {
-    return ips.toSorted((one, other) => this.#demoted.indexOf(one) - this.#demoted.indexOf(other));
+    const rankOf = (ip: string): number => (ip === this.#working ? -2 : this.#demoted.indexOf(ip));
+    return ips.toSorted((one, other) => rankOf(one) - rankOf(other));
+  }
+
+  /** Puts the address before all others, until it is demoted. */
+  promote(ip: string): void {
+    this.#working = ip;
   }
 
   /** Puts the address behind all others. */
   demote(ip: string): void {
+    if (ip === this.#working) this.#working = null;
     this.#demoted = [...this.#demoted.filter((other) => other !== ip), ip].slice(-REMEMBERED_MAX);
   }
 }

@@ -157,6 +157,7 @@ export class Route {
     this.isLearner = false;
     this.observedAtMs = nowMs;
     this.#silentTicks = 0;
+    if (this.#ip !== null) this.#dialOrder.promote(this.#ip);
   }
 
   /** Records that the member could not serve a call; without an error, that it has not responded. */

@@ -63,6 +63,18 @@ test("the search skips the frozen address, although the others were tried more r
   assert.equal(client.network.dials, dials + 1);
 });
 
+test("a connection that has ended without a failure is dialled again at its own address", async () => {
+  const cluster = await LogicalCluster.start();
+  const { etcd, network } = named(cluster, cluster.follower);
+  cluster.freeze(cluster.follower);
+  await cluster.run(etcd.put("k", "v"));
+  const { connected } = network;
+  network.reset();
+  await cluster.advance(1000);
+  await cluster.run(etcd.put("k", "v"));
+  assert.deepEqual(network.connected, connected);
+});
+
 test("a client without health checks moves on after its dial timeout, and a pinned client stays", async () => {
   const cluster = await LogicalCluster.start();
   const [unchecked, pinned] = [{ healthChecks: false }, { pinned: true }].map((options) =>

@@ -21,7 +21,12 @@ export async function listenAll(
 ): Promise<readonly StreamListener[]> {
   const sharesPort = (one: Url, other: Url): boolean =>
     one.host === other.host && one.port === other.port && one.port !== 0 && one.secure !== other.secure;
-  const ports = urls.filter((url) => url.secure || !urls.some((other) => sharesPort(url, other)));
+  // macOS lets both wildcards have one port, but the one listener on "::" serves them both.
+  const isCovered = ({ host, port, secure }: Url): boolean =>
+    host === ANY_IPV4 &&
+    port !== 0 &&
+    urls.some((one) => one.host === ANY_IPV6 && one.port === port && one.secure === secure);
+  const ports = urls.filter((url) => !isCovered(url) && (url.secure || !urls.some((other) => sharesPort(url, other))));
   // An IPv6 address that has a URL of its own must be bound before a wildcard can take it.
   const ordered = ports.toSorted((one, other) => Number(isWildcard(one)) - Number(isWildcard(other)));
   const listeners: StreamListener[] = [];

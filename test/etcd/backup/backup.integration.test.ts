@@ -224,11 +224,12 @@ test("restore rejects a non-empty directory, accepts an empty one, and keeps it 
 test("restore accepts a new volume, and leaves its lost+found alone, also after a failure", async (context) => {
   const folder = folderOf(context);
   const [path, volume, other] = ["snap", "volume", "other"].map((name) => join(folder, name));
-  await write(path, BUMPED);
+  await write(path, { ...BUMPED, key: [put(2, "")] });
   mkdirSync(join(volume, "lost+found"), { recursive: true });
   writeFileSync(join(volume, "lost+found", "#12"), "kept");
-  await assert.rejects(restoreTo(volume, join(folder, "absent")));
+  await assert.rejects(restoreTo(volume, path), /is not a valid key-value/);
   assert.deepEqual(readdirSync(volume), ["lost+found"]);
+  await write(path, BUMPED);
   await restoreTo(volume, path);
   assert.deepEqual(readdirSync(volume), ["lost+found", "member"]);
   assert.equal(readFileSync(join(volume, "lost+found", "#12"), "utf8"), "kept");

@@ -21,6 +21,7 @@ test("both wildcards listen on both families, or on IPv4 if the host has no IPv6
     assert.deepEqual(await bind(url), ["::"]);
     assert.deepEqual(await bind(url, { "::": "EAFNOSUPPORT" }), ["0.0.0.0", "info"]);
   }
+  assert.deepEqual(await bind("http://0.0.0.0:2379,http://[::]:2379"), ["::"]);
   assert.deepEqual(await bind("http://localhost:2379,http://[::1]:2379"), ["127.0.0.1", "::1"]);
 });
 
