@@ -1,7 +1,7 @@
 /** The limits of a comparison of costs: one factor for each case and measure. */
 import { nearest } from "../../../base/nearest.ts";
 import { costMeasureOf } from "../../metrics/cost-measures.ts";
-import { type CostSettings, casesOf, costMetricName, DEFAULT_COSTS } from "../../model/costs.ts";
+import { type CostSettings, casesOf, costMetricName, DEFAULT_COSTS, splitCostMetric } from "../../model/costs.ts";
 import { LIMIT_MAX } from "../../model/limit.ts";
 import type { Limit } from "../compare/comparison.ts";
 import { LIMIT_FORM, type ReadLimits } from "../compare/limits.ts";
@@ -44,6 +44,9 @@ export function parseCostLimit(text: string): CostLimit | string {
   const [, metric, sign, amount, suffix] = LIMIT_FORM.exec(text) ?? [];
   if (metric === undefined) return `"${text}" is not a limit; expected, for example, 'cost.keepalive.cpu 3x'`;
   if (!known.includes(metric)) {
+    const { costCase } = splitCostMetric(metric) ?? {};
+    if (costCase !== undefined)
+      return `this plan has no metric "${metric}"; the measures of ${costCase.name} are ${measuresOfCase(costCase).join(", ")}`;
     const close = nearest(metric, known);
     return `this plan has no metric "${metric}"; ${close === null ? "expected cost.CASE.MEASURE" : `did you mean ${close}?`}`;
   }

@@ -123,7 +123,11 @@ class PairRunner {
     const areHeldBack = SIDES.every((side) => this.#keepalives[side] === "holds-back");
     if (!areHeldBack || costCase.kind === "idle" || !workOf(costCase).requires.includes("lease.keep-alive"))
       return false;
-    this.#skipped.push({ name: costCase.name, side: "a", reason: "holds back its responses to repeated keepalives" });
+    this.#skipped.push({
+      name: costCase.name,
+      side: "a",
+      reason: "holds back its responses to repeated keepalives, and so does the other build",
+    });
     return true;
   }
 

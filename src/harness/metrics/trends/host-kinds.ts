@@ -8,7 +8,7 @@ type Host = Omit<SuiteHost, "probes">;
  * and each would discard the baseline. A CPU limit counts to the millicore, in which Kubernetes sets it.
  */
 export function hostKind({ cpu, cores, usableCores = cores, node, filesystem }: Host): string {
-  const limit = usableCores < cores ? `, ${Number(usableCores.toFixed(3))} usable` : "";
+  const limit = usableCores === cores ? "" : `, ${Number(usableCores.toFixed(3))} usable`;
   return `${cpu}, ${cores} cores${limit}, Node ${node.split(".")[0]}, ${filesystem}`;
 }
 

@@ -77,6 +77,11 @@ test("a user's limit on a measure that a build lacks is no pass", () => {
   assert.equal(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.get.allocated 2x"])).exitCode, 3);
 });
 
+test("a limit on a measure that its case lacks is refused with the measures of that case", () => {
+  const [{ message }] = readCostLimits(["cost.concurrent-put.latency 2x"]).errors;
+  assert.match(message, /the measures of concurrent-put are cpu, allocated, .*, open-files$/);
+});
+
 test("a limit on a case that does not run is named", () => {
   const [warning] = warnings(concludeCosts(findings([sample({ [CPU]: 1 })], ["cost.put.cpu 2x"])));
   assert.match(warning, /cost\.put\.cpu 2x has no effect/);
