@@ -35,6 +35,9 @@ import {
 import { resolveUserPath } from "./user-path.ts";
 import { ETCD_TS_ACTIVITIES, ETCD_TS_FEATURES, variedFlags } from "./variations.ts";
 
+/** The `dataFormat` of every build of etcd-ts. */
+export const ETCD_TS_FORMAT = "etcd-ts";
+
 const VERSION_TIMEOUT_MS = 20_000;
 /** The first release with this version has no TLS, users or gateway, and few flags. */
 const FIRST_VERSION = /"version":\s*"0\.1\.0"/;
@@ -54,7 +57,7 @@ const SOURCE_ROOT = join(import.meta.dirname, "..", "..");
 type FoundPackage = Required<Executable> & { readonly root: string };
 
 const ANY_PACKAGE = {
-  dataFormat: "etcd-ts",
+  dataFormat: ETCD_TS_FORMAT,
   capabilities: [
     "membership",
     "disk-faults",

@@ -209,6 +209,12 @@ test("compaction batches are raised only if both builds can, and the plan does n
   assert.deepEqual(costFlags({ env }, go, [go, go]), { "enable-pprof": true });
 });
 
+test("etcd-ts gets an election timeout that outlasts a forced collection, unless the plan sets one", () => {
+  const ts = { dataFormat: "etcd-ts", capabilities: [] };
+  assert.deepEqual(costFlags({}, ts, [ts, ts]), { "election-timeout": 5000 });
+  assert.deepEqual(costFlags({ env: { ETCD_ELECTION_TIMEOUT: 900 } }, ts, [ts, ts]), {});
+});
+
 test("the two values of a cost agree with its ratio, although the host's speed changes between pairs", () => {
   const figure = "cost.keepalive.cpu";
   const limit = { text: `${figure} 2x`, figure, share: 1, factor: 2, required: true };
