@@ -13,7 +13,7 @@ const IPS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 const ca = issue("ca");
 const { cert, key } = issue("member", { by: ca, hosts: ["etcd.test"] });
 
-/** Dials `host`, preferring the last address. Resolves with the attempts, and with what the listener sent or the error. */
+/** Dials `host`, the last address first. Resolves with the attempts, and with the listener's greeting or the error. */
 async function dial(t: TestContext, network: StreamNetwork, host: string) {
   const found = IPS.map((address) => ({ address, family: 4 }));
   const { lookup } = dns;

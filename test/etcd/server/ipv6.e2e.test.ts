@@ -16,7 +16,7 @@ phases: [{ name: steady, duration: 1s, closed: { concurrency: 3 }, mix: { get-li
 checks: [linearizable, converged]
 `;
 
-/** Starts three members with mutual TLS that reach each other at `host`. Returns their endpoints and a client's flags. */
+/** Starts three members with mutual TLS at `host`. Returns them with their endpoints and a client's flags. */
 async function startCluster(t: TestContext, folder: string, host: string) {
   const ca = issue("ca");
   const { cert, key } = issue("member", { by: ca, hosts: [host.replace(/[[\]]/g, "")] });
