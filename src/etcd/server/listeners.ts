@@ -21,7 +21,7 @@ export async function listenAll(
 ): Promise<readonly StreamListener[]> {
   const sharesPort = (one: Url, other: Url): boolean =>
     one.host === other.host && one.port === other.port && one.port !== 0 && one.secure !== other.secure;
-  // macOS lets both wildcards have one port, but the one listener on "::" serves them both.
+  // If both wildcards name one port, the listener on "::" serves them both, and a second one could not bind.
   const isCovered = ({ host, port, secure }: Url): boolean =>
     host === ANY_IPV4 &&
     port !== 0 &&
