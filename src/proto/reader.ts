@@ -1,5 +1,6 @@
 /** Reads protobuf's wire format, field by field, for the generated decoders. */
 import { CodecError } from "../base/codec.ts";
+import { keepShapeOf } from "../base/keep-shape.ts";
 import { HIGH, LOW, SHORT_STRING_LENGTH, signedWord, TWO_32, unsignedWord, words } from "./words.ts";
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
@@ -20,8 +21,8 @@ const CACHE_SLOTS = 64;
  * response header, and a connection sees the same few cluster and member ids repeatedly.
  */
 class BigIntCache {
-  readonly #low = new Uint32Array(CACHE_SLOTS);
-  readonly #high = new Uint32Array(CACHE_SLOTS);
+  readonly #low = new Int32Array(CACHE_SLOTS);
+  readonly #high = new Int32Array(CACHE_SLOTS);
   readonly #values: bigint[] = new Array<bigint>(CACHE_SLOTS).fill(0n); // an unused slot maps words 0, 0 to 0n
   readonly #view: BigInt64Array | BigUint64Array;
 
@@ -55,7 +56,10 @@ export class Reader {
   #end: number;
   #position = 0;
   #depth = 0;
-  /** Low and high 32 bits of the most recently read varint. */
+  /**
+   * Low and high 32 bits of the most recently read varint. They are signed, because V8 would store a larger number in a
+   * separate allocation, and then also every offset that is computed from it.
+   */
   #low = 0;
   #high = 0;
 
@@ -96,7 +100,7 @@ export class Reader {
     }
     this.#varint();
     if (this.#high !== 0 || this.#low >>> 3 === 0) throw new CodecError("malformed field tag");
-    return this.#low;
+    return this.#low >>> 0;
   }
 
   bool(): boolean {
@@ -106,27 +110,28 @@ export class Reader {
 
   uint32(): number {
     this.#varint();
-    return this.#low;
+    return this.#low >>> 0;
   }
 
   /** Reads an enum value. Unknown numbers are preserved, as proto3 requires. */
   enumeration<Value extends number>(): Value {
     this.#varint();
-    return (this.#low | 0) as Value;
+    return this.#low as Value;
   }
 
   /** Reads a uint64 as a number, saturating at `Number.MAX_SAFE_INTEGER`. */
   uint64(): number {
     this.#varint();
-    return this.#high < 0x20_0000 ? this.#high * TWO_32 + this.#low : Number.MAX_SAFE_INTEGER;
+    if (this.#high === 0) return this.#low >>> 0;
+    return Math.min((this.#high >>> 0) * TWO_32 + (this.#low >>> 0), Number.MAX_SAFE_INTEGER);
   }
 
   /** Reads an int64 as a number, saturating at the safe integer range. */
   int64(): number {
     this.#varint();
-    if (this.#high < 0x20_0000) return this.#high * TWO_32 + this.#low;
-    const value = (this.#high | 0) * TWO_32 + this.#low;
-    return value > 0 ? Number.MAX_SAFE_INTEGER : Math.max(value, Number.MIN_SAFE_INTEGER);
+    if (this.#high === 0) return this.#low >>> 0;
+    const value = this.#high * TWO_32 + (this.#low >>> 0);
+    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER));
   }
 
   uint64Id(): bigint {
@@ -208,8 +213,9 @@ export class Reader {
   /** Reads a length prefix and checks that it fits in the open message. */
   #length(): number {
     this.#varint();
-    if (this.#high !== 0 || this.#low > this.#end - this.#position) throw new CodecError("length exceeds the message");
-    return this.#low;
+    const length = this.#low >>> 0;
+    if (this.#high !== 0 || length > this.#end - this.#position) throw new CodecError("length exceeds the message");
+    return length;
   }
 
   #varint(): void {
@@ -229,7 +235,7 @@ export class Reader {
   /** Reads bytes five to ten of a varint. Bits beyond the 64th are dropped, as in Go. */
   #longVarint(lowest28: number): void {
     const fifth = this.#byte();
-    this.#low = (lowest28 | ((fifth & 0x0f) << 28)) >>> 0;
+    this.#low = lowest28 | ((fifth & 0x0f) << 28);
     let high = (fifth & 0x7f) >>> 4;
     let last = fifth;
     for (let shift = 3; last >= 0x80; shift += 7) {
@@ -237,7 +243,7 @@ export class Reader {
       last = this.#byte();
       high |= (last & 0x7f) << shift;
     }
-    this.#high = high >>> 0;
+    this.#high = high;
   }
 
   #byte(): number {
@@ -260,3 +266,6 @@ export class BoundedReader extends Reader {
     return super.tag();
   }
 }
+
+keepShapeOf(new Reader(EMPTY_BYTES));
+keepShapeOf(new BoundedReader(EMPTY_BYTES, 0));

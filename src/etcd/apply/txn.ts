@@ -10,7 +10,6 @@ import { assert } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import {
   type Compare,
-  CompareTarget,
   RangeRequest,
   type RangeResponse,
   type RequestOp,
@@ -21,7 +20,7 @@ import {
 import { ETCD_ERRORS, type EtcdError, isEtcdError } from "../errors.ts";
 import type { SliceLimits } from "../model.ts";
 import type { StoreView } from "../mvcc/view.ts";
-import { compareKey, compareRange } from "./compare.ts";
+import { compareKey, compareRange, needsValues } from "./compare.ts";
 import { encodeTxn } from "./encoded-responses.ts";
 import { innerHeader, type MakeHeader } from "./header.ts";
 import { extentOf, isLarge, readLargeRange } from "./large-range.ts";
@@ -81,9 +80,9 @@ export function isLargeTxn(view: StoreView, request: TxnRequest, limits: SliceLi
   const all = [...ranges, ...request.compare];
   if (view.generation === null || (all.length <= FEW_KEYS && all.every(({ rangeEnd }) => rangeEnd.length === 0)))
     return false;
-  for (const { key, rangeEnd, target } of request.compare) {
-    const keysOnly = rangeEnd.length > 0 && target !== CompareTarget.VALUE && target !== CompareTarget.LEASE;
-    ranges.push(RangeRequest.create({ key, rangeEnd, keysOnly }));
+  for (const compare of request.compare) {
+    const { key, rangeEnd } = compare;
+    ranges.push(RangeRequest.create({ key, rangeEnd, keysOnly: rangeEnd.length > 0 && !needsValues(compare) }));
   }
   const total = { scannedKeys: 0, bytes: 0 };
   return ranges.some((range) => {

@@ -4,7 +4,7 @@
  * every tick until it times out, as in etcd.
  *
  * A renewal is in time if it reaches the lessor before the lease expires, so a slow batch must not hold it back. It
- * goes to the local lessor at once, and to a remote one by the next tick.
+ * goes to the local lessor in the turn in which it arrives, and to a remote one by the next tick.
  */
 import { assert } from "../../base/assert.ts";
 import { CodecError } from "../../base/codec.ts";
@@ -54,6 +54,8 @@ class Lane {
   queued: PendingRequest[] = [];
   retries: PendingRequest[] = [];
   readonly inFlight = new Set<Batch>();
+  /** Whether `queued` is about to go to the local lessor. */
+  isGathering = false;
 }
 
 const WAITING_MAX = 50_000;
@@ -143,17 +145,31 @@ export class LeaseForwarder {
       this.#pending.add(pending);
       const lane = this.#lanes[question.keys ? 1 : 0];
       lane.queued.push(pending);
-      this.#startBatch(lane);
+      if (this.#host.leader() !== this.#host.self) this.#startBatch(lane);
+      else if (!lane.isGathering) void this.#gather(lane);
     });
   }
 
-  #startBatch(lane: Lane, isTick = false): void {
+  /**
+   * Lets the requests that arrived together share a batch. The first would otherwise start a quorum round on its own,
+   * and the others would need a second one.
+   */
+  async #gather(lane: Lane): Promise<void> {
+    lane.isGathering = true;
+    await null;
+    lane.isGathering = false;
+    while (this.#startBatch(lane));
+  }
+
+  /** Returns whether a batch was started. */
+  #startBatch(lane: Lane, isTick = false): boolean {
     const leader = this.#host.leader();
     const mayOverlap = lane === this.#lanes[0] && (isTick || leader === this.#host.self);
-    if (lane.queued.length === 0 || (lane.inFlight.size > 0 && !mayOverlap) || leader === NO_MEMBER) return;
+    if (lane.queued.length === 0 || (lane.inFlight.size > 0 && !mayOverlap) || leader === NO_MEMBER) return false;
     const batch = { leader, requests: lane.queued.splice(0, this.#limits.batchMax ?? BATCH_MAX) };
     lane.inFlight.add(batch);
     void this.#sendBatch(lane, batch);
+    return true;
   }
 
   async #sendBatch(lane: Lane, batch: Batch): Promise<void> {

@@ -183,7 +183,7 @@ export class Lessor {
       // Round towards zero, as etcd does. Adding 0 turns -0 into 0.
       ttl: Math.trunc(expiry.remainingMs(id, nowMs) / 1000) + 0,
       grantedTtl: this.#leases.get(id)?.ttlSeconds ?? 0,
-      keys: keys ? this.#leases.keysOf(id).map((key) => Buffer.from(key, "latin1")) : [],
+      keys: keys ? keysNamed(this.#leases.keysOf(id)) : [],
     };
   }
 
@@ -227,4 +227,14 @@ export class Lessor {
     if (!expiry.hasBegun) expiry.begin(this.#host.nowMs());
     return proof;
   }
+}
+
+/** Converts key names to their bytes. They share one buffer, which is much faster than converting each name. */
+function keysNamed(names: readonly string[]): readonly Uint8Array[] {
+  const { buffer, byteOffset } = Buffer.from(names.join(""), "latin1");
+  let end = byteOffset;
+  return names.map(({ length }) => {
+    end += length;
+    return new Uint8Array(buffer, end - length, length);
+  });
 }

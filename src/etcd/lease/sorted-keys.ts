@@ -39,9 +39,11 @@ export class SortedKeys {
     return chunk?.[lowerBound(chunk, from)] ?? null;
   }
 
-  /** The keys must not change during the iteration. */
-  *[Symbol.iterator](): Generator<string> {
-    for (const chunk of this.#chunks) yield* chunk;
+  /** Returns the keys in order, as a new array. */
+  all(): string[] {
+    const keys: string[] = [];
+    for (const chunk of this.#chunks) keys.push(...chunk);
+    return keys;
   }
 
   /** The position of the first chunk that has a key not below `from`. */

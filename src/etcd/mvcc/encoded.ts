@@ -2,8 +2,10 @@
  * Builds the repeated `kvs` field of etcdserverpb.RangeResponse directly from stored bytes, without decoding and
  * re-encoding them. The key-values are gathered in a pooled buffer, which becomes the response if it is well filled.
  */
+
 import type { BlockMemory } from "../../base/block-memory.ts";
 import { capacityFor, SHARED_POOL } from "../../base/buffer-pool.ts";
+import { keepShapeOf } from "../../base/keep-shape.ts";
 import type { ValueTarget } from "../backend/backend.ts";
 import type { KeyTable, KeyVersion, Slot } from "./key-table.ts";
 import { KEY_VALUE_TAGS as TAGS } from "./stored-head.ts";
@@ -95,6 +97,7 @@ export class EncodedKeyValues implements ValueTarget {
     buffer[this.#end++] = rest;
   }
 }
+keepShapeOf(new EncodedKeyValues());
 
 function release(used: Uint8Array): void {
   if (used.length <= KEPT_BYTES) SHARED_POOL.give(used);

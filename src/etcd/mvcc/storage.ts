@@ -46,19 +46,20 @@ interface StoredBytes {
   readonly value: Uint8Array;
 }
 
-export function writeChange(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
+/** Stores a put. */
+export function writeVersion(storage: StoreStorage, main: Revision, sub: number, change: KeyValue): StoredKeyValue {
   // A small message shares its buffer with short-lived ones and would keep it alive, so it is copied.
   const message = KeyValue.encode(change);
   const encoded = message.length > SHARED_MAX_BYTES ? message : copyOf(message, 0, message.length);
-  storage.put(KEY_BUCKET, revisionKey(main, sub, change.version === 0), encoded);
+  storage.put(KEY_BUCKET, revisionKey(main, sub, false), encoded);
   // Decode the stored bytes, so that the result does not keep the request's buffer alive.
-  return decodeChange(main, encoded);
+  return decodeVersion(encoded, main);
 }
 
 /** The encoding of the last tombstone. The next one is built in place if its key has the same length. */
 let tombstone = { keyBytes: 0, encoded: new Uint8Array(0) };
 
-/** Like `writeChange` for a key's tombstone, usually without allocating. */
+/** Stores a key's tombstone, usually without allocating. */
 export function writeTombstone(storage: StoreStorage, main: Revision, sub: number, table: KeyTable, slot: Slot): void {
   const keyBytes = table.keyLength(slot);
   // The key is a tombstone's only field, so it ends the encoding.

@@ -36,8 +36,8 @@ import {
   prefetchVersions,
   readVersion,
   type StoreStorage,
-  writeChange,
   writeTombstone,
+  writeVersion,
 } from "./storage.ts";
 import type { LookAhead } from "./tree-index.ts";
 import type {
@@ -53,6 +53,7 @@ import type {
   SpanLimit,
   StoreCounts,
   StoreView,
+  VisitVersion,
 } from "./view.ts";
 
 export interface StoreOptions {
@@ -221,6 +222,17 @@ export class MvccStore implements StoreView {
     });
   }
 
+  scanVersions(range: KeyRange, options: SliceOptions, visit: VisitVersion): string | null {
+    const table = this.#table;
+    let bytes = 0;
+    return this.#slice(range, options, (slot) => {
+      const keyBytes = table.keyLength(slot);
+      bytes += keyBytes;
+      visit(table.at(slot, options.at) as KeyVersion, keyBytes);
+      return bytes;
+    });
+  }
+
   /**
    * Visits the first live keys of a range; `visit` returns the total bytes so far. Returns the key at which to
    * continue, or null at the end.
@@ -364,7 +376,7 @@ export class MvccStore implements StoreView {
     }
     const { created, version } = this.#table.newest(slot);
     const change = { key, createRevision: created as Revision, modRevision: main, version, value, lease };
-    const kv = writeChange(this.#storage, main, sub, change);
+    const kv = writeVersion(this.#storage, main, sub, change);
     if (sub < this.#knobs.cachedKeys * REVISION_CACHE_SHARE) this.#recent.keep(slot, kv);
     else this.#recent.forget(slot);
     this.#table.noteSize(slot, key.length + value.length);
@@ -379,13 +391,13 @@ export class MvccStore implements StoreView {
 
   /**
    * Deletes the first live keys of a range in the open revision, in key order. If given, `prevKvs` receives their last
-   * versions, and `visit` is called with their names.
+   * versions, and `visitLeased` is called with the name of each key that may have a lease.
    */
   deleteSlice(
     range: KeyRange,
     limits: SliceLimits,
     prevKvs: StoredKeyValue[] | null,
-    visit: ((key: string) => void) | null,
+    visitLeased: ((key: string) => void) | null,
   ): DeletedSlice {
     const slice = { deleted: 0, keys: 0, bytes: 0, scannedKeys: 0, next: null as string | null };
     let lastUnheld = null as Slot | null;
@@ -409,7 +421,7 @@ export class MvccStore implements StoreView {
       slice.keys += previous === null ? 1 : DECODED_WEIGHT;
       slice.bytes += table.keyLength(slot) + (previous?.value.length ?? 0);
       if (previous !== null) prevKvs?.push(previous);
-      visit?.(table.name(slot));
+      if (previous?.lease !== 0n) visitLeased?.(table.name(slot));
       return true;
     });
     if (lastUnheld !== null) this.#open.cover(table.key(lastUnheld));
@@ -435,19 +447,20 @@ export class MvccStore implements StoreView {
 
   /** The recent cache may keep the key's last version: it is not asked again before a put has replaced that. */
   #deleteUnheld(slot: Slot): void {
-    const main = this.#nextRevision();
-    const sub = this.#open.changes++;
+    this.#writeTombstone(slot, this.#nextRevision(), this.#open.changes++);
+  }
+
+  #writeTombstone(slot: Slot, main: Revision, sub: number): void {
     this.#table.tombstone(slot, main, sub);
     writeTombstone(this.#storage, main, sub, this.#table, slot);
   }
 
   #delete(slot: Slot, previous: StoredKeyValue): void {
     const main = this.#nextRevision();
-    const sub = this.#open.changes;
     const { key } = previous;
-    this.#table.tombstone(slot, main, sub);
+    this.#writeTombstone(slot, main, this.#open.changes);
     this.#recent.forget(slot);
-    const kv = writeChange(this.#storage, main, sub, tombstone(key));
+    const kv = withoutValue(key, { main, created: 0, version: 0 });
     // Watchers see whole revisions, so a put earlier in this revision does not count as the previous value.
     this.#open.add("delete", kv, previous.modRevision === main ? this.get(key, this.#revision) : previous);
   }
@@ -526,7 +539,7 @@ export class MvccStore implements StoreView {
   }
 }
 
-function withoutValue(key: Uint8Array, version: KeyVersion): StoredKeyValue {
+function withoutValue(key: Uint8Array, version: Omit<KeyVersion, "sub">): StoredKeyValue {
   return {
     key,
     createRevision: version.created as Revision,
@@ -535,10 +548,4 @@ function withoutValue(key: Uint8Array, version: KeyVersion): StoredKeyValue {
     value: NO_BYTES,
     lease: 0n,
   };
-}
-
-/** A tombstone as etcd stores it: only the key is set. */
-function tombstone(key: Uint8Array): StoredKeyValue {
-  const none = 0 as Revision;
-  return { key, createRevision: none, modRevision: none, version: 0, value: NO_BYTES, lease: 0n };
 }

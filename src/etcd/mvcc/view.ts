@@ -5,6 +5,7 @@ import type { EtcdError } from "../errors.ts";
 import type { StoredKeyValue, StoreEvent } from "../model.ts";
 import type { RevisionHash } from "./hash.ts";
 import type { KeyRange } from "./key.ts";
+import type { KeyVersion } from "./key-table.ts";
 
 /**
  * Pass this as the revision to read the newest state, including the changes of an unfinished entry. Only apply may see
@@ -36,6 +37,8 @@ export interface EncodedSlice {
   /** The key at which the next slice starts, or null if the range is exhausted. */
   readonly next: string | null;
 }
+
+export type VisitVersion = (version: KeyVersion, keyBytes: number) => void;
 
 export interface RangeResult {
   readonly kvs: readonly StoredKeyValue[];
@@ -143,6 +146,8 @@ export interface StoreView {
    * continue, or null at the end.
    */
   scan(range: KeyRange, options: SliceOptions, visit: (kv: StoredKeyValue) => void): string | null;
+  /** Like `scan`, but from the index alone, and without copying the keys. */
+  scanVersions(range: KeyRange, options: SliceOptions, visit: VisitVersion): string | null;
   count(range: KeyRange, at: Revision): number;
   /**
    * Like `count`, but examines at most `maxKeys` keys, live or deleted. `next` is the key at which to continue, or null

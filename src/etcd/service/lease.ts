@@ -125,7 +125,8 @@ export class LeaseService {
 
   /** Renews a lease. The response's TTL is 0 if the lease does not exist. Its header is built before the renewal. */
   async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
-    const error = (await this.#member.whenServing()) ?? authorizeLease(this.#member, caller, "write", id);
+    const member = this.#member;
+    const error = (member.isServing ? null : await member.whenServing()) ?? authorizeLease(member, caller, "write", id);
     if (error !== null) return error;
     const header = this.#header();
     const renewed = await this.#forwarder.renew(id);

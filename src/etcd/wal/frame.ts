@@ -5,8 +5,10 @@
  *
  * The checksum is CRC-32C over length, kind and payload. Its seed ties the record to its predecessor or its position.
  */
+
 import { assert } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { keepShapeOf } from "../../base/keep-shape.ts";
 
 export interface Frame {
   readonly kind: number;
@@ -89,6 +91,7 @@ export class RecordWriter {
     this.#at += value.length;
   }
 }
+keepShapeOf(new RecordWriter(new Uint8Array(0)));
 
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

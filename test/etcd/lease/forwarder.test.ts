@@ -72,6 +72,18 @@ test("one batch is in flight at a time, and later requests go in the next, up to
   assert.equal(follower.sent[3]?.questions.at(-1)?.id, 2_500n);
 });
 
+test("on the leader, the requests of one turn reach the lessor together, and none waits for a later turn", async () => {
+  const leader = new Follower();
+  leader.leader = 2n as MemberId;
+  const renewals = Array.from({ length: 2_500 }, (_, i) => leader.forwarder.renew(BigInt(i + 1)));
+  await null;
+  assert.deepEqual(
+    leader.handled.map(({ length }) => length),
+    [1_000, 1_000, 500],
+  );
+  assert.deepEqual(new Set(await Promise.all(renewals)), new Set([9]));
+});
+
 test("a missing, wrong-length, malformed or AGAIN response is retried at the next tick", async () => {
   const follower = new Follower();
   const { forwarder, sent } = follower;

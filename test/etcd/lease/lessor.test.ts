@@ -149,6 +149,8 @@ test("a renewal on the new leader does not shorten one that the old leader ackno
   const world = await worldWith({ 7: 4 });
   const old = world.node(1);
   const stale = renew(world, old, 7n);
+  // The renewal's quorum round starts once the forwarder has gathered its batch.
+  await null;
   await world.exchange();
   // The quorum has responded, and the process is paused for less than an election timeout.
   old.isPaused = true;
@@ -254,10 +256,10 @@ test("time-to-live counts down, lists the keys in order, and reports a revoked l
     return answer.answer;
   };
   await world.advance(1_500);
-  const names = ["a", "a\0", "b"].map((name) => Buffer.from(name));
+  const names = ["a", "a\0", "b"].map((name) => new TextEncoder().encode(name));
   assert.deepEqual(await ask(1, true), { kind: 2, ttl: 8, grantedTtl: 10, keys: names });
   assert.deepEqual(
-    ((await ask(2, true)) as { keys: Uint8Array[] }).keys.map((key) => Buffer.from(key)),
+    ((await ask(2, true)) as { keys: Uint8Array[] }).keys.map((key) => Uint8Array.from(key)),
     names,
   );
   assert.deepEqual(await ask(1, false), { kind: 2, ttl: 8, grantedTtl: 10, keys: [] });

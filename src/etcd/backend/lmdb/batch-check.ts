@@ -6,7 +6,9 @@
  * modulo the polynomial. The CRC that the buffer must have thus follows from the values' known checksums, without
  * reading the values.
  */
+
 import { crc32 } from "node:zlib";
+import { keepShapeOf } from "../../../base/keep-shape.ts";
 
 const POLYNOMIAL_REVERSED = 0xedb88320;
 /** Values of this size are verified on their own. The limit bounds the shift tables to 1 MiB. */
@@ -54,6 +56,7 @@ export class BatchCheck {
     return this.#isIntact;
   }
 }
+keepShapeOf(new BatchCheck());
 
 /** The CRC-32 of bytes[start, end), as a signed number. `seed` is that of the preceding data. */
 function crcOf(bytes: Uint8Array, start: number, end: number, seed: number): number {

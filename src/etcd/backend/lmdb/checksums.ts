@@ -1,5 +1,7 @@
 /** The checksums of one commit: per record, to verify reads, and per bucket, for the manifest. */
+
 import { crc32 } from "node:zlib";
+import { keepShapeOf } from "../../../base/keep-shape.ts";
 import type { Bucket, Change } from "../backend.ts";
 import { ChecksumTable } from "../checksum-table.ts";
 import { type PerBucket, perBucket, Tally, type Totals } from "../manifest.ts";
@@ -43,6 +45,7 @@ export class ChecksumUpdate {
     return { baseChecksum: checksumOf(base), tallies: this.#tallies, tables: this.#tables };
   }
 }
+keepShapeOf(new ChecksumUpdate(noChecksums()));
 
 export function noChecksums(): Checksums {
   return { baseChecksum: 0, tallies: perBucket(() => new Tally()), tables: perBucket(() => new ChecksumTable()) };
