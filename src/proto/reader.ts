@@ -57,8 +57,8 @@ export class Reader {
   #position = 0;
   #depth = 0;
   /**
-   * Low and high 32 bits of the most recently read varint. They are signed, because V8 would store a larger number in a
-   * separate allocation, and then also every offset that is computed from it.
+   * Low and high 32 bits of the most recently read varint. They are signed, because V8 would store a number of 2^31 or
+   * more in a separate allocation, and then also every offset that is computed from it.
    */
   #low = 0;
   #high = 0;

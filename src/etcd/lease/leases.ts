@@ -125,9 +125,7 @@ export class Leases implements LeasesView {
   keysOf(id: bigint): readonly string[] {
     const keys = this.#records.get(id)?.keys.all() ?? [];
     const staged = this.#staged.get(id);
-    return staged === undefined
-      ? keys
-      : [...keys.filter((key) => !staged.joined.has(key)), ...staged.left.all()].sort();
+    return staged === undefined ? keys : [...keys.filter((key) => !staged.joined.has(key)), ...staged.left].sort();
   }
 
   isCovered(id: bigint, rangeOf: RangeOf): boolean {
@@ -164,7 +162,7 @@ export class Leases implements LeasesView {
    */
   *release(id: bigint): Generator<string> {
     const record = this.#revokedRecord(id);
-    for (const key of record.keys.all()) {
+    for (const key of record.keys) {
       this.#leaseOf.delete(key);
       yield key;
     }
@@ -173,7 +171,7 @@ export class Leases implements LeasesView {
 
   /** Deletes a lease, and detaches the keys that `release` has not taken. */
   revoke(id: bigint): void {
-    for (const key of this.#revokedRecord(id).keys.all()) this.#leaseOf.delete(key);
+    for (const key of this.#revokedRecord(id).keys) this.#leaseOf.delete(key);
     this.#records.delete(id);
     this.#storage?.delete(BUCKET, bucketKey(id));
     this.#watcher?.revoked(id);

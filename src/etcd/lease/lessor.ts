@@ -173,7 +173,11 @@ export class Lessor {
       if (expiry.isCheckpointed(lease)) checkpointed.add(lease.id);
       return { kind: AnswerKind.ALIVE, ttl: lease.ttlSeconds, grantedTtl: lease.ttlSeconds, keys: [] };
     });
-    if (checkpointed.size === 0 || (await this.#clearCheckpoints(expiry, checkpointed, proof))) return answers;
+    if (checkpointed.size === 0) return answers;
+    const areCleared = await this.#clearCheckpoints(expiry, checkpointed);
+    // The whole batch has waited, and no renewal may be acknowledged once the proof of leadership has expired.
+    if (this.#host.nowMs() - proof.sinceMs >= this.#electionMs) return questions.map(() => AGAIN);
+    if (areCleared) return answers;
     return answers.map((answer, i) => (checkpointed.has((questions[i] as Question).id) ? AGAIN : answer));
   }
 
@@ -189,13 +193,12 @@ export class Lessor {
 
   /**
    * Clears checkpoints before a renewal is acknowledged, so that the next leader grants the full TTL. Returns false if
-   * that failed or the proof of leadership has expired meanwhile, or at the first tick that finds a backlog: the other
-   * renewals of the batch must not wait for it.
+   * that failed, or at the first tick that finds a backlog: the other renewals of the batch must not wait for it.
    */
-  async #clearCheckpoints(expiry: LeaseExpiry, ids: ReadonlySet<bigint>, proof: LeadershipProof): Promise<boolean> {
+  #clearCheckpoints(expiry: LeaseExpiry, ids: ReadonlySet<bigint>): Promise<boolean> {
     const { checkpointsProposed } = expiry;
     const checkpoints = [...ids].map((id) => ({ id, remainingTtl: 0 }));
-    const isCleared = await new Promise<boolean>((resolve) => {
+    return new Promise<boolean>((resolve) => {
       this.#clearing.add(resolve);
       void this.#host.proposeAsLeader({ leaseCheckpoint: { checkpoints } }, expiry.term).then((isApplied) => {
         if (isApplied) for (const id of ids) expiry.checkpointCleared(id, checkpointsProposed);
@@ -203,7 +206,6 @@ export class Lessor {
         resolve(isApplied);
       });
     });
-    return isCleared && this.#host.nowMs() - proof.sinceMs < this.#electionMs;
   }
 
   async #revoke(expiry: LeaseExpiry, expired: readonly bigint[]): Promise<void> {
@@ -229,12 +231,14 @@ export class Lessor {
   }
 }
 
-/** Converts key names to their bytes. They share one buffer, which is much faster than converting each name. */
+/** Converts key names to their bytes. They share one buffer, which is much faster than a buffer for each key. */
 function keysNamed(names: readonly string[]): readonly Uint8Array[] {
-  const { buffer, byteOffset } = Buffer.from(names.join(""), "latin1");
-  let end = byteOffset;
-  return names.map(({ length }) => {
-    end += length;
-    return new Uint8Array(buffer, end - length, length);
+  const bytes = Buffer.alloc(names.reduce((total, { length }) => total + length, 0));
+  const { buffer } = bytes;
+  let end = 0;
+  return names.map((name) => {
+    const start = end;
+    end += bytes.write(name, start, "latin1");
+    return new Uint8Array(buffer, start, name.length);
   });
 }

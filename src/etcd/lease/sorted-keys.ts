@@ -39,7 +39,12 @@ export class SortedKeys {
     return chunk?.[lowerBound(chunk, from)] ?? null;
   }
 
-  /** Returns the keys in order, as a new array. */
+  /** The keys must not change during the iteration. */
+  *[Symbol.iterator](): Generator<string> {
+    for (const chunk of this.#chunks) yield* chunk;
+  }
+
+  /** Returns the keys in order, as a new array. That is several times as fast as spreading the iterator. */
   all(): string[] {
     const keys: string[] = [];
     for (const chunk of this.#chunks) keys.push(...chunk);

@@ -133,16 +133,11 @@ export function decodeVersion(bytes: Uint8Array, main: number): StoredKeyValue {
   return kv;
 }
 
-export function readChange({ key, value }: StoredBytes): StoredKeyValue {
-  const kv = decodeChange(mainOf(key) as Revision, value);
-  assert((kv.version === 0) === isTombstoneKey(key), "a tombstone is marked in its key");
-  return kv;
-}
-
 /** A tombstone is stored with only its key, so its mod revision comes from the revision key. */
-function decodeChange(main: Revision, bytes: Uint8Array): StoredKeyValue {
-  const kv = KeyValue.decode(bytes) as StoredKeyValue;
-  return kv.version === 0 ? { ...kv, modRevision: main } : kv;
+export function readChange({ key, value }: StoredBytes): StoredKeyValue {
+  const kv = KeyValue.decode(value) as StoredKeyValue;
+  assert((kv.version === 0) === isTombstoneKey(key), "a tombstone is marked in its key");
+  return kv.version === 0 ? { ...kv, modRevision: mainOf(key) as Revision } : kv;
 }
 
 /** The storage of a detached store, apart from its sizes. */

@@ -126,6 +126,7 @@ export class LeaseService {
   /** Renews a lease. The response's TTL is 0 if the lease does not exist. Its header is built before the renewal. */
   async keepAlive({ id }: LeaseKeepAliveRequest, caller: Caller = ANONYMOUS): Promise<Result<LeaseKeepAliveResponse>> {
     const member = this.#member;
+    // An `await` on every call would cost each keepalive a promise.
     const error = (member.isServing ? null : await member.whenServing()) ?? authorizeLease(member, caller, "write", id);
     if (error !== null) return error;
     const header = this.#header();

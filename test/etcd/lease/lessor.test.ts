@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdError } from "../../../src/etcd/errors.ts";
+import { AnswerKind } from "../../../src/proto/gen/leasepb.ts";
 import { runs } from "../../support/effort.ts";
 import fc from "../../support/fast-check.ts";
 import type { Node } from "./world.ts";
@@ -287,6 +288,24 @@ test("a long lease is checkpointed every five minutes, across leader changes, an
   await world.advance(702_000, 500);
   const aliveMs = (world.revokedMs(7n) ?? 0) - electedMs;
   assert.ok(aliveMs >= 700_000 + ELECTION_MS && aliveMs <= 702_000, `${aliveMs}`);
+});
+
+test("no renewal is acknowledged if its batch has waited an election timeout for a checkpoint to be cleared", async () => {
+  const kindsAfter = async (waitMs: number): Promise<readonly number[]> => {
+    const world = await worldWith({ 7: 1_000 });
+    await world.advance(301_000, 301_000);
+    world.grant(8n, 60);
+    await world.advance(0);
+    const answers = world.node(1).lessor.handle([7n, 8n].map((id) => ({ id, renew: true, keys: false })));
+    await world.exchange();
+    await world.run();
+    await world.exchange();
+    world.nowMs += waitMs;
+    await world.run();
+    return (await answers).map(({ kind }) => kind);
+  };
+  assert.deepEqual(await kindsAfter(ELECTION_MS - 1), [AnswerKind.ALIVE, AnswerKind.ALIVE]);
+  assert.deepEqual(await kindsAfter(ELECTION_MS), [AnswerKind.AGAIN, AnswerKind.AGAIN]);
 });
 
 test("mass expiry is limited to 1,000 revocations per second, and a new leader staggers the deadlines", async () => {
