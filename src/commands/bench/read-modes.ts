@@ -2,8 +2,9 @@
 
 import { InvalidArgumentError } from "commander";
 import { benchmarkReadModes, readModePlans } from "../../harness/bench/read-modes/benchmark.ts";
-import { overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
-import { defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
+import type { BenchmarkConfig } from "../../harness/bench/read-modes/options.ts";
+import { atRate, overrunWarning, withinBudget } from "../../harness/bench/read-modes/time.ts";
+import { DEFAULT_WORKLOAD, defaultWorkloadIn, workloadOf } from "../../harness/bench/read-modes/workload.ts";
 import { MEMBERS_MAX } from "../../harness/model/plan.ts";
 import { PlanError } from "../../harness/plan/error.ts";
 import { formatTarget, readLaunchedTarget } from "../../harness/plan/target.ts";
@@ -18,6 +19,7 @@ import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
+import { readRate } from "../shared/scale-options.ts";
 import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOption } from "./options.ts";
 
@@ -40,9 +42,14 @@ const OPTIONS = {
   delays: option("<list>", "one-way delays between members in milliseconds, such as 0,0.6,5,20", readDelays)
     .default("0,5")
     .with({ isPinned: true }),
+  rate: option(
+    "<n>",
+    `requests per second, without a probe (default: the plan's, or what a probe finds that this host carries, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
+    readRate,
+  ),
   runtime: RUNTIME,
   set: SET,
-  budget: budgetOption("fit the measurements to this time, such as 20m (the defaults take about 9m)"),
+  budget: budgetOption("fit the probe and the measurements to this time, such as 20m (the defaults take 10m to 14m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
   open: OPEN,
@@ -59,7 +66,7 @@ export const READ_MODES: Command = defineCommand({
 });
 
 async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): Promise<ResultDocument> {
-  const { delays: delaysMs, runtime, set, budget, out } = options;
+  const { delays: delaysMs, rate, runtime, set, budget, out } = options;
   const [planFile, ...morePlans] = [options.planArgument ?? [], options.plan ?? []].flat();
   if (morePlans.length > 0) throw new PlanError("faultline: give one plan, either as the argument or with --plan");
   if (set !== undefined && planFile === undefined) throw new PlanError("faultline: --set needs a plan to change");
@@ -72,14 +79,21 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
   for (const target of targets) readLaunchedTarget(target, registry.targets, "faultline: --target");
   const members = options.members ?? (plan === null ? DEFAULT_MEMBERS : [plan.members]);
   const workload = plan === null ? defaultWorkloadIn(runtime) : workloadOf(plan, registry);
-  const config = withinBudget({ targets, members, delaysMs, workload }, budget);
-  const command = line.repeat({ targets: targets.join(","), members: members.join(",") });
+  const planned = withinBudget({ targets, members, delaysMs, workload }, budget);
+  const config: BenchmarkConfig =
+    rate === undefined ? { ...planned, probe: workload.isPlanRate ? "warn" : "lower" } : atRate(planned, rate, 0);
+  const command = (chosenRate: number | undefined): string =>
+    line.repeat({
+      targets: targets.join(","),
+      members: members.join(","),
+      ...(chosenRate !== undefined && { rate: chosenRate }),
+    });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   // This also reports settings that do not fit one of the clusters, before the first run.
   await enterPrivateNetwork(readModePlans(config, registry), { reportsDir: out });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
-    const overrun = overrunWarning(config, budget);
+    const overrun = overrunWarning(config);
     if (overrun !== null) context.progress.log(`warning: ${overrun}`);
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));

@@ -18,7 +18,7 @@ export const DURATION: Option<string | undefined> = option(
   checkDuration,
 );
 
-function readRate(text: string): number {
+export function readRate(text: string): number {
   const rate = Number(text);
   if (text.trim() !== "" && rate > 0 && rate <= RATE_MAX) return rate;
   throw new InvalidArgumentError(`expected requests per second, above 0 and at most ${RATE_MAX}.`);

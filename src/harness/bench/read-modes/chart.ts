@@ -46,7 +46,7 @@ export function rateChart(cluster: ClusterResult): Chart | null {
   const via = commonRole(cluster) === "leader" ? "the only member" : "the followers";
   return {
     title: cluster.target,
-    caption: `Through ${via}, without writes. Solid: median. Dashed: p99.${hollowText(values)}`,
+    caption: `${plural(cluster.members, "member")}. Through ${via}, without writes. Solid: median. Dashed: p99.${hollowText(values)}`,
     spec,
   };
 }
@@ -136,7 +136,8 @@ export function ageChart(cluster: ClusterResult): Chart | null {
   const { minority } = sidesOf(partition);
   const isDisturbed = ACCESS_MODES.some((mode) => hasMark(minority[mode], "stale"));
   const remark = isDisturbed ? " The host was stalled or overloaded meanwhile." : "";
-  const caption = `Through ${placeText(minority)}, cut off for ${formatRoughDuration(durationNs)} (shaded).${remark}`;
+  const size = plural(cluster.members, "member");
+  const caption = `${size}. Through ${placeText(minority)}, cut off for ${formatRoughDuration(durationNs)} (shaded).${remark}`;
   return { title: cluster.target, caption, spec };
 }
 

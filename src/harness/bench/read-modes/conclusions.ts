@@ -26,7 +26,7 @@ const SAVING_MIN = 0.1;
 /** The share of the saving by which a marked serializable median may understate it. */
 const SAVING_ERROR_MAX = 0.25;
 const ONLY_CHECKS = "The consistency checks passed, and the exit code says only that.";
-const LIGHTER_LOAD = "with more cores, or with a plan that has a lower request rate";
+const LIGHTER_LOAD = "with more cores, or with a lower `--rate`";
 
 export function conclude(cluster: ClusterResult): Conclusions {
   const places = healthyPlaces(cluster);
@@ -46,7 +46,7 @@ export function conclude(cluster: ClusterResult): Conclusions {
       isAnswered: false,
       answer: "Cannot tell how much time serializable reads save, because too few reads succeeded.",
       findings: [ONLY_CHECKS, ...partitioned],
-      advice: "Run again with a larger `--budget`, or a plan with a higher request rate.",
+      advice: "Run again with a larger `--budget`, or a higher `--rate`.",
     };
   return {
     isAnswered: true,
@@ -82,7 +82,8 @@ function readsOf(cluster: ClusterResult): readonly Service[] {
   return healthyPlaces(cluster).flatMap((place) => READ_MODES.map((mode) => place[mode]));
 }
 
-function disturbanceOf({ limits }: ClusterResult): { readonly cause: string; readonly advice: string } {
+/** What disturbed a cluster of which `isDisturbed` holds, and what to do about it. */
+export function disturbanceOf({ limits }: ClusterResult): { readonly cause: string; readonly advice: string } {
   const names = limits.healthy.map(({ name }) => name);
   if (names.includes("the run's use of all cores"))
     return { cause: "the benchmark used all of the host's cores", advice: `Run again ${LIGHTER_LOAD}.` };

@@ -19,6 +19,7 @@ import { saveResult } from "../../run/series/save-result.ts";
 import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
 import { conclude, isDisturbed } from "./conclusions.ts";
+import { type Featured, fallbackText, featuredOf } from "./featured.ts";
 import { ACCESS_MODES, clusterText } from "./options.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
@@ -65,12 +66,16 @@ export function saveReadModes(result: ReadModesResult, command: string, folder: 
 }
 
 export function readModesDocument(result: ReadModesResult, command: string, folder: string): ResultDocument {
+  const { rateNote: _, ...stored } = result;
   const { outcome } = result;
   const targets = result.clusters.map(({ target }) => target);
-  const { figures, clusters, runs, machine } = new TargetNames(targets).shorten(result);
-  // A target's last cluster is its largest and most distant one.
-  const featured = [...new Map(clusters.map((cluster) => [cluster.target, cluster])).values()];
-  const [first, ...others] = featured;
+  const { figures, clusters, runs, machine, rateNote } = new TargetNames(targets).shorten(result);
+  const featured = featuredOf(clusters);
+  const answering = featured.map((one) => one.answering);
+  const largest = featured.map((one) => one.largest);
+  const [first, ...others] = answering;
+  const fallback = fallbackText(featured);
+  const rateText: Text | null = rateNote === undefined ? null : { text: rateNote, style: "soft" };
   const hasPassed = outcome.status === "PASS" && first !== undefined;
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
@@ -85,10 +90,12 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   return {
     name: "bench read-modes",
     outcome,
-    ...(hasPassed ? answerHead(first, others.length > 0) : { headline: headlineOf(outcome, checked, "shown") }),
-    caveats: clusters.flatMap((cluster) => caveatsOf(cluster, featured.includes(cluster) && !isDisturbed(cluster))),
-    warnings: featured.flatMap(roundTripWarnings),
-    json: { command, ...result },
+    ...(hasPassed
+      ? answerHead(first, others.length > 0, fallback)
+      : { headline: headlineOf(outcome, checked, "shown") }),
+    caveats: clusters.flatMap((cluster) => caveatsOf(cluster, answering.includes(cluster) && !isDisturbed(cluster))),
+    warnings: answering.flatMap(roundTripWarnings),
+    json: { command, ...stored },
     targets,
     terminal: { footer: [repeat] },
     page: {
@@ -104,27 +111,28 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
             : [
                 ...summaryOf(first),
                 answerHtml(first),
-                markLegend(featured),
+                markLegend(answering),
                 { text: ANSWER_LEGEND, style: "soft" },
                 { text: `Load: ${loadText(first, result)}.`, style: "soft" },
+                rateText,
               ],
       },
-      ...featured.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
-      { only: ["terminal", "markdown"], blocks: [markLegend(featured)] },
+      ...answering.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
+      { only: ["terminal", "markdown"], blocks: [markLegend(answering), rateText] },
       chartSection(
         "Latency and load",
         "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
-        featured.flatMap((cluster) => [rateChart(cluster), warning(limitText(cluster.limits.rates))]),
+        largest.flatMap((cluster) => [rateChart(cluster), warning(limitText(cluster.limits.rates))]),
       ),
       chartSection(
         "Latency and distance",
         "A linearizable read waits for the leader to hear from a quorum, and a watch for the put to be committed. A serializable read waits for no other member.",
-        featured.map((cluster) => roundTripChart(cluster, clusters)),
+        answering.map((cluster) => roundTripChart(cluster, clusters)),
       ),
       chartSection(
         "Staleness in a partition",
         "Staleness grows from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
-        featured.map(ageChart),
+        largest.map(ageChart),
       ),
       ...others.map(
         (cluster): ResultSection => ({
@@ -137,10 +145,11 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
           ],
         }),
       ),
+      ...featured.flatMap((one) => largestSections(one, result)),
       {
         title: "Throughput",
         verbose: true,
-        blocks: [...throughputBlocks(figures, clusters), featured.some(hasMarks) ? null : markLegend(clusters)],
+        blocks: [...throughputBlocks(figures, clusters), answering.some(hasMarks) ? null : markLegend(clusters)],
       },
       { title: "Runs", only: ["page"], blocks: [hasPassed ? `${checked}.` : null, runTable(runs, folder)] },
       {
@@ -150,6 +159,14 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       },
     ],
   };
+}
+
+/** The table of a target's largest cluster, if a smaller one gave the answer. Only it has all partitions. */
+function largestSections({ largest, answering }: Featured, result: ReadModesResult): readonly ResultSection[] {
+  if (largest === answering) return [];
+  const conditions: Text = { text: conditionsText(largest, result), style: "soft" };
+  const title = `On ${largest.target} with ${plural(largest.members, "member")}`;
+  return [{ title, only: ["page"], blocks: [conditions, answerHtml(largest), markLegend([largest])] }];
 }
 
 function runTable(runs: ReadModesResult["runs"], folder: string): Block {
@@ -173,12 +190,13 @@ type Summary = readonly (Text | null)[];
 function answerHead(
   cluster: ClusterResult,
   hasOthers: boolean,
+  fallback: string | null,
 ): Pick<ResultDocument, "headline" | "success" | "proof" | "next"> {
   const { isAnswered, answer, findings, advice } = conclude(cluster);
   return {
     ...(!isAnswered && { success: "UNANSWERED" }),
     headline: hasOthers ? `${cluster.target}: ${answer}` : answer,
-    proof: findings,
+    proof: fallback === null ? findings : [fallback, ...findings],
     ...(advice !== null && { next: [{ text: advice }] }),
   };
 }

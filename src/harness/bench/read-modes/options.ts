@@ -16,6 +16,15 @@ export interface BenchmarkConfig {
   readonly pace: number;
   /** Leaves out the sweep of rates and the partition of a follower, to fit a small budget. */
   readonly isBrief: boolean;
+  /**
+   * The rate for which the steady phase is timed, so that each p99 has its samples. It is higher than the workload's
+   * if the budget has no room for all of them. Default: the workload's.
+   */
+  readonly timedPerSecond?: number | undefined;
+  /** The time for the probe and all runs. Default: unlimited. */
+  readonly budgetMs?: number | undefined;
+  /** What happens if a probe finds the workload's rate too high for this host. Default: there is no probe. */
+  readonly probe?: "lower" | "warn" | undefined;
 }
 
 /** What identifies a cluster in the results. */
@@ -28,7 +37,7 @@ export interface Cluster {
   readonly sites?: string;
 }
 
-export interface ClusterSetup extends Pick<BenchmarkConfig, "workload" | "pace"> {
+export interface ClusterSetup extends Pick<BenchmarkConfig, "workload" | "pace" | "timedPerSecond"> {
   readonly cluster: Cluster;
   /** Whether the cluster also gets the sweep of rates and the partition of a follower. */
   readonly isDetailed: boolean;
@@ -56,7 +65,7 @@ export interface Scenario extends Cluster {
  * cluster is the one that the page leads with: the largest, in the plan's sites or else at the longest delay.
  */
 export function setupsOf(config: BenchmarkConfig): readonly ClusterSetup[] {
-  const { targets, delaysMs, workload, pace, isBrief } = config;
+  const { targets, delaysMs, workload, pace, isBrief, timedPerSecond } = config;
   const layouts = config.members.flatMap((members): Omit<Cluster, "target">[] => {
     if (members === 1) return [{ members, delayMs: 0 }];
     const uniform = delaysMs.map((delayMs) => ({ members, delayMs }));
@@ -68,7 +77,7 @@ export function setupsOf(config: BenchmarkConfig): readonly ClusterSetup[] {
   });
   return layouts.flatMap((layout) => {
     const isDetailed = !isBrief && layout === layouts.at(-1);
-    return targets.map((target) => ({ cluster: { target, ...layout }, workload, pace, isDetailed }));
+    return targets.map((target) => ({ cluster: { target, ...layout }, workload, pace, timedPerSecond, isDetailed }));
   });
 }
 

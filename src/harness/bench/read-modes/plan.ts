@@ -11,7 +11,7 @@ import {
   type Role,
   rolesOf,
 } from "./options.ts";
-import type { WrittenPlan } from "./workload.ts";
+import { type WrittenPlan, withPreloadWithin } from "./workload.ts";
 
 export const STEADY_PHASE = "steady";
 /** The multiples of `readersOf` with which throughput is measured. At the first, the read modes alternate. */
@@ -28,6 +28,10 @@ export const BEFORE_PARTITION_MS = 500;
 export const AFTER_PARTITION_MS = 2500;
 /** The time for launching, settling, checking and writing the report, as measured on two slow cores. */
 const RUN_OVERHEAD_MS = 12_000;
+/** The probe must end within a minute, however many keys the user's plan has. */
+const PROBE_PRELOAD_MAX_MS = 3000;
+/** The highest rates of a sweep or a probe may overload the store. That is a result, not a failure. */
+const ANY_ERRORS = { thresholds: ["request.run.errors <= 100%"] } as const;
 
 /** A phase in plan-file syntax, except for its duration. */
 type TimedPhase = WrittenPlan & { readonly ms: number };
@@ -87,8 +91,32 @@ export function sweepPlanOf(setup: ClusterSetup, steps: readonly SweepStep[]): W
     mix: { [`get-${mode}`]: 1 },
     via: commonRole(setup.cluster),
   }));
-  // The highest rates may overload the store. That is a result, not a failure.
-  return { ...planWith(setup, phases), thresholds: ["request.run.errors <= 100%"] };
+  return { ...planWith(setup, phases), ...ANY_ERRORS };
+}
+
+export interface ProbeStep {
+  readonly phase: string;
+  readonly ratePerSecond: number;
+  readonly ms: number;
+}
+
+/** The plan that offers the load of the steady phase at several rates. It has proxies if the partitions have. */
+export function probePlanOf(setup: ClusterSetup, steps: readonly ProbeStep[]): WrittenPlan {
+  const mix = mixOf(setup);
+  const phases = steps.map(({ phase, ratePerSecond, ms }) => ({ name: phase, ms, open: { ratePerSecond }, mix }));
+  return {
+    ...planWith({ ...setup, workload: withPreloadWithin(setup.workload, PROBE_PRELOAD_MAX_MS) }, phases),
+    name: "rate-probe",
+    description: "Finds the request rate that this host carries.",
+    ...(isSplit(setup) && { proxy: "embedded" }),
+    ...ANY_ERRORS,
+  };
+}
+
+/** The estimated duration of the run of `probePlanOf`. */
+export function expectedProbeMs({ workload }: ClusterSetup, steps: readonly ProbeStep[]): number {
+  const fixedMs = RUN_OVERHEAD_MS + Math.min(workload.preloadMs, PROBE_PRELOAD_MAX_MS) + WARM_UP_MS;
+  return steps.reduce((sum, { ms }) => sum + ms, fixedMs);
 }
 
 /** The estimated duration of one cluster's runs. */
@@ -124,9 +152,8 @@ function planWith(setup: ClusterSetup, phases: readonly TimedPhase[]): WrittenPl
 }
 
 function healthyPhases(setup: ClusterSetup): readonly TimedPhase[] {
-  const { cluster, workload, pace } = setup;
-  const { ratePerSecond, writePercent } = workload;
-  const readsPerSecond = (ratePerSecond * (1 - writePercent / 100)) / READ_MODES.length / cluster.members;
+  const { cluster, workload, pace, timedPerSecond = workload.ratePerSecond } = setup;
+  const readsPerSecond = (timedPerSecond * (1 - workload.writePercent / 100)) / READ_MODES.length / cluster.members;
   const steadyMs = Math.min(STEADY_MS.max, Math.max(STEADY_MS.min, (1000 * STEADY_READS) / readsPerSecond));
   return [
     ...rolesOf(cluster).flatMap((role) => capacityPhases(setup, role)),

@@ -13,11 +13,12 @@ import { MARK_LEGEND } from "../../report/text/indicative.ts";
 import { type Limit, limitsIn } from "../../report/text/limit.ts";
 import type { Progress } from "../../run/hooks.ts";
 import type { RunResult } from "../../run/options.ts";
-import { evidenceOfRun, Series, type SeriesContext } from "../../run/series/series.ts";
+import { evidenceOfRun, type RunEnd, Series, type SeriesContext } from "../../run/series/series.ts";
 import { type ModeMetrics, metricsOfRun, type RatePoint, ratePointsOf } from "./metrics.ts";
 import { type BenchmarkConfig, type Cluster, type ClusterSetup, clusterText, commonRole, setupsOf } from "./options.ts";
 import { type Places, placesOf } from "./places.ts";
 import { partitionPlanOf, planOf, STEADY_PHASE, sweepPlanOf, sweepSteps } from "./plan.ts";
+import { settleRate } from "./settle-rate.ts";
 import { totalMs } from "./time.ts";
 import type { Workload, WrittenPlan } from "./workload.ts";
 
@@ -48,7 +49,15 @@ export interface ClusterResult extends Cluster, Places {
 
 export interface RecordedRun extends RunResult {
   readonly history: RunHistory;
+  /** The share of the usable cores that a probe used in each phase, if that could be measured. */
+  readonly cpuShares: ReadonlyMap<string, number>;
 }
+
+export type PlanRunner = (
+  plan: WrittenPlan,
+  progress: Progress,
+  purpose: "probe" | "measurement",
+) => Promise<RecordedRun>;
 
 export interface ReadModesResult {
   readonly outcome: Outcome;
@@ -60,18 +69,19 @@ export interface ReadModesResult {
   readonly machine: RunResult["samples"]["environment"] | null;
   /** Which latencies are unreliable. Null if none is. */
   readonly indicativeOnly: string | null;
+  /** What the probe found about the rate, if that needs saying. It is for people, and is not part of the JSON. */
+  readonly rateNote?: string;
 }
 
 /**
- * Measures one cluster after the other. A failed run does not stop the others. The metrics of a run with a consistency
- * violation are dropped, because a wrong response is easy to give fast.
+ * Probes the rate, and then measures one cluster after the other. A failed run does not stop the others. The metrics of
+ * a run with a consistency violation are dropped, because a wrong response is easy to give fast.
  */
 export async function measureReadModes(
-  config: BenchmarkConfig,
-  run: (plan: WrittenPlan, progress: Progress) => Promise<RecordedRun>,
+  planned: BenchmarkConfig,
+  run: PlanRunner,
   context: SeriesContext,
 ): Promise<ReadModesResult> {
-  const setups = setupsOf(config);
   const series = new Series(context);
   const figures: ModeMetrics[] = [];
   const runs: RunOutcome[] = [];
@@ -79,14 +89,8 @@ export async function measureReadModes(
   let machine: ReadModesResult["machine"] = null;
   const clusters: ClusterResult[] = [];
 
-  /** Runs a plan and records how it ended. Resolves with null if it has no usable measurements. */
-  async function attempt(
-    label: string,
-    cluster: Cluster,
-    subject: string,
-    plan: WrittenPlan,
-  ): Promise<RecordedRun | null> {
-    const end = await series.run(label, (progress) => run(plan, progress));
+  /** Records how a run ended. Returns null if it has no usable measurements. */
+  function record(cluster: Cluster, subject: string, end: RunEnd<RecordedRun>): RecordedRun | null {
     if (end.error !== null) {
       // An interrupted run is recorded as inconclusive. The interrupt itself is added to the evidence once, below.
       const isSignal = Object.values<number>(SIGNAL_EXITS).includes(end.error.exitCode);
@@ -105,19 +109,28 @@ export async function measureReadModes(
     return exitCode === EXIT.safety ? null : end.result;
   }
 
+  const { config, rateNote } = await settleRate(planned, series, async (cluster, plan) => {
+    const end = await series.run("probe", (progress) => run(plan, progress, "probe"));
+    if (showsDefect(end)) record(cluster, `${clusterText(cluster)}, probe`, end);
+    return end.result;
+  });
+  const setups = setupsOf(config);
+  const probedMs = series.elapsedMs;
   for (const index of series.steps(setups.length)) {
     const setup = setups[index] as ClusterSetup;
     const { cluster } = setup;
     const subject = clusterText(cluster);
     // Scale the estimate by how much slower or faster than expected the runs have been so far.
-    const slowdown = index === 0 ? 1 : series.elapsedMs / totalMs(setups.slice(0, index));
+    const slowdown = index === 0 ? 1 : (series.elapsedMs - probedMs) / totalMs(setups.slice(0, index));
     const left = timeText(totalMs(setups.slice(index)) * slowdown);
     context.progress.log(`${index + 1} of ${setups.length}: ${subject}; ${left} left`);
     const label = `${index + 1}/${setups.length}`;
-    const result = await attempt(label, cluster, subject, planOf(setup));
+    const attempt = async (name: string, plan: WrittenPlan): Promise<RecordedRun | null> =>
+      record(cluster, name, await series.run(label, (progress) => run(plan, progress, "measurement")));
+    const result = await attempt(subject, planOf(setup));
     if (result === null) continue;
     const runAgain: FurtherRun = async (purpose, plan) =>
-      series.isInterrupted ? null : await attempt(label, cluster, `${subject}, ${purpose}`, plan);
+      series.isInterrupted ? null : await attempt(`${subject}, ${purpose}`, plan);
     const firstPlaces = placesOf(setup, result.history, result.samples);
     const partitionPlan = firstPlaces.byRole.length === 0 ? null : partitionPlanOf(setup);
     const second = partitionPlan === null ? null : await runAgain("partitions", partitionPlan);
@@ -153,7 +166,18 @@ export async function measureReadModes(
   const indicativeOnly = figures.some(({ indicative }) => indicative.length > 0) ? MARK_LEGEND : null;
   const { ratePerSecond, writePercent, deadlineMs } = config.workload;
   const load = { ratePerSecond, writePercent, deadlineMs };
-  return { outcome, figures, clusters, load, runs, interrupted: series.isInterrupted, machine, indicativeOnly };
+  const interrupted = series.isInterrupted;
+  const note = rateNote === null ? {} : { rateNote };
+  return { outcome, figures, clusters, load, runs, interrupted, machine, indicativeOnly, ...note };
+}
+
+/**
+ * Whether a probe counts towards the outcome. It overloads the host on purpose, which excuses doubts and slowness, but
+ * no violation or crash. A cluster that cannot be launched is reported by its own run.
+ */
+function showsDefect({ result, error }: RunEnd<RecordedRun>): boolean {
+  if (error !== null) return error.exitCode === EXIT.bug || error.exitCode === EXIT.gate;
+  return result.verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash" || kind === "bug");
 }
 
 /** Each run measures its own round trips, and the result warns only of those behind its answer. */

@@ -1,7 +1,7 @@
 /** What the read-modes benchmark takes from a user's plan, and what it uses without one. */
 import { preloadMs } from "../../model/data-set.ts";
 import { OPERATION_CLASSES, OPERATIONS } from "../../model/operations.ts";
-import { isIdle, type Phase, type Plan, type Runtime } from "../../model/plan.ts";
+import { isIdle, type KeySpace, type Phase, type Plan, type Runtime } from "../../model/plan.ts";
 import type { Topology } from "../../model/topology.ts";
 import { effectiveSettings } from "../../plan/effective-settings.ts";
 import { planText } from "../../plan/plan.ts";
@@ -18,6 +18,8 @@ export interface Workload {
   readonly topology?: Topology | undefined;
   /** Requests per second at which latency, availability and age are measured. */
   readonly ratePerSecond: number;
+  /** Whether the rate is that of the user's plan, which the benchmark must not change. */
+  readonly isPlanRate: boolean;
   /** The share of puts among them. The two read modes share the rest equally. */
   readonly writePercent: number;
   readonly deadlineMs: number;
@@ -34,6 +36,7 @@ export const DEFAULT_WORKLOAD: Workload = {
     clients: { connectionsPerMember: 2, deadline: "2s" },
   },
   ratePerSecond: 1200,
+  isPlanRate: false,
   writePercent: 16,
   deadlineMs: 2000,
   electionTimeoutMs: 1000,
@@ -57,6 +60,7 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
   return {
     ...DEFAULT_WORKLOAD,
     ...load,
+    isPlanRate: load !== undefined,
     settings: {
       ...Object.fromEntries(CLUSTER_KEYS.map((key) => [key, written[key]])),
       keys,
@@ -67,6 +71,15 @@ export function workloadOf(plan: Plan, registry: Registry): Workload {
     electionTimeoutMs: effectiveSettings(plan).electionTimeoutMs,
     preloadMs: preloadMs(keys),
   };
+}
+
+/** The same workload with fewer keys, if creating all of them would take more than `maxMs`. */
+export function withPreloadWithin(workload: Workload, maxMs: number): Workload {
+  if (workload.preloadMs <= maxMs) return workload;
+  const all = workload.settings["keys"] as KeySpace;
+  // The benchmark reads no ranges, and their length may exceed the smaller count.
+  const keys = { ...all, perRange: undefined, count: Math.ceil((all.count * maxMs) / workload.preloadMs) };
+  return { ...workload, settings: { ...workload.settings, keys }, preloadMs: preloadMs(keys) };
 }
 
 function loadOf({ loop, mix, measured }: Phase): Pick<Workload, "ratePerSecond" | "writePercent">[] {

@@ -45,7 +45,7 @@ interface RunFailure {
   readonly text: string;
 }
 
-type RunEnd<Result> = { readonly tookMs: number } & (
+export type RunEnd<Result> = { readonly tookMs: number } & (
   | { readonly result: Result; readonly error: null }
   | { readonly result: null; readonly error: RunFailure }
 );
