@@ -80,7 +80,7 @@ plans: [{ plan: steady, rate: 300, duration: 5s, metrics: [request.steady.cpu] }
 
 test("report: the page of the read modes has the command that repeats it", async (t) => {
   const project = new Project(t);
-  await project.run([0], "bench", "read-modes", "--targets", "ts", "--members", "3", "--delays", "0");
+  await project.run([0], "bench", "read-modes", "--targets", "ts", "--members", "3", "--delays", "0", "--rate", "1200");
   assert.match(project.stored("read-modes.html").join(), /--runtime docker/);
   assert.notEqual(project.stored("plan.json").length, 0);
 });

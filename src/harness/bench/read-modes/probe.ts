@@ -96,8 +96,9 @@ export function isTooHigh({ workload }: BenchmarkConfig, { ratePerSecond, fits }
 export function choiceText(config: BenchmarkConfig, result: ProbeResult): string {
   const rate = `The rate is ${formatCount(result.ratePerSecond)} requests/s`;
   if (!isTooHigh(config, result)) return `${rate}, which this host carried in a probe.`;
-  const tooHigh = result.fits ? `${formatCount(config.workload.ratePerSecond)} were` : "even that was";
-  return `${rate}: in a probe of ${clusterText(result.cluster)}, ${tooHigh} too much for this host.`;
+  const probe = `in a probe of ${clusterText(result.cluster)}`;
+  if (!result.fits) return `${rate}, the lowest that is chosen. This host did not carry even that ${probe}.`;
+  return `${rate}, because this host did not carry ${formatCount(config.workload.ratePerSecond)} ${probe}.`;
 }
 
 /** Says that the rate of the user's plan is too high, and names one that is not. */

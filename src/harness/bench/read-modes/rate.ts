@@ -23,7 +23,7 @@ export interface CarriedRate {
  * Figures are marked where half a second uses 80 % of the cores, and such windows vary around their mean. A wanted rate
  * is kept up to the first share. A rate that the benchmark chooses aims at the second, which leaves room for elections.
  */
-const CPU_SHARE = { kept: 0.7, chosen: 0.58 } as const;
+const CPU_SHARE = { kept: 0.7, chosen: 0.5 } as const;
 /** The part of a step's rate that is trusted if its CPU share is unknown, since it may have been just below a mark. */
 const BLIND_SHARE = 0.5;
 

@@ -67,7 +67,7 @@ test("a stalled host passes without an answer, and the figures of that time are 
 test("a benchmark that uses all cores is told to lighten its load, unless only a step of the sweep did", async () => {
   const { document } = await benchmarkOn({ saturatedPhase: STEADY_PHASE });
   assert.match(document.headline, /^Cannot tell .* all of the host's cores/);
-  assert.match(document.next[0].text, /^Run again with more cores/);
+  assert.match(document.next[0].text, /^Run again with more cores, or with a lower `--rate`/);
   const swept = await benchmarkOn({ saturatedPhase: "serializable-90" });
   assert.match(swept.document.headline, ANSWER);
   const marked = rateChart(swept.cluster).spec.data.values.filter(({ disturbed }) => disturbed);

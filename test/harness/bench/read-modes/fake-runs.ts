@@ -42,6 +42,10 @@ interface Store {
   readonly readKey?: string;
   /** By how much each round trip exceeds the requested one. */
   readonly extraRttMs?: number;
+  /** The share of the cores that the run uses at a request rate. Default: unknown. */
+  readonly cpuShare?: (ratePerSecond: number) => number;
+  /** Whether the run fails its liveness check. */
+  readonly hasOutage?: boolean;
 }
 
 const MS = 1e6;
@@ -164,6 +168,8 @@ export function runOf(
     saturatedPhase,
     readKey = "k",
     extraRttMs = 0,
+    cpuShare,
+    hasOutage,
   }: Store,
 ): RecordedRun {
   const capacity = plan.phases.flatMap(({ name, loop }) => {
@@ -177,6 +183,7 @@ export function runOf(
     loop: loop.kind,
     faults: plan.faults.filter(({ phase }) => phase === name),
     classes: [{}],
+    startNs: 0,
     durationNs: 5000 * MS,
     stalledNs: name === stall?.phase ? (stall.toMs - Math.max(0, stall.fromMs)) * MS : 0,
     cpuSaturatedNs: name === saturatedPhase ? 5000 * MS : 0,
@@ -203,6 +210,7 @@ export function runOf(
         ...classified(kindOfExitCode(exitCode), "fault-unverified"),
         summary: SUMMARIES[exitCode] ?? "ended",
       },
+      ...(hasOutage ? [{ subject: "liveness", kind: "liveness", summary: "no write succeeded" }] : []),
       ...(farOff === null ? [] : [{ subject: "topology", kind: "warning", summary: farOff }]),
     ],
   );
@@ -221,6 +229,11 @@ export function runOf(
     samples: { command: "faultline run x", capacity, stretches, environment, starvation, cpuSaturation },
     verdict: { outcome, exitCode, headline: `ended with ${exitCode}` },
     history,
+    cpuShares: new Map(
+      plan.phases.flatMap(({ name, loop }) =>
+        loop.kind === "open" && cpuShare !== undefined ? [[name, cpuShare(loop.ratePerSecond)]] : [],
+      ),
+    ),
     reportPath: "out/run/report.html",
   } as unknown as RecordedRun;
 }
@@ -229,13 +242,13 @@ export function runOf(
 export function measured(
   config: Partial<BenchmarkConfig> = {},
   ends: readonly (number | Error)[] = [],
-  store: Store = {},
+  store: Store | ((plan: WrittenPlan) => Store) = {},
 ): Promise<ReadModesResult> {
   let index = 0;
   const run = async (plan: WrittenPlan): Promise<RecordedRun> => {
     const end = ends[index++] ?? 0;
     if (end instanceof Error) throw end;
-    return runOf(parsed(plan), end, store);
+    return runOf(parsed(plan), end, typeof store === "function" ? store(plan) : store);
   };
   return measureReadModes({ ...CONFIG, ...config }, run, new FakeContext());
 }

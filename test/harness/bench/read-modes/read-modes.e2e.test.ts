@@ -45,7 +45,7 @@ test("three delays take six minutes, and any other budget is filled, warned of o
   assert.equal(Math.round(totalMs(setupsOf(THREE_DELAYS)) / 60_000), 6);
   for (const minutes of [4, 10, 60])
     assert.equal(Math.round(totalMs(setupsOf(withinBudget(THREE_DELAYS, minutes * 60_000))) / 1000), minutes * 60);
-  const warningAt = (minutes: number) => overrunWarning(withinBudget(THREE_DELAYS, minutes * 60_000), minutes * 60_000);
+  const warningAt = (minutes: number) => overrunWarning(withinBudget(THREE_DELAYS, minutes * 60_000));
   assert.match(warningAt(3), /^even the shortest measurements take about \d+s/);
   assert.deepEqual([4, 10, 60].map(warningAt), [null, null, null]);
   assert.throws(() => withinBudget(THREE_DELAYS, 104_999), /needs at least 105s/);
