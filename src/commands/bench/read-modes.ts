@@ -49,7 +49,7 @@ const OPTIONS = {
   ),
   runtime: RUNTIME,
   set: SET,
-  budget: budgetOption("fit the probe and the measurements to this time, such as 20m (the defaults take 10m to 14m)"),
+  budget: budgetOption("fit the probe and the measurements to this time, such as 20m (the defaults take 10m to 13m)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
   open: OPEN,

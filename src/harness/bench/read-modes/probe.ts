@@ -15,13 +15,13 @@ export interface ProbeResult extends CarriedRate {
 }
 
 /** The host's counters are read twice a second, so a shorter step would say little. */
-const STEP_MS = { min: 1000, max: 2000 } as const;
+const STEP_MS = { min: 1000, max: 1500 } as const;
 /** Below this rate, the fixed costs of a cluster outweigh those of its requests. */
 const RATE_MIN = 50;
 /** The factor between the steps above the default rate. */
 const RISE = 4;
 /** A step at a very high rate is cut short, so that checking its history does not delay the result. */
-const STEP_REQUESTS_MAX = 30_000;
+const STEP_REQUESTS_MAX = 20_000;
 /** The share of failed requests from which a rate counts as not served. */
 const ERROR_SHARE_MAX = 0.01;
 
@@ -39,16 +39,18 @@ export function probedSetups(config: BenchmarkConfig): readonly ClusterSetup[] {
 }
 
 /**
- * The rates fall first, so that the high ones warm up the processes for the low ones. The wanted rate comes last, when
- * they are warm. So do all rates above the default, whose backlog could spoil the following steps.
+ * The rates fall, so that the high ones warm up the processes for the low ones, and then rise again, so that a burst of
+ * compilation cannot spoil a rate's only step. Rates above the default come last, because they may leave a backlog.
  */
 export function probeSteps({ workload, pace }: ClusterSetup): readonly ProbeStep[] {
   const wanted = workload.ratePerSecond;
   const first = Math.min(wanted, DEFAULT_WORKLOAD.ratePerSecond);
-  const rates = [first];
-  for (let rate = first / 2; rate >= RATE_MIN; rate /= 2) rates.push(Math.round(rate));
-  for (let rate = first * RISE; rate <= wanted / 2; rate *= RISE) rates.push(rate);
+  const lower: number[] = [];
+  for (let rate = first / 2; rate >= RATE_MIN; rate /= 2) lower.push(Math.round(rate));
   const stepMs = Math.min(STEP_MS.max, Math.max(STEP_MS.min, STEP_MS.max * pace));
+  // A budget that allows only the shortest steps has no room to repeat the lower rates.
+  const rates = [first, ...lower, ...(stepMs > STEP_MS.min ? lower.toReversed().slice(1) : [])];
+  for (let rate = first * RISE; rate <= wanted / 2; rate *= RISE) rates.push(rate);
   return [...rates, wanted].map((ratePerSecond, index) => ({
     phase: `step-${index + 1}`,
     ratePerSecond,

@@ -112,7 +112,7 @@ export async function measureReadModes(
   const { config, rateNote } = await settleRate(planned, series, async (cluster, plan) => {
     const end = await series.run("probe", (progress) => run(plan, progress, "probe"));
     if (showsDefect(end)) record(cluster, `${clusterText(cluster)}, probe`, end);
-    return end.result;
+    return end;
   });
   const setups = setupsOf(config);
   const probedMs = series.elapsedMs;

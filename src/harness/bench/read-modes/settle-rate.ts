@@ -1,6 +1,6 @@
 /** Probes each target of the read-modes benchmark, and settles the one request rate at which all are measured. */
 import type { Samples } from "../../model/samples.ts";
-import type { Series } from "../../run/series/series.ts";
+import type { RunEnd, Series } from "../../run/series/series.ts";
 import { type BenchmarkConfig, type Cluster, clusterText } from "./options.ts";
 import { probePlanOf } from "./plan.ts";
 import {
@@ -16,11 +16,11 @@ import { carriedRate } from "./rate.ts";
 import { atRate, probeMs } from "./time.ts";
 import type { WrittenPlan } from "./workload.ts";
 
-/** Runs the plan of a probe. Resolves with null if the run has no result. */
+/** Runs the plan of a probe. */
 type ProbeRunner = (
   cluster: Cluster,
   plan: WrittenPlan,
-) => Promise<{ readonly samples: Samples; readonly cpuShares: ReadonlyMap<string, number> } | null>;
+) => Promise<RunEnd<{ readonly samples: Samples; readonly cpuShares: ReadonlyMap<string, number> }>>;
 
 interface SettledRate {
   /** The benchmark at that rate, fitted to the rest of its budget. */
@@ -44,11 +44,12 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
     const { cluster } = setup;
     progress.log(`probing which rate this host carries: ${clusterText(cluster)}`);
     const steps = probeSteps(setup);
-    const probe = await run(cluster, probePlanOf(setup, steps));
+    const { result: probe, error } = await run(cluster, probePlanOf(setup, steps));
     if (series.isInterrupted) break;
     const measurements = probe && measurementsOf(steps, probe.samples, probe.cpuShares);
     if (measurements === null) {
-      progress.log(`warning: the probe of ${cluster.target} has no result, so the rate may be too high for it`);
+      const reason = error?.text.split("\n")[0] ?? "it ended before its last step";
+      progress.log(`warning: the rate may be too high for ${cluster.target}, whose probe has no result: ${reason}`);
       continue;
     }
     const result = { ...carriedRate(measurements, wantedPerSecond), cluster };

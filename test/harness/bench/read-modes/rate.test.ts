@@ -110,6 +110,13 @@ test("each target is probed in its largest cluster, at the shortest delay, and w
   assert.equal(parsed(probePlanOf(direct, probeSteps(direct))).proxy, "embedded");
 });
 
+test("the probe tries the lower rates again when the processes are warm, unless the budget is tight", () => {
+  const ratesAt = (pace: number) =>
+    probeSteps(probedSetups({ ...CONFIG, probe: "lower", pace })[0]).map(({ ratePerSecond }) => ratePerSecond);
+  assert.deepEqual(ratesAt(1), [1200, 600, 300, 150, 75, 150, 300, 600, 1200]);
+  assert.deepEqual(ratesAt(0.25), RATES);
+});
+
 test("the probe of any plan is valid and short, and ends at the plan's rate", () => {
   for (const ratePerSecond of [1, 99, 1200, 1201, 9600, 200_000]) {
     const workload = workloadWith({ open: { ratePerSecond } }, { keys: { count: 900_000, perRange: 800_000 } });
