@@ -72,7 +72,6 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const { figures, clusters, runs, machine, rateNote } = new TargetNames(targets).shorten(result);
   const featured = featuredOf(clusters);
   const answering = featured.map((one) => one.answering);
-  const largest = featured.map((one) => one.largest);
   const [first, ...others] = answering;
   const fallback = fallbackText(featured);
   const rateText: Text | null = rateNote === undefined ? null : { text: rateNote, style: "soft" };
@@ -119,21 +118,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       },
       ...answering.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
       { only: ["terminal", "markdown"], blocks: [markLegend(answering), rateText] },
-      chartSection(
-        "Latency and load",
-        "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
-        largest.flatMap((cluster) => [rateChart(cluster), warning(limitText(cluster.limits.rates))]),
-      ),
-      chartSection(
-        "Latency and distance",
-        "A linearizable read waits for the leader to hear from a quorum, and a watch for the put to be committed. A serializable read waits for no other member.",
-        answering.map((cluster) => roundTripChart(cluster, clusters)),
-      ),
-      chartSection(
-        "Staleness in a partition",
-        "Staleness grows from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
-        largest.map(ageChart),
-      ),
+      ...chartSections(featured, clusters),
       ...others.map(
         (cluster): ResultSection => ({
           title: `On ${cluster.target}`,
@@ -285,6 +270,26 @@ function loadText(cluster: ClusterResult, { load }: ReadModesResult): string {
   const proxies = path === "direct" && partitions.length > 0 ? "proxies only for partitions" : PATH_TEXTS[path];
   const requests = `${formatCount(load.ratePerSecond)} requests/s, ${load.writePercent} % puts, ${load.deadlineMs / 1000} s timeout`;
   return `${requests}; ${proxies}`;
+}
+
+function chartSections(featured: readonly Featured[], clusters: readonly ClusterResult[]): readonly ResultSection[] {
+  return [
+    chartSection(
+      "Latency and load",
+      "Each read mode is offered at 10 to 90 % of its highest throughput. A point is missing if it has too few samples, or falls on a timeout.",
+      featured.flatMap(({ largest }) => [rateChart(largest), warning(limitText(largest.limits.rates))]),
+    ),
+    chartSection(
+      "Latency and distance",
+      "A linearizable read waits for the leader to hear from a quorum, and a watch for the put to be committed. A serializable read waits for no other member.",
+      featured.map(({ answering }) => roundTripChart(answering, clusters)),
+    ),
+    chartSection(
+      "Staleness in a partition",
+      "Staleness grows from the first write that the majority accepts. The height of a peak only reflects when the experiment healed the partition: the store sets no bound. A line has a gap while no read succeeds.",
+      featured.map(({ largest }) => ageChart(largest)),
+    ),
+  ];
 }
 
 function chartSection(title: string, introduction: string, charts: readonly (Chart | Text | null)[]): ResultSection {

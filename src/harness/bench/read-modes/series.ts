@@ -99,17 +99,15 @@ export async function measureReadModes(
       evidence.push(...evidenceOfRun(subject, { ...end, error }, null));
       return null;
     }
-    const { samples, verdict, reportPath } = end.result;
-    const { exitCode } = verdict;
-    const texts = worded((wording) => ({ said: inWording(verdict, wording).headline }));
-    runs.push({ ...cluster, subject, exitCode, ...texts, report: reportPath, command: samples.command });
+    const { samples, verdict } = end.result;
+    runs.push({ ...cluster, subject, ...endingOf(end.result) });
     machine ??= samples.environment;
     const result = { verdict: withRoundTripsAsRemark(verdict) };
     evidence.push(...evidenceOfRun(subject, { ...end, result }, samples.command));
-    return exitCode === EXIT.safety ? null : end.result;
+    return verdict.exitCode === EXIT.safety ? null : end.result;
   }
 
-  const { config, rateNote } = await settleRate(planned, series, async (cluster, plan) => {
+  const { config, ...note } = await settleRate(planned, series, async (cluster, plan) => {
     const end = await series.run("probe", (progress) => run(plan, progress, "probe"));
     if (showsDefect(end)) record(cluster, `${clusterText(cluster)}, probe`, end);
     return end;
@@ -167,8 +165,12 @@ export async function measureReadModes(
   const { ratePerSecond, writePercent, deadlineMs } = config.workload;
   const load = { ratePerSecond, writePercent, deadlineMs };
   const interrupted = series.isInterrupted;
-  const note = rateNote === null ? {} : { rateNote };
   return { outcome, figures, clusters, load, runs, interrupted, machine, indicativeOnly, ...note };
+}
+
+function endingOf({ samples, verdict, reportPath }: RunResult): Omit<RunOutcome, keyof Cluster | "subject"> {
+  const texts = worded((wording) => ({ said: inWording(verdict, wording).headline }));
+  return { exitCode: verdict.exitCode, ...texts, report: reportPath, command: samples.command };
 }
 
 /**

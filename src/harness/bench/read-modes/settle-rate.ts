@@ -25,8 +25,8 @@ type ProbeRunner = (
 interface SettledRate {
   /** The benchmark at that rate, fitted to the rest of its budget. */
   readonly config: BenchmarkConfig;
-  /** Why the rate was chosen, or that the plan's is too high. Null if there is nothing to say. */
-  readonly rateNote: string | null;
+  /** Why the rate was chosen, or that the plan's is too high. Absent if there is nothing to say. */
+  readonly rateNote?: string;
 }
 
 /** The multiple of its estimate up to which the probe's time is charged. The rest is most likely a target's build. */
@@ -34,7 +34,7 @@ const CHARGED_FACTOR_MAX = 2;
 
 /** The target that carries least decides. A target whose probe has no result leaves the rate as it is. */
 export async function settleRate(planned: BenchmarkConfig, series: Series, run: ProbeRunner): Promise<SettledRate> {
-  if (planned.probe === undefined) return { config: planned, rateNote: null };
+  if (planned.probe === undefined) return { config: planned };
   const { progress } = series.context;
   const wantedPerSecond = planned.workload.ratePerSecond;
   let least: ProbeResult | null = null;
@@ -65,7 +65,7 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
   if (planned.probe === "lower" && rateNote !== null) progress.log(rateNote);
   const ratePerSecond = planned.probe === "lower" && least !== null ? least.ratePerSecond : wantedPerSecond;
   const spentMs = Math.min(series.elapsedMs, CHARGED_FACTOR_MAX * probeMs(planned));
-  return { config: atRate(planned, ratePerSecond, spentMs), rateNote };
+  return { config: atRate(planned, ratePerSecond, spentMs), ...(rateNote !== null && { rateNote }) };
 }
 
 function carriesLess(a: ProbeResult, b: ProbeResult): boolean {

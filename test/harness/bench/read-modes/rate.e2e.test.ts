@@ -1,7 +1,7 @@
 /** The probe and the rate of `faultline bench read-modes`, through the whole command and on any host. */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
-import { type TestContext, test } from "node:test";
+import { describe, type TestContext, test } from "node:test";
 import { EXIT } from "../../../../src/harness/model/exit.ts";
 import { Faultline, Workspace } from "../../../support/faultline.ts";
 
@@ -32,28 +32,31 @@ async function afterProbe(command: Faultline) {
   return { ...ended, json: JSON.parse(ended.stdout) };
 }
 
-test("the probe chooses a rate, which the repeat line pins, and its violation fails the benchmark", async (t) => {
-  const { code, stderr, json } = await afterProbe(start(t, () => ["--target", "mutant:stale-cache"]).command);
-  const { ratePerSecond } = json.load;
-  assert.ok(ratePerSecond >= 75 && ratePerSecond <= 1200);
-  assert.ok(stderr.includes(`The rate is ${ratePerSecond.toLocaleString("en-US")} requests/s`), stderr);
-  assert.ok(json.command.includes(` --rate ${ratePerSecond} `), json.command);
-  assert.deepEqual([code, json.runs[0].exitCode], [EXIT.safety, EXIT.safety]);
-  assert.match(json.runs[0].subject, /, probe$/);
-});
+// The commands mostly wait for their phases to end, and no assertion needs an idle host.
+describe("the rate of bench read-modes", { concurrency: true }, () => {
+  test("the probe chooses a rate, which the repeat line pins, and its violation fails the benchmark", async (t) => {
+    const { code, stderr, json } = await afterProbe(start(t, () => ["--target", "mutant:stale-cache"]).command);
+    const { ratePerSecond } = json.load;
+    assert.ok(ratePerSecond >= 75 && ratePerSecond <= 1200);
+    assert.ok(stderr.includes(`The rate is ${ratePerSecond.toLocaleString("en-US")} requests/s`), stderr);
+    assert.ok(json.command.includes(` --rate ${ratePerSecond} `), json.command);
+    assert.deepEqual([code, json.runs[0].exitCode], [EXIT.safety, EXIT.safety]);
+    assert.match(json.runs[0].subject, /, probe$/);
+  });
 
-test("a plan's rate that no host carries stays, after a warning that names a lower one", async (t) => {
-  const { stderr, json } = await afterProbe(start(t, (plan) => [plan]).command);
-  assert.match(stderr, /warning: The plan's 200,000 requests\/s overload this host.*`--rate \d{2,5}`.*1 of 1: /s);
-  assert.equal(json.load.ratePerSecond, 200_000);
-  assert.doesNotMatch(json.command, /--rate/);
-  assert.doesNotMatch(JSON.stringify(json), /probe/);
-});
+  test("a plan's rate that no host carries stays, after a warning that names a lower one", async (t) => {
+    const { stderr, json } = await afterProbe(start(t, (plan) => [plan]).command);
+    assert.match(stderr, /warning: The plan's 200,000 requests\/s overload this host.*`--rate \d{2,5}`.*1 of 1: /s);
+    assert.equal(json.load.ratePerSecond, 200_000);
+    assert.doesNotMatch(json.command, /--rate/);
+    assert.doesNotMatch(JSON.stringify(json), /probe/);
+  });
 
-test("--rate replaces the plan's rate without a probe, and a p99 that lacks samples is left out", async (t) => {
-  const { place, command } = start(t, (plan) => [plan, "--rate", "40"]);
-  const json = JSON.parse((await command.ended).stdout);
-  assert.deepEqual([json.load.ratePerSecond, json.figures.map(({ p99Ns }) => p99Ns)], [40, [null, null]]);
-  assert.match(json.command, / --rate 40 /);
-  assert.doesNotMatch(readdirSync(place.runs()[0]).join(), /probe/);
+  test("--rate replaces the plan's rate without a probe, and a p99 that lacks samples is left out", async (t) => {
+    const { place, command } = start(t, (plan) => [plan, "--rate", "40"]);
+    const json = JSON.parse((await command.ended).stdout);
+    assert.deepEqual([json.load.ratePerSecond, json.figures.map(({ p99Ns }) => p99Ns)], [40, [null, null]]);
+    assert.match(json.command, / --rate 40 /);
+    assert.doesNotMatch(readdirSync(place.runs()[0]).join(), /probe/);
+  });
 });
