@@ -20,6 +20,7 @@ import { Summary } from "./support/runner/summary.ts";
 import { TestProcess, waitUntil } from "./support/runner/test-process.ts";
 import { createUnitEnvironment } from "./support/runner/unit-environment.ts";
 import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
+import "./support/no-downloads.ts";
 
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);

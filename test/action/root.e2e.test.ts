@@ -12,6 +12,7 @@ import { parse } from "yaml";
 import { temporaryDirectory } from "../harness/cluster/support.ts";
 import { eventually } from "../support/etcd-server.ts";
 import { nightlyTest } from "../support/nightly.ts";
+import { NO_DOWNLOADS } from "../support/no-downloads.ts";
 
 const ACTION = resolve(".github/actions/faultline");
 const SCRIPT: string = parse(fs.readFileSync(join(ACTION, "action.yml"), "utf8")).runs.steps.at(-1).run;
@@ -38,7 +39,7 @@ function runner(t: TestContext, sudo = SUDO) {
   for (const path of [home, workspace]) fs.chownSync(path, USER, USER);
   fs.writeFileSync(join(folder, "sudo"), `#!/bin/sh\n${sudo}\n`, { mode: 0o755 });
   const outputs = join(home, "outputs");
-  const environment = { PATH: `${folder}:${process.env.PATH}`, HOME: home, "MY-TOKEN": SECRET };
+  const environment = { ...NO_DOWNLOADS, PATH: `${folder}:${process.env.PATH}`, HOME: home, "MY-TOKEN": SECRET };
   const start = (args: string, root = "true") => {
     const ids = [`--reuid=${USER}`, `--regid=${USER}`, "--clear-groups"];
     const capabilities = [`--inh-caps=${CAPABILITIES}`, `--ambient-caps=${CAPABILITIES}`];

@@ -21,6 +21,7 @@ import {
 import type { Load } from "./accuracy/run.ts";
 import { findTool } from "./generator/etcd-tool.ts";
 import { type Measurement, measurementsJson, measurementsTable, type Target } from "./store/measurements.ts";
+import "../support/no-downloads.ts";
 
 const PARTS = ["tool", "delay", "launched", "freeze"];
 /** Above this rate, two clusters of three members would measure how they share two cores. */

@@ -23,6 +23,7 @@ import { MeasuredGenerator } from "./generator/faultline.ts";
 import { type Cost, REQUESTS, type Request } from "./generator/shape.ts";
 import { type Measurement, measurementsJson, measurementsTable } from "./store/measurements.ts";
 import { BenchCluster, type BenchServer } from "./store/servers.ts";
+import "../support/no-downloads.ts";
 
 /** The target for faultline's CPU time per request, as a share of the tool's. */
 const SHARE_MAX = 0.25;

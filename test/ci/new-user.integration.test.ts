@@ -9,6 +9,7 @@ import { temporaryDirectory } from "../harness/cluster/support.ts";
 const PROBE = `
   id -u >uid
   ls -A "$HOME" >home
+  ls -A "$FAULTLINE_ETCD_MIRROR" >mirror 2>&1
   command -v go >go
   echo "$CI$XDG_CACHE_HOME" >variables
   npm config get registry noproxy nodedir >settings
@@ -40,7 +41,7 @@ test("the command gets the way to the registry, but not the caller's privileges,
   assert.equal(status, 7, stderr);
   const seen = (name: string): string => readFileSync(join(kept, name), "utf8").trim();
   assert.notEqual(seen("uid"), "0");
-  assert.deepEqual(["home", "go", "variables"].map(seen), ["", "", ""]);
+  assert.deepEqual(["home", "mirror", "go", "variables"].map(seen), ["", "", "", ""]);
   assert.equal(seen("settings"), "registry=http://127.0.0.1:1/\nnoproxy=localhost\nnodedir=undefined");
   assert.equal(seen("certificates"), "a private CA");
   assert.equal(statSync(join(kept, "uid")).uid, process.getuid?.());

@@ -10,6 +10,7 @@ import { cellText } from "../../src/harness/conformance/matrix.ts";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { faultline } from "../support/faultline.ts";
 import { markdownTable } from "./markdown.ts";
+import "../support/no-downloads.ts";
 
 const PAGE = "docs/results/stores.md";
 const TARGETS = ["etcd@3.4.23", `etcd@${NEWEST_ETCD}`, "ts", "kine", "kine-postgres", "grpc-proxy"];

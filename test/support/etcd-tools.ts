@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";
 import { cacheFolder } from "../../src/harness/targets/go-etcd-build.ts";
 import { isInstalled } from "./etcd-server.ts";
+import "./no-downloads.ts";
 
 const server = join(cacheFolder(process.env), NEWEST_ETCD, "etcd");
 const tool = join(cacheFolder(process.env), "..", "etcdutl", NEWEST_ETCD, "etcdutl");

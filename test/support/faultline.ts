@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import "./no-downloads.ts";
 
 /** Turns a wait for text that never comes into a failure instead of a hang. */
 const STDERR_TIMEOUT_MS = 180_000;

@@ -10,6 +10,7 @@ import { parsePlan } from "../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { launchCluster, type TestCluster } from "../../src/index.ts";
 import { Faultline, Workspace } from "../support/faultline.ts";
+import "../support/no-downloads.ts";
 
 const TOLERANCE = 0.15;
 

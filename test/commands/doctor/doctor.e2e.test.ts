@@ -11,6 +11,7 @@ import type { Prerequisite } from "../../../src/commands/doctor/finding.ts";
 import { fakeQuotaOption } from "../../support/fake-quota.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
 import { nightlyCases } from "../../support/nightly.ts";
+import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "faultline-doctor-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -33,7 +34,7 @@ async function doctor(
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`);
     chmodSync(join(bin, name), 0o755);
   }
-  const environment = { PATH: bin, HOME: bin, DOCKER_HOST: ABSENT_ENGINE, ...options.environment };
+  const environment = { ...NO_DOWNLOADS, PATH: bin, HOME: bin, DOCKER_HOST: ABSENT_ENGINE, ...options.environment };
   const child = spawn(process.execPath, [FAULTLINE, "doctor", ...args], {
     cwd: folder,
     env: environment,

@@ -8,6 +8,7 @@ import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { loadSuite } from "../../../src/harness/suite/load.ts";
 import { missingTargets, suiteWarnings } from "../../../src/harness/suite/start/warnings.ts";
 import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 
 const UNATTENDED = { environment: {}, isInPods: false, isInteractive: false };
 const INTERACTIVE = { ...UNATTENDED, isInteractive: true };
@@ -34,7 +35,7 @@ test("a missing reference build stops nothing", async () => {
 
 test("a release is missing unless Go can build it, and no program of the file is run to find out", async (t) => {
   const folder = temporaryDirectory(t);
-  const environment = { PATH: folder, HOME: folder, XDG_CACHE_HOME: folder };
+  const environment = { ...NO_DOWNLOADS, PATH: folder, HOME: folder, XDG_CACHE_HOME: folder };
   const targets = ["etcd@3.7.3", "kine", "grpc-proxy", "etcd=~/go", `ts=${folder}/absent`];
   const suite = await suiteWith({ targets, plans: ["objects"] });
   const missing = async () => (await missingTargets(suite, environment)).map(({ text }) => text.split(" ")[2]);

@@ -15,6 +15,7 @@ import { writeReport } from "../../../src/harness/report/run/write.ts";
 import { checkRunFolder } from "../../../src/harness/run/layouts.ts";
 import { readVerdict, writeVerdict } from "../../../src/harness/stored/run-files.ts";
 import { chromiumPath, Page } from "../../support/chromium.ts";
+import "../../support/no-downloads.ts";
 
 export const EXAMPLE = "reports/example";
 

@@ -11,6 +11,7 @@ import { cacheFolder } from "../../../src/harness/targets/go-etcd-build.ts";
 import { describeTarget, findProgram } from "../../../src/harness/targets/resolve.ts";
 import type { ResolveContext } from "../../../src/harness/targets/target.ts";
 import { TargetError } from "../../../src/harness/targets/target.ts";
+import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 import { eventually, temporaryDirectory } from "../cluster/support.ts";
 
 const timeout = 30_000;
@@ -29,7 +30,7 @@ class Machine {
     mkdirSync(this.bin);
     const home = join(this.folder, "cache");
     this.cache = join(home, "faultline", "etcd");
-    this.environment = { PATH: `${this.bin}:/usr/bin:/bin`, XDG_CACHE_HOME: home };
+    this.environment = { ...NO_DOWNLOADS, PATH: `${this.bin}:/usr/bin:/bin`, XDG_CACHE_HOME: home };
   }
 
   script(name: string, lines: string): string {

@@ -23,6 +23,7 @@ import { PATCHES } from "../../../src/harness/targets/go-overlay.ts";
 import { findProgram } from "../../../src/harness/targets/resolve.ts";
 import { withPinnedSources } from "../../../src/harness/targets/source/pinned.ts";
 import { ScratchRepository } from "../../support/git.ts";
+import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 import { temporaryDirectory } from "../cluster/support.ts";
 
 const KINDS = BUILT_IN.targets;
@@ -47,6 +48,7 @@ function setUp(t: TestContext, files: Readonly<Record<string, string>> = GO_FILE
   const commit = repository.commit("first", files);
   const messages: string[] = [];
   const environment = {
+    ...NO_DOWNLOADS,
     PATH: `${folder}/bin:${process.env["PATH"]}`,
     HOME: folder,
     XDG_CACHE_HOME: folder,

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { NO_DOWNLOADS } from "../no-downloads.ts";
 
 /** The programs that supply process and mount information on a system without /proc, such as macOS. */
 export const HOST_QUERIES: readonly string[] = existsSync("/proc/self") ? [] : ["mount", "ps", "sysctl"];
@@ -22,5 +23,5 @@ export function createUnitEnvironment(): NodeJS.ProcessEnv {
     if (program !== undefined) symlinkSync(program, join(folders.PATH, name));
   }
   const inherited = Object.fromEntries(INHERITED.map((name) => [name, process.env[name]]));
-  return { ...inherited, ...folders, LC_ALL: "C", TZ: "UTC" };
+  return { ...inherited, ...NO_DOWNLOADS, ...folders, LC_ALL: "C", TZ: "UTC" };
 }

@@ -7,6 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { cpuLimits } from "../../../src/harness/host/cpu-limits.ts";
 import { descendantsOf, isStopped, signalEach } from "../../../src/harness/host/pid.ts";
 import { FAULTLINE } from "../../support/faultline.ts";
+import { NO_DOWNLOADS } from "../../support/no-downloads.ts";
 
 const UNPRIVILEGED_ID = 65534;
 const TIMEOUT_MS = 400_000;
@@ -48,7 +49,7 @@ export async function runOn(
   const dropsRoot = isUnprivileged && process.getuid() === 0;
   if (dropsRoot) chownSync(folder, UNPRIVILEGED_ID, UNPRIVILEGED_ID);
   const user = dropsRoot
-    ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID, env: { PATH: process.env.PATH, HOME: folder } }
+    ? { uid: UNPRIVILEGED_ID, gid: UNPRIVILEGED_ID, env: { ...NO_DOWNLOADS, PATH: process.env.PATH, HOME: folder } }
     : {};
   const outputs = ["stdout", "stderr"].map((name) => openSync(join(folder, name), "w"));
   const [program, ...words] = [...wrapper, process.execPath, FAULTLINE, ...args, "--out", join(folder, "reports")];

@@ -7,6 +7,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { LOST_WRITE, plantBugs, SLOW_FUNCTION, WASTED_CPU } from "./planted.ts";
+import "../../support/no-downloads.ts";
 
 const [out = "", proof = ""] = process.argv.slice(2);
 const PLAN = "test/system/bisect/plan.yaml";

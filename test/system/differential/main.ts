@@ -22,6 +22,7 @@ import { allEnded } from "../../../src/harness/run/launch/with-cluster.ts";
 import { clusterPlanText } from "../../../src/harness/run/managed-cluster.ts";
 import { loadPlanText } from "../../../src/harness/run/plan-file.ts";
 import type { SeriesContext } from "../../../src/harness/run/series/series.ts";
+import "../../support/no-downloads.ts";
 
 /** etcd-ts follows the newest release, and the differences of older ones are listed only for these. */
 const OLDER_SCENARIOS = ["keys", "snapshots", "limits", "kubernetes"];

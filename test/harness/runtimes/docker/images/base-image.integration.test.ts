@@ -4,6 +4,7 @@ import { Readable } from "node:stream";
 import { test } from "node:test";
 import { ensureBase } from "../../../../../src/harness/runtimes/docker/images/images.ts";
 import { ImageError, type ImageOptions } from "../../../../../src/harness/runtimes/docker/images/model.ts";
+import { NO_DOWNLOADS } from "../../../../support/no-downloads.ts";
 
 const PUBLIC = "node:24-bookworm-slim";
 const LOCAL = "faultline-base:local";
@@ -29,7 +30,7 @@ async function baseOf(
   };
   const messages: string[] = [];
   // With an empty PATH, building a local base image fails.
-  const environment = { PATH: "/nowhere", HOME: "/nowhere", ...named };
+  const environment = { ...NO_DOWNLOADS, PATH: "/nowhere", HOME: "/nowhere", ...named };
   const log = (text: string): void => void messages.push(text);
   const options = { dockerode, environment, log, signal: new AbortController().signal } as unknown as ImageOptions;
   const base = await ensureBase(options).catch((error: unknown) => {

@@ -1,0 +1,12 @@
+/**
+ * Keeps tests from downloading etcd's releases. Importing this module points the process and its children at a mirror
+ * that holds nothing. A test that builds an environment of its own must add `NO_DOWNLOADS` to it.
+ */
+import { fileURLToPath } from "node:url";
+
+export const NO_DOWNLOADS: Readonly<Record<string, string>> = {
+  // The build does not copy the folder to dist/.
+  FAULTLINE_ETCD_MIRROR: fileURLToPath(new URL("../../../test/support/empty-mirror", import.meta.url)),
+};
+
+Object.assign(process.env, NO_DOWNLOADS);
