@@ -36,7 +36,7 @@ const ETCD: Tool = {
   versionArguments: ["--version"],
   versionPattern: /^etcd Version: (\S+)/m,
   enables: "running plans against Go etcd (--target etcd)",
-  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@${NEWEST_ETCD}`,
+  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or get a release with --target etcd@${NEWEST_ETCD}`,
 };
 
 const TOOLS: readonly Tool[] = [
@@ -53,7 +53,7 @@ const TOOLS: readonly Tool[] = [
     programs: ["go"],
     versionArguments: ["version"],
     versionPattern: /^go version go(\S+)/m,
-    enables: `building any release of Go etcd (--target etcd@${NEWEST_ETCD})`,
+    enables: "building Go etcd from a checkout or with +failpoints, +instrumented or +race, and kine",
     remedy: "install Go (go.dev, Homebrew: go)",
   },
   {

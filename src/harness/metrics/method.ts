@@ -1,5 +1,6 @@
 /** Tells which metrics a change in the method of measurement affects. Values of two methods are never compared. */
 
+import { seriesOriginOf } from "../model/build.ts";
 import { splitMetricName } from "../model/metric.ts";
 import type { Phase, Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
@@ -11,7 +12,7 @@ import { MEASURES, measureOf } from "./measures.ts";
 export const LATENCY_REVISION = 2;
 
 /** How a value in a suite's history was measured. */
-export type Method = Pick<SuiteMetric, "revision" | "path">;
+export type Method = Pick<SuiteMetric, "revision" | "path" | "origin">;
 
 interface MeasuredRun {
   readonly plan: Plan;
@@ -19,18 +20,20 @@ interface MeasuredRun {
 }
 
 /** Equal for values that were measured alike. */
-export function methodKey({ revision = 1, path }: Method): string {
-  return path === undefined ? `${revision}` : `${revision} ${path}`;
+export function methodKey({ revision = 1, path, origin }: Method): string {
+  return [revision, path, origin].filter((part) => part !== undefined).join(" ");
 }
 
 /** The method of one metric of a new run. What has not changed for it stays absent, so that its series continues. */
 export function methodOf(metric: string, run: MeasuredRun): Method {
   const revision = revisionOf(metric, run);
-  const { path } = run.samples.environment;
+  const { path, build } = run.samples.environment;
+  const origin = seriesOriginOf(build);
   const hasOwnPath = path !== undefined && dependsOnPath(metric, run.plan) && hasNewPath(run);
   return {
     ...(revision !== undefined && { revision }),
     ...(hasOwnPath && { path }),
+    ...(origin !== null && { origin }),
   };
 }
 

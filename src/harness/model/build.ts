@@ -1,5 +1,17 @@
 /** Identifies the build of the store that a run tested, and formats it for display. */
 
+export const BUILD_ORIGINS = ["source", "path", "official", "mirror", "image"] as const;
+/** Where a release of Go etcd came from. One release behaves differently if it was compiled differently. */
+export type BuildOrigin = (typeof BUILD_ORIGINS)[number];
+
+export const ORIGIN_TEXTS: Readonly<Record<BuildOrigin, string>> = {
+  source: "built from source",
+  path: "found on the PATH",
+  official: "official binary",
+  mirror: "binary from a mirror",
+  image: "release image",
+};
+
 export interface BuildIdentity {
   /** The store's version, such as "3.7.3". A comma-separated list if the endpoints run different versions. */
   readonly version: string;
@@ -14,6 +26,21 @@ export interface BuildIdentity {
   readonly hash?: string;
   /** For a source target, the hash of the git tree that was built, with any uncommitted changes. */
   readonly tree?: string;
+  /** Only for a release of Go etcd. Absent in the records up to 0.7.0, whose releases count as built from source. */
+  readonly origin?: BuildOrigin;
+  /** The Go version that built Go etcd, such as "go1.26.8". Absent for an image, and in the records up to 0.7.0. */
+  readonly compiler?: string;
+}
+
+/** The origin of a build that faultline has downloaded as an archive. Null for any other. */
+export function downloadOriginOf({ origin }: Pick<BuildIdentity, "origin">): BuildOrigin | null {
+  return origin === "official" || origin === "mirror" ? origin : null;
+}
+
+/** The origin that gives a build's values a series of their own. Null for the builds that older records count as. */
+export function seriesOriginOf(build: BuildIdentity | undefined): BuildOrigin | null {
+  const origin = build?.origin ?? "source";
+  return origin === "source" || origin === "image" ? null : origin;
 }
 
 /**
@@ -28,17 +55,18 @@ export function hashScopeOf({ hash }: BuildIdentity): string | null {
 }
 
 /**
- * Whether two builds have the same version and commit, and the same hash if both have one of the same scope. Ignores
- * `dirty`, which a run's own output in a checkout can change.
+ * Whether two builds have the same version, commit and origin of a download, and the same hash if both have one of the
+ * same scope. Ignores `dirty`, which a run's own output in a checkout can change.
  */
 export function isSameBuild(a: BuildIdentity, b: BuildIdentity): boolean {
+  if (downloadOriginOf(a) !== downloadOriginOf(b)) return false;
   return a.version === b.version && a.commit === b.commit && (hashScopeOf(a) !== hashScopeOf(b) || a.hash === b.hash);
 }
 
 /** Like `isSameBuild`, but also accepts two builds of one clean commit, which two machines may compile differently. */
 export function isSameSource(a: BuildIdentity, b: BuildIdentity): boolean {
   const isSameCleanCommit = a.commit !== null && a.commit === b.commit && !a.dirty && !b.dirty;
-  return isSameCleanCommit ? a.version === b.version : isSameBuild(a, b);
+  return isSameCleanCommit ? a.version === b.version && downloadOriginOf(a) === downloadOriginOf(b) : isSameBuild(a, b);
 }
 
 const SHORT_HASH_DIGITS = 7;
@@ -48,9 +76,21 @@ export function buildText(build: BuildIdentity): string {
   return build.commit === null ? build.version : `${build.version} (${commitText(build)})`;
 }
 
+/** Formats a build with how it was made: "3.7.5 (0a1b2c3), official binary, go1.26.8". */
+export function fullBuildText(build: BuildIdentity): string {
+  return [buildText(build), build.origin && ORIGIN_TEXTS[build.origin], build.compiler].filter(Boolean).join(", ");
+}
+
+/** Adds the origin to the label of a build that lacks it. JSON has such labels, so they stay as they were in 0.7.0. */
+export function labelWithOrigin(label: string, { origin }: BuildIdentity): string {
+  return origin === "source" || origin === "path" ? `${label}, ${ORIGIN_TEXTS[origin]}` : label;
+}
+
 /** Formats a build so that it can be told from a rebuild: "3.7.3 [files:9f2c41d07be3a516]". */
 export function hashedBuildText(build: BuildIdentity): string {
-  return build.hash === undefined ? buildText(build) : `${buildText(build)} [${build.hash}]`;
+  const download = downloadOriginOf(build);
+  const text = download === null ? buildText(build) : `${buildText(build)}, ${ORIGIN_TEXTS[download]}`;
+  return build.hash === undefined ? text : `${text} [${build.hash}]`;
 }
 
 /** Formats a build's commit: "f09421d" or "f09421d-dirty". Null if it has none. */
@@ -60,6 +100,6 @@ export function commitText({ commit, dirty }: Pick<BuildIdentity, "commit" | "di
 
 /** Formats a run's build and label: "0.1.0 (f09421d), label rc1". Null for a run of a release that recorded neither. */
 export function labelledBuildText(run: { readonly build?: BuildIdentity; readonly label?: string }): string | null {
-  const parts = [run.build && buildText(run.build), run.label && `label ${run.label}`];
+  const parts = [run.build && fullBuildText(run.build), run.label && `label ${run.label}`];
   return parts.filter(Boolean).join(", ") || null;
 }

@@ -229,14 +229,27 @@ export function memberCount(target: Target, planned: number): number {
   return roleOf(target)?.count ?? planned;
 }
 
-/** Where a Go etcd comes from: an existing binary, a release that is found or built, a repository or an image. */
+/** Where a Go etcd comes from: an existing binary, a release, a repository or an image. */
 export type EtcdSource =
   /** A path, or a name looked up on the PATH. */
-  | { readonly kind: "binary"; readonly binary: string }
-  /** An etcd release, such as "3.7.3". */
-  | { readonly kind: "version"; readonly version: string }
-  | GitSource
-  | ImageSource;
+  { readonly kind: "binary"; readonly binary: string } | ReleaseSpec | GitSource | ImageSource;
+
+/** A release of Go etcd. */
+export interface ReleaseSpec {
+  readonly kind: "version";
+  /** Such as "3.7.3". */
+  readonly version: string;
+  /** A process must be the project's own binary, even if this machine has or could build another. */
+  readonly official?: true;
+}
+
+/** What follows a release to ask for the project's own binary. It is no special build, and combines with none. */
+export const OFFICIAL_SUFFIX = "+official";
+
+/** A target's text without `+official`. Both forms of a release have the same bugs. */
+export function withoutOfficial(text: string): string {
+  return text.replace(/^(etcd@\d[^+]*)\+official(?=\+|$)/, "$1");
+}
 
 /** A container image with the layout of etcd's official ones. */
 export interface ImageSource {

@@ -2,7 +2,7 @@
  * A suite run as the suite history stores it. Optional fields may also be absent because an earlier release wrote the
  * line.
  */
-import { type BuildIdentity, buildText } from "./build.ts";
+import { type BuildIdentity, type BuildOrigin, buildText } from "./build.ts";
 import type { RatioBound } from "./costs.ts";
 import type { PlanChange } from "./fit.ts";
 import type { MetricUnit } from "./metric.ts";
@@ -313,6 +313,8 @@ export interface SuiteMetric {
   readonly revision?: number;
   /** The run's path, if it affects the value and may differ from that of release 0.4.0. It too has its own series. */
   readonly path?: NetworkPath;
+  /** The origin of the tested release, unless it was built from source or is an image. It too has its own series. */
+  readonly origin?: BuildOrigin;
   /** These two are as in `Metric`. */
   readonly qualifiers?: readonly ValueQualifier[];
   readonly caveat?: string;

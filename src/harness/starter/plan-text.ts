@@ -56,7 +56,7 @@ thresholds:
 function targetText(load: ObservedLoad | null): string {
   if (!load?.isGo) return `ts # or etcd from the PATH, or a release such as etcd@${NEWEST_ETCD}`;
   if (load.version !== null && BUILDABLE_RELEASE.test(load.version))
-    return `etcd@${load.version} # the cluster's release, which is built with Go on first use; or etcd from the PATH, or ts`;
+    return `etcd@${load.version} # the cluster's release, which is built or downloaded on first use; or etcd from the PATH, or ts`;
   return `etcd # from the PATH. The cluster runs ${load.version ?? "an unknown release"} of Go etcd.`;
 }
 

@@ -5,6 +5,7 @@
  */
 import { createHash, randomUUID } from "node:crypto";
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -53,8 +54,7 @@ export async function cached(
   environment: NodeJS.ProcessEnv,
   fill: (folder: string) => Promise<void>,
 ): Promise<string> {
-  const key = createHash("sha256").update(JSON.stringify(inputs)).digest("hex").slice(0, 24);
-  const entry = join(cacheRoot(environment), section.name, key);
+  const entry = entryOf(section, inputs, environment);
   if (claim(entry)) return entry;
   const work = makeWorkFolder(section, environment);
   try {
@@ -65,6 +65,16 @@ export async function cached(
   }
   trim(dirname(entry), section.entriesMax);
   return entry;
+}
+
+/** Whether `cached` would find the entry now. It claims nothing. */
+export function isCached(section: CacheSection, inputs: readonly string[], environment: NodeJS.ProcessEnv): boolean {
+  return existsSync(join(entryOf(section, inputs, environment), CLAIMS));
+}
+
+function entryOf({ name }: CacheSection, inputs: readonly string[], environment: NodeJS.ProcessEnv): string {
+  const key = createHash("sha256").update(JSON.stringify(inputs)).digest("hex").slice(0, 24);
+  return join(cacheRoot(environment), name, key);
 }
 
 /** Creates a folder for the caller to remove. If this process is killed first, a later build removes it. */

@@ -44,6 +44,19 @@ export interface BuildVariant {
   readonly race?: boolean;
 }
 
+export const WITH_FAILPOINTS = "+failpoints";
+export const INSTRUMENTED = "+instrumented";
+export const WITH_RACE_DETECTOR = "+race";
+
+/** The suffixes of a target that ask for the variant. */
+export function suffixOf({ failpoints, instrumented, race }: BuildVariant): string {
+  return `${failpoints ? WITH_FAILPOINTS : ""}${instrumented ? INSTRUMENTED : ""}${race ? WITH_RACE_DETECTOR : ""}`;
+}
+
+export function isBuildable(version: string): boolean {
+  return BUILDABLE.test(version);
+}
+
 /** A program in one of etcd's Go modules. */
 interface GoProgram extends BuildVariant {
   /** The executable's file name. */
@@ -66,7 +79,7 @@ export async function buildEtcd(
   { failpoints = false, instrumented = false, race = false }: BuildVariant = {},
 ): Promise<void> {
   const advice = "install that release and name it with --target etcd=BINARY";
-  if (!BUILDABLE.test(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
+  if (!isBuildable(version)) throw new TargetError(`etcd ${version} is too old to be built here: ${advice}`);
   const withoutGo = `etcd ${version} is not on this machine and there is no Go toolchain to build it: install Go, or ${advice}`;
   const repository = repositoryOf(options.environment);
   const main = version.startsWith("3.4.") ? { repository } : { source: readGoFile("etcd/main.go") };

@@ -4,8 +4,8 @@ import { posix } from "node:path";
 import { assert } from "../../base/assert.ts";
 import type { ImageSource } from "../model/plan.ts";
 import { buildHash } from "./build-hash.ts";
-import { NoRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
-import { type GoEtcdVersion, parseVersion } from "./go-etcd-version.ts";
+import { NoRestoreProgram } from "./go-etcd-restore.ts";
+import { type GoEtcdVersion, parseVersion, restoreToolName } from "./go-etcd-version.ts";
 import { pinned } from "./source/pinned.ts";
 import {
   type ContainerImage,

@@ -1,10 +1,14 @@
-/** Finds or builds the program that restores a backup for a release of Go etcd. */
+/** Finds, builds or downloads the program that restores a backup for a release of Go etcd. */
 
 import { dirname, join } from "node:path";
 import { onPath, programIn, runCommand } from "../host/exec.ts";
+import { downloadOriginOf, ORIGIN_TEXTS } from "../model/build.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { cacheRoot } from "./cache.ts";
 import { buildGoProgram, repositoryOf } from "./go-etcd-build.ts";
+import { type GoEtcd, restoreToolName } from "./go-etcd-version.ts";
+import { findOfficialEtcd } from "./official/binary.ts";
+import { allowsDownloads } from "./official/mirror.ts";
 import { type ResolveContext, TargetError } from "./target.ts";
 
 const VERSION_TIMEOUT_MS = 20_000;
@@ -12,10 +16,6 @@ const VERSION_TIMEOUT_MS = 20_000;
 /** A class of its own, so that a suite can tell a missing restore program from a build that fails to start. */
 export class NoRestoreProgram extends TargetError {
   override readonly missing = "restore-program";
-}
-
-export function restoreToolName(version: string): string {
-  return version.startsWith("3.4.") ? "etcdctl" : "etcdutl";
 }
 
 /** Whether release 3.`minor`.`patch` has `--bump-revision`. */
@@ -47,6 +47,37 @@ export async function findRestoreProgram(server: string, version: string, contex
     });
   }
   return join(folder, name);
+}
+
+/**
+ * The tool of a release. A downloaded server has that of its own archive. Any other gets the archive's tool only if
+ * `findRestoreProgram` finds none. Rejects with `TargetError`, or with the signal's reason.
+ */
+export async function findReleaseRestoreProgram(etcd: GoEtcd, context: ResolveContext): Promise<string> {
+  const { binary, version } = etcd;
+  if (downloadOriginOf(etcd) !== null) return toolOfArchive(etcd);
+  try {
+    return await findRestoreProgram(binary, version, context);
+  } catch (missing) {
+    if (!(missing instanceof NoRestoreProgram) || !allowsDownloads(context.environment)) throw missing;
+    const official = await withBuildErrors(findOfficialEtcd(version, context), context.signal).catch(
+      (error: unknown) => {
+        throw error instanceof TargetError ? new NoRestoreProgram(`${missing.message}; and ${error.message}`) : error;
+      },
+    );
+    const name = restoreToolName(version);
+    context.log(`${name} ${version} cannot be built here, so the restore uses the ${ORIGIN_TEXTS[official.origin]}`);
+    return toolOfArchive(official);
+  }
+}
+
+function toolOfArchive({ binary, version }: GoEtcd): string {
+  const name = restoreToolName(version);
+  const program = programIn([dirname(binary)], name);
+  if (program !== null) return program;
+  throw new NoRestoreProgram(
+    `restoring a backup needs ${name}, which the archive of etcd ${version} lacks: correct the mirror, and remove ${dirname(binary)}`,
+  );
 }
 
 async function versionOf(program: string, { environment, signal }: ResolveContext): Promise<string | undefined> {

@@ -1,4 +1,14 @@
-/** Reads what Go etcd prints for `--version`. */
+/** Reads what Go etcd prints for `--version`, and tells what follows from its version. */
+import { runCommand } from "../host/exec.ts";
+import type { BuildOrigin } from "../model/build.ts";
+import { NEWEST_ETCD } from "../model/newest-etcd.ts";
+import { architectureOptIn } from "./command-line.ts";
+import type { SourceIdentity } from "./source/snapshot.ts";
+import { throwIfCrashed } from "./start-crash.ts";
+import { type ResolveContext, TargetError } from "./target.ts";
+
+const VERSION_TIMEOUT_MS = 20_000;
+export const OTHER_BINARY_ADVICE: string = `name another with --target etcd=BINARY, or get a release with --target etcd@${NEWEST_ETCD}`;
 
 export interface GoEtcdVersion {
   readonly version: string;
@@ -6,6 +16,37 @@ export interface GoEtcdVersion {
   readonly compiler: string;
   /** The `Git SHA`. Absent if the binary was built without one, as by a plain `go build`. */
   readonly commit?: string;
+}
+
+/** A Go etcd binary, and what its `--version` prints. */
+export interface GoEtcd extends GoEtcdVersion {
+  /** A path, or a name on the PATH. */
+  readonly binary: string;
+  /** What a source target was built from. */
+  readonly builtFrom?: SourceIdentity;
+  /** Where a release came from. */
+  readonly origin?: BuildOrigin;
+}
+
+/** Runs the binary with `--version`. Resolves with null if there is no such program. */
+export async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
+  const output = await runCommand([binary, "--version"], {
+    environment: { ...environment, ...architectureOptIn(environment) },
+    signal,
+    timeoutMs: VERSION_TIMEOUT_MS,
+  }).catch(async (error: unknown) => {
+    await throwIfCrashed(error, binary, environment);
+    throw error;
+  });
+  if (output === null) return null;
+  const version = parseVersion(output);
+  if (version === null) throw new TargetError(`${binary} does not report an etcd version; ${OTHER_BINARY_ADVICE}`);
+  return { binary, ...version };
+}
+
+/** The program that restores the backups of a release. etcdutl came with 3.5. */
+export function restoreToolName(version: string): string {
+  return /^3\.[0-4]\./.test(version) ? "etcdctl" : "etcdutl";
 }
 
 /** Null if the output is not that of Go etcd. */

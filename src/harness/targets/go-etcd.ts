@@ -1,20 +1,26 @@
 /**
  * The targets `etcd`, `etcd=BINARY`, `etcd@VERSION`, `etcd@git:DIR` and `etcd@image:REF`: Go etcd, with `+failpoints`
  * if it is built with gofail, `+instrumented` with the hooks of go-overlay.ts, and `+race` with Go's race detector.
+ * `etcd@VERSION+official` is the project's own binary of a release.
  */
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { assert } from "../../base/assert.ts";
-import { onPath, programIn, runCommand } from "../host/exec.ts";
-import { commitText } from "../model/build.ts";
+import { onPath, programIn } from "../host/exec.ts";
+import { commitText, downloadOriginOf, ORIGIN_TEXTS } from "../model/build.ts";
 import { NEWEST_ETCD } from "../model/newest-etcd.ts";
-import type { EtcdSource, GitSource, GoEtcdTarget, ImageSource } from "../model/plan.ts";
+import {
+  type EtcdSource,
+  type GitSource,
+  type GoEtcdTarget,
+  type ImageSource,
+  OFFICIAL_SUFFIX,
+} from "../model/plan.ts";
 import { HTTP_LISTENER_SINCE, hasChange, knownIssuesOf } from "../policy/known-issues.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { buildHash, commandChecksums } from "./build-hash.ts";
-import { architectureOptIn, goEtcdFlags, raceBuildFlags } from "./command-line.ts";
-import { type BuildVariant, buildEtcd, cacheFolder } from "./go-etcd-build.ts";
+import { goEtcdFlags, raceBuildFlags } from "./command-line.ts";
+import { type BuildVariant, INSTRUMENTED, suffixOf, WITH_FAILPOINTS, WITH_RACE_DETECTOR } from "./go-etcd-build.ts";
 import { argumentsInRelease, CATCH_UP_ENTRIES_SINCE } from "./go-etcd-flags.ts";
 import {
   findEtcdImage,
@@ -27,15 +33,13 @@ import {
   restoreToolIn,
   whyNotImage,
 } from "./go-etcd-image.ts";
-import { canBumpRevision, findRestoreProgram, restoreToolName } from "./go-etcd-restore.ts";
-import { type GoEtcdVersion, parseVersion } from "./go-etcd-version.ts";
-import { overlayDigest } from "./go-overlay.ts";
+import { findRelease, NO_GO, whyReleaseMissing } from "./go-etcd-release.ts";
+import { canBumpRevision, findReleaseRestoreProgram, findRestoreProgram } from "./go-etcd-restore.ts";
+import { type GoEtcd, OTHER_BINARY_ADVICE, readVersion, restoreToolName } from "./go-etcd-version.ts";
 import { buildGoSource, buildGoTool } from "./source/build-go.ts";
 import { pinned } from "./source/pinned.ts";
 import { readSourceFile } from "./source/read-file.ts";
-import type { SourceIdentity } from "./source/snapshot.ts";
 import { formatSource, parseSource, whyNotSource } from "./source/spec.ts";
-import { throwIfCrashed } from "./start-crash.ts";
 import {
   type BuildName,
   type ContainerImage,
@@ -54,25 +58,12 @@ import { goEtcdActivities, goEtcdFeatures, variedFlags } from "./variations.ts";
  * Matches a release version. The pattern is strict, because a version becomes a folder name and a Go module version.
  */
 const RELEASE = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.\d{1,3})?$/;
-const WITH_FAILPOINTS = "+failpoints";
-const INSTRUMENTED = "+instrumented";
-const WITH_RACE_DETECTOR = "+race";
 /** Earlier releases lack many of the points, and the flags that trigger them. */
 const HAS_FAILPOINTS = /^3\.([6-9]|\d\d+)\./;
 const NO_FAILPOINTS = "failpoints need etcd 3.6 or newer";
 const OLDEST_RELEASE = "3.4.0";
 /** Where the sources state their version: since 3.5, and before. */
 const VERSION_FILES = ["api/version/version.go", "version/version.go"];
-const VERSION_TIMEOUT_MS = 20_000;
-const ADVICE = `name another with --target etcd=BINARY, or build one with --target etcd@${NEWEST_ETCD}`;
-
-/** A Go etcd binary, and what its `--version` prints. */
-export interface GoEtcd extends GoEtcdVersion {
-  /** A path, or a name on the PATH. */
-  readonly binary: string;
-  /** What a source target was built from. */
-  readonly builtFrom?: SourceIdentity;
-}
 
 /** The sources that lead to a binary on this machine. */
 type BinarySource = Exclude<EtcdSource, ImageSource>;
@@ -84,11 +75,12 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
   name: "etcd",
   implementation: "go-etcd",
   description:
-    "Go etcd: the one on the PATH, a given binary or image, or a release or checkout, which is built on first use.",
+    "Go etcd: the one on the PATH, a given binary or image, a checkout, or a release, which is built or downloaded on first use.",
   forms: [
     "etcd",
     "etcd=BINARY",
     `etcd@${NEWEST_ETCD}`,
+    `etcd@${NEWEST_ETCD}+official`,
     `etcd@${NEWEST_ETCD}+failpoints`,
     `etcd@${NEWEST_ETCD}+instrumented`,
     `etcd@${NEWEST_ETCD}+race`,
@@ -117,7 +109,7 @@ export const GO_ETCD: TargetKind<GoEtcdTarget> = {
     const suffix = suffixOf(target);
     if (source.kind === "git") return `${formatSource("etcd", source)}${suffix}`;
     if (source.kind === "image") return `${formatImage(source)}${suffix}`;
-    if ("version" in source) return `etcd@${source.version}${suffix}`;
+    if ("version" in source) return `etcd@${source.version}${source.official ? OFFICIAL_SUFFIX : ""}${suffix}`;
     return source.binary === "etcd" && suffix === "" ? "etcd" : `etcd=${source.binary}${suffix}`;
   },
   async resolve(target, context) {
@@ -215,20 +207,23 @@ function parseVariant(text: string): GoEtcdTarget | null {
     const rest = parseVariant(text.slice(0, -suffix.length));
     return rest && { ...rest, ...variant };
   }
+  const release = text.endsWith(OFFICIAL_SUFFIX) ? parseVariant(text.slice(0, -OFFICIAL_SUFFIX.length)) : null;
+  // After a path or a branch, the suffix is part of its name.
+  if (release?.source.kind === "version" && release.source.official === undefined)
+    return { ...release, source: { ...release.source, official: true } };
   return parsePlain(text);
 }
 
-function whyImpossible({ source, failpoints, instrumented }: GoEtcdTarget): string | null {
+function whyImpossible(target: GoEtcdTarget): string | null {
+  const { source, failpoints, instrumented } = target;
   if (source.kind === "git") return null;
   if (source.kind !== "version")
     return instrumented
       ? `only a release or a checkout can be instrumented, as in etcd@${NEWEST_ETCD}${INSTRUMENTED}`
       : null;
+  if (source.official && suffixOf(target) !== "")
+    return `${suffixOf(target)} needs a build with Go, so leave out ${OFFICIAL_SUFFIX}`;
   return failpoints && !HAS_FAILPOINTS.test(source.version) ? NO_FAILPOINTS : null;
-}
-
-function suffixOf({ failpoints, instrumented, race }: BuildVariant): string {
-  return `${failpoints ? WITH_FAILPOINTS : ""}${instrumented ? INSTRUMENTED : ""}${race ? WITH_RACE_DETECTOR : ""}`;
 }
 
 function parsePlain(text: string): GoEtcdTarget | null {
@@ -255,7 +250,7 @@ async function findImage(
   if (source.kind === "version" && suffixOf(target) === "") {
     const { version } = source;
     const image = await builder.fromRelease(version);
-    const identity = { version, commit: null, dirty: false };
+    const identity = { version, commit: null, dirty: false, origin: "image" } as const;
     if (image !== null) return { image, label: officialLabel(version, context.environment), identity };
   }
   const etcd = await findGoEtcd(source, context, target);
@@ -283,7 +278,8 @@ async function findRestoreTool(
 /** A checkout's restore tool is under test too, so no stock one may stand in for it. */
 async function restoreProgramOf(source: BinarySource, etcd: GoEtcd, context: ResolveContext): Promise<string> {
   const { binary, version, builtFrom } = etcd;
-  if (source.kind !== "git") return await findRestoreProgram(binary, version, context);
+  if (source.kind === "binary") return await findRestoreProgram(binary, version, context);
+  if (source.kind === "version") return await findReleaseRestoreProgram(etcd, context);
   assert(builtFrom !== undefined, "a source build has an identity");
   const tool = restoreToolName(version);
   const built = await pinned(`${tool} ${builtFrom.tree}`, () => buildGoTool(tool, source, builtFrom, context));
@@ -291,20 +287,19 @@ async function restoreProgramOf(source: BinarySource, etcd: GoEtcd, context: Res
 }
 
 function nameOf(
-  { binary, version, compiler, commit, builtFrom }: GoEtcd,
+  { binary, version, compiler, commit, builtFrom, origin }: GoEtcd,
   variant: BuildVariant,
   context: ResolveContext,
 ): BuildName {
-  const origin = builtFrom === undefined ? "" : `${commitText(builtFrom)}, `;
-  const label = `etcd ${version}${suffixOf(variant)} (${origin}${compiler})`;
+  const made = { ...(origin !== undefined && { origin }), compiler };
+  const download = downloadOriginOf(made);
+  const details = [builtFrom && commitText(builtFrom), download && ORIGIN_TEXTS[download], compiler];
+  const label = `etcd ${version}${suffixOf(variant)} (${details.filter(Boolean).join(", ")})`;
   const hash = buildHash("files", commandChecksums([binary], context.environment));
-  return { label, identity: { version, commit: commit ?? null, dirty: false, ...builtFrom, hash } };
+  return { label, identity: { version, commit: commit ?? null, dirty: false, ...builtFrom, hash, ...made } };
 }
 
-/**
- * Finds the binary and reads its version. A release comes from the user's cache or from the PATH, or else is built into
- * the cache, which takes minutes. Rejects with `TargetError`, or with the signal's reason.
- */
+/** Finds, builds or downloads the binary, and reads its version. Rejects with `TargetError` or the signal's reason. */
 export async function findGoEtcd(
   source: BinarySource,
   context: ResolveContext,
@@ -312,7 +307,7 @@ export async function findGoEtcd(
 ): Promise<GoEtcd> {
   const { signal } = context;
   if (source.kind === "binary") return await withBuildErrors(findBinary(source.binary, context), signal);
-  if (source.kind === "version") return await withBuildErrors(findRelease(source.version, variant, context), signal);
+  if (source.kind === "version") return await findRelease(source, variant, context);
   return await withBuildErrors(findSourceBuild(source, variant, context), signal);
 }
 
@@ -329,7 +324,7 @@ async function findSourceBuild(source: GitSource, variant: BuildVariant, context
 async function findBinary(name: string, context: ResolveContext): Promise<GoEtcd> {
   const binary = name.includes("/") ? resolveUserPath(name, context.environment) : name;
   const etcd = await readVersion(binary, context);
-  if (etcd === null) throw new TargetError(`${binary} is not an executable program; ${ADVICE}`);
+  if (etcd === null) throw new TargetError(`${binary} is not an executable program; ${OTHER_BINARY_ADVICE}`);
   return etcd;
 }
 
@@ -349,57 +344,7 @@ export async function whyGoEtcdMissing(
         : null;
     return onPath(binary, environment) === null ? `there is no ${binary} on the PATH` : null;
   }
-  if (source.kind === "git" && !existsSync(resolveUserPath(source.repository, environment)))
-    return `${source.repository} does not exist`;
-  if (onPath("go", environment) !== null) return null;
-  if (source.kind === "version") {
-    if (existsSync(join(releaseFolder(source.version, variant, context), "etcd"))) return null;
-    if ((await installedRelease(source.version, variant, context)) !== null) return null;
-  }
-  return "there is no Go toolchain to build etcd; install Go, or name a binary with --target etcd=BINARY";
-}
-
-function releaseFolder(version: string, variant: BuildVariant, { environment }: ResolveContext): string {
-  const overlay = variant.instrumented ? `-${overlayDigest()}` : "";
-  return join(cacheFolder(environment), version + suffixOf(variant) + overlay);
-}
-
-/** The `etcd` on the PATH, if it is this release. */
-async function installedRelease(
-  version: string,
-  variant: BuildVariant,
-  context: ResolveContext,
-): Promise<GoEtcd | null> {
-  if (suffixOf(variant) !== "" || onPath("etcd", context.environment) === null) return null;
-  const installed = await readVersion("etcd", context).catch(() => null);
-  return installed?.version === version ? installed : null;
-}
-
-async function findRelease(version: string, variant: BuildVariant, context: ResolveContext): Promise<GoEtcd> {
-  const folder = releaseFolder(version, variant, context);
-  const cached = join(folder, "etcd");
-  if (!existsSync(cached)) {
-    const installed = await installedRelease(version, variant, context);
-    if (installed !== null) return installed;
-    await buildEtcd(version, folder, context, variant);
-  }
-  const etcd = await readVersion(cached, context);
-  if (etcd?.version === version) return etcd;
-  throw new TargetError(`${cached} is not etcd ${version}: remove ${folder} and run again`);
-}
-
-/** Runs the binary with `--version`. Resolves with null if there is no such program. */
-async function readVersion(binary: string, { environment, signal }: ResolveContext): Promise<GoEtcd | null> {
-  const output = await runCommand([binary, "--version"], {
-    environment: { ...environment, ...architectureOptIn(environment) },
-    signal,
-    timeoutMs: VERSION_TIMEOUT_MS,
-  }).catch(async (error: unknown) => {
-    await throwIfCrashed(error, binary, environment);
-    throw error;
-  });
-  if (output === null) return null;
-  const version = parseVersion(output);
-  if (version === null) throw new TargetError(`${binary} does not report an etcd version; ${ADVICE}`);
-  return { binary, ...version };
+  if (source.kind === "version") return await whyReleaseMissing(source, variant, context);
+  if (!existsSync(resolveUserPath(source.repository, environment))) return `${source.repository} does not exist`;
+  return onPath("go", environment) === null ? NO_GO : null;
 }

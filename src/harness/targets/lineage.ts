@@ -33,11 +33,14 @@ export async function lineageOf(good: LaunchedTarget, bad: LaunchedTarget, conte
   const badSource = sourceOf(bad);
   const withSource = (source: EtcdSource): LaunchedTarget => ({ ...good, source }) as LaunchedTarget;
   if (variantOf(good) === variantOf(bad)) {
-    if (goodSource?.kind === "version" && badSource?.kind === "version")
+    if (goodSource?.kind === "version" && badSource?.kind === "version") {
+      // The releases of a line have one origin, so `+official` on either end counts for all.
+      const common = badSource.official ? badSource : goodSource;
       return {
         ...releasesBetween(goodSource.version, badSource.version),
-        targetOf: ({ id }) => withSource({ kind: "version", version: id }),
+        targetOf: ({ id }) => withSource({ ...common, version: id }),
       };
+    }
     if (goodSource?.kind === "git" && badSource?.kind === "git")
       return {
         ...(await commitsBetween(goodSource, badSource, good.kind === "ts" ? TS_SOURCE : GO_SOURCE, context)),

@@ -18,6 +18,7 @@ import { findPlan } from "../run/plan-file.ts";
 import { descriptionOf, isTargetPath } from "../targets/file/kind.ts";
 import { commandsOf } from "../targets/file/parse.ts";
 import { findRoles } from "../targets/file/programs.ts";
+import { withoutDownloads } from "../targets/official/mirror.ts";
 import { findProgram } from "../targets/resolve.ts";
 import { isSourceTarget } from "../targets/source/spec.ts";
 import type { Task } from "./protocol.ts";
@@ -34,7 +35,11 @@ export interface PodInputs {
   /** By absolute local path. */
   readonly files: Readonly<Record<string, { readonly base64: string; readonly mode: number }>>;
   /** The targets that a pod must be able to start, each with the plugins that it is used with. */
-  readonly targets: readonly { readonly text: string; readonly plugins: readonly string[] }[];
+  readonly targets: readonly {
+    readonly text: string;
+    readonly plugins: readonly string[];
+    readonly mayDownload?: false;
+  }[];
 }
 
 export const NO_INPUTS: PodInputs = { workingDirectory: "/", files: {}, targets: [] };
@@ -79,14 +84,18 @@ export class InputCollector {
   }
 
   /** Adds a target as the user wrote it, and the plugins of `registry`. */
-  addTarget(text: string, registry: Registry): void {
+  addTarget(text: string, registry: Registry, mayDownload = true): void {
     const target = readTarget(text, registry.targets, "faultline: --target");
     if (isExternal(target)) throw refusal(`${text} is a running cluster, but each shard launches its own`);
     if (isFileTarget(target) && isTargetPath(text)) this.#addTargetFile(target);
     else if (LOCAL_BUILD.test(text) || isSourceTarget(text))
       throw refusal(`${text} is a build on this machine: add it to the image, and name it by its absolute path there`);
     this.addPlugins(registry);
-    const needed = { text: portableTarget(text), plugins: portablePlugins(registry) };
+    const needed = {
+      text: portableTarget(text),
+      plugins: portablePlugins(registry),
+      ...(!mayDownload && { mayDownload }),
+    };
     this.#targets.set(JSON.stringify(needed), needed);
   }
 
@@ -143,9 +152,13 @@ export const PREPARE_TASK: Task<PodInputs, string> = {
   name: "prepare",
   async run(inputs, { folder, environment, progress, interruption, report }) {
     installInputs(inputs, folder);
-    const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
     const builds = new Set<string>();
-    for (const { text, plugins } of inputs.targets) {
+    for (const { text, plugins, mayDownload = true } of inputs.targets) {
+      const context = {
+        environment: mayDownload ? environment : withoutDownloads(environment),
+        log: (line: string) => progress.log(line),
+        signal: interruption.signal,
+      };
       const kinds = (await loadPlugins(BUILT_IN, plugins)).targets;
       const target = readLaunchedTarget(text, kinds, "in the image");
       const found = isFileTarget(target) ? findRoles(target, context, "process") : findProgram(target, kinds, context);

@@ -30,6 +30,7 @@ import {
   findBothBuilds,
   findBuild,
   mayHaveHung,
+  originEvidence,
   promiseEvidence,
   qualifyBuild,
   type ResolvedBuild,
@@ -88,6 +89,7 @@ class ComparisonRunner {
     try {
       const options = this.#options;
       const { a, b } = await findBothBuilds(options, (named) => findBuild(named, options));
+      this.#evidence.push(...originEvidence({ a, b }));
       this.#name = makeRunFolder(reportsDir, `compare-${plan.name}`, this.#startedAt);
       const qualify = async (found: ResolvedBuild, name: string, label?: string): Promise<Build> => {
         const { build, evidence } = await qualifyBuild(

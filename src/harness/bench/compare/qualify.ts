@@ -1,5 +1,6 @@
 /** Qualifies one build for a comparison: its capacity, the sync probe and the safety run. */
 
+import { type BuildOrigin, labelWithOrigin, ORIGIN_TEXTS } from "../../model/build.ts";
 import { throwOfPreviousBuild } from "../../model/exit.ts";
 import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -56,7 +57,19 @@ export async function findBothBuilds(
   const tested = await find(b);
   if (areSameBuilds([a.target, b.target], [baseline.runtime.identity, tested.runtime.identity]))
     progress.log(`warning: ${sameBuildText(a.text, b.text)}`);
-  return { a: baseline, b: tested };
+  const builds = { a: baseline, b: tested };
+  for (const { summary } of originEvidence(builds)) progress.log(`warning: ${summary}`);
+  return builds;
+}
+
+/** Warns of two releases with different origins, whose compilers may explain a change. */
+export function originEvidence({ a, b }: Readonly<Record<"a" | "b", ResolvedBuild>>): readonly Evidence[] {
+  const [first, second] = [a, b].map(({ runtime }) => runtime.identity.origin);
+  if (first === undefined || second === undefined || first === second) return [];
+  const describe = ({ text, runtime: { identity } }: ResolvedBuild, origin: BuildOrigin): string =>
+    `${text} (${[ORIGIN_TEXTS[origin], identity.compiler].filter(Boolean).join(", ")})`;
+  const summary = `${describe(a, first)} and ${describe(b, second)} have different origins, so a change may come from how they were compiled; to compare like with like, add +official to both`;
+  return [{ subject: "origins", kind: "warning", summary }];
 }
 
 /**
@@ -71,7 +84,9 @@ export async function qualifyBuild(
   const { name, text, label, target, runtime, seed } = candidate;
   const { plan, phase, durationMs = MEASURED_MS, progress } = options;
   const status = (state: string): void => progress.status(`${name}: ${state}`);
-  progress.log(`${name} is ${runtime.label}: measuring its capacity and checking that it syncs`);
+  progress.log(
+    `${name} is ${labelWithOrigin(runtime.label, runtime.identity)}: measuring its capacity and checking that it syncs`,
+  );
   const solo = await runAlone(folder, candidate, { ...capacityPlan(plan, phase, durationMs), seed }, status, options);
   const { flushed, capacityPerSecond } = solo;
   const build = { ...untestedBuild(candidate), capacityPerSecond };

@@ -1,7 +1,7 @@
 /** The wording that the evidence, the tables and the charts share. */
 
 import { groupBy } from "../../../base/group-by.ts";
-import { buildText } from "../../model/build.ts";
+import { buildText, labelWithOrigin } from "../../model/build.ts";
 import { type Caveat, inComparison } from "../../model/caveats.ts";
 import { formatMetric, plural } from "../../model/format.ts";
 import { shownQualifierText } from "../../model/released.ts";
@@ -21,8 +21,10 @@ export function namesOf({ a, b }: Readonly<Record<"a" | "b", Pick<Build, "target
 
 /** Describes each build, such as "etcd-ts, build 0.1.0 (f09421d)". B's description includes its label. */
 export function buildTexts({ a, b, label }: Pick<Comparison, "a" | "b" | "label">): readonly [string, string] {
-  const text = ({ label: program, build }: Build): string =>
-    program.includes(buildText(build)) ? program : `${program}, build ${buildText(build)}`;
+  const text = ({ label: program, build }: Build): string => {
+    const named = labelWithOrigin(program, build);
+    return program.includes(buildText(build)) ? named : `${named}, build ${buildText(build)}`;
+  };
   return [text(a), label === undefined ? text(b) : `${text(b)}, label ${label}`];
 }
 

@@ -13,7 +13,13 @@ import { evidenceOfFailure, Series, type SeriesContext } from "../../run/series/
 import type { Build, Comparison, RegressionProfile } from "../compare/comparison.ts";
 import { diagnoseAfter } from "../compare/diagnose.ts";
 import type { CompareOptions } from "../compare/options.ts";
-import { findBothBuilds, promiseEvidence, type ResolvedBuild, untestedBuild } from "../compare/qualify.ts";
+import {
+  findBothBuilds,
+  originEvidence,
+  promiseEvidence,
+  type ResolvedBuild,
+  untestedBuild,
+} from "../compare/qualify.ts";
 import { namesOf } from "../compare/text.ts";
 import { findCostBuild } from "./builds.ts";
 import type { CostPairRequest } from "./clusters.ts";
@@ -65,7 +71,7 @@ class CostRunner {
     this.#series = new Series(options, { budgetMs: options.budgetMs });
     this.#prng = new Prng(options.seed);
     this.#names = { a, b };
-    this.#evidence = [...promiseEvidence(options, [a, b])];
+    this.#evidence = [...promiseEvidence(options, [a, b]), ...originEvidence(builds)];
   }
 
   async run(): Promise<Comparison> {

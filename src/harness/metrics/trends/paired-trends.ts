@@ -2,6 +2,7 @@
 
 import { getOrAdd } from "../../../base/get-or-add.ts";
 import { groupBy } from "../../../base/group-by.ts";
+import { seriesOriginOf } from "../../model/build.ts";
 import { standardName } from "../../model/metric.ts";
 import type { Acceptance, EntryComparison, PairedChange, SuiteRun } from "../../model/suite-run.ts";
 import { BaselineTracker, type ConfirmedRegression } from "./baseline.ts";
@@ -97,7 +98,7 @@ export function ratioRegressionsOf(
     .sort((a, b) => size(b) - size(a));
 }
 
-/** Watches the values from `sinceMs` on that have the latest pin and the latest version of the plan and method. */
+/** Watches the values from `sinceMs` on that have the latest pin, origin, method and version of the plan. */
 function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | null {
   const latest = trend.points.at(-1) as LimitPoint;
   const points = trend.points.filter(
@@ -105,6 +106,7 @@ function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | nu
       Date.parse(suiteRun.startedAt) >= sinceMs &&
       isSamePin(comparison, latest.comparison) &&
       costRevision(comparison, trend.metric) === costRevision(latest.comparison, trend.metric) &&
+      seriesOriginOf(run.build) === seriesOriginOf(latest.run.build) &&
       run.fingerprint?.id === latest.run.fingerprint?.id,
   );
   const tracker = new BaselineTracker(latest.change.limit.share > 0 ? "lower" : "higher");

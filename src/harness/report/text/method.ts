@@ -1,6 +1,7 @@
 /** Words how a run was measured, and how two methods differ. */
 import { measureOf } from "../../metrics/measures.ts";
 import type { Method } from "../../metrics/method.ts";
+import { ORIGIN_TEXTS } from "../../model/build.ts";
 import type { NetworkPath } from "../../model/proxies.ts";
 import type { Environment } from "../../model/samples.ts";
 
@@ -25,5 +26,9 @@ export function methodChangeText(metric: string, before: Method, after: Method):
     reasons.push(`the plan now runs ${after.path === undefined ? "through proxies" : PATH_TEXTS[after.path]}`);
   if (before.revision !== after.revision)
     reasons.push(measureOf(metric)?.isLatency === true && before.revision === undefined ? RETIMED : REDEFINED);
+  if (before.origin !== after.origin) {
+    const [from, to] = [before, after].map(({ origin = "source" }) => ORIGIN_TEXTS[origin]);
+    reasons.push(`the origin of the release changed from "${from}" to "${to}"`);
+  }
   return reasons.join(", and ");
 }

@@ -8,6 +8,7 @@ import type { NamedTarget } from "../../bench/compare/options.ts";
 import { findBuild, type ResolvedBuild } from "../../bench/compare/qualify.ts";
 import { withRaisedLoad } from "../../bench/compare/raised-load.ts";
 import { findCostBuild } from "../../bench/costs/builds.ts";
+import { ORIGIN_TEXTS } from "../../model/build.ts";
 import { EnvironmentError } from "../../model/exit.ts";
 import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
@@ -15,13 +16,15 @@ import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { asShown } from "../../model/wording.ts";
 import { withoutDerivedFields } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
-import { exitCodeOfError } from "../../run/error.ts";
+import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { type Lineage, lineageOf } from "../../targets/lineage.ts";
+import { asWritten, withOneOrigin } from "../../targets/one-origin.ts";
 import type { Revision } from "../../targets/revision.ts";
+import type { ResolveContext } from "../../targets/target.ts";
 import { type CostQuestion, CostSymptom } from "./cost.ts";
 import { type FailureQuestion, FailureSymptom } from "./failure.ts";
 import { type BisectionRecord, type Observation, observationsOf, resumeRecord, saveRecord } from "./record.ts";
@@ -64,10 +67,14 @@ async function execute(options: BisectOptions): Promise<Bisection> {
   const { plan, question, dropped = [] } = narrowed(options);
   checkReportsDir(options.reportsDir);
   const context = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
-  const lineage = await unlessInterrupted(lineageOf(options.good, options.bad, context), interruption, "the first run");
-  if (lineage.divergedGood !== undefined)
-    progress.log(`--good and --bad diverge, so their merge base is tested as the good end: ${lineage.line[0]?.title}`);
-  const session = await unlessInterrupted(openSession(lineage, plan, options), interruption, "the first run");
+  const written = await unlessInterrupted(lineageOf(options.good, options.bad, context), interruption, "the first run");
+  if (written.divergedGood !== undefined)
+    progress.log(`--good and --bad diverge, so their merge base is tested as the good end: ${written.line[0]?.title}`);
+  const { session, lineage } = await unlessInterrupted(
+    openSession(written, plan, options, context),
+    interruption,
+    "the first run",
+  );
   const { series, folder, record } = session;
   progress.log(`bisecting ${plural(lineage.line.length - 1, lineage.unit)}; --resume ${folder} continues after a stop`);
   for (const { summary } of dropped) progress.log(`warning: ${summary}`);
@@ -123,14 +130,29 @@ export function questionHash(
 }
 
 /** Builds both ends before it creates a folder, so that a mistaken command leaves nothing behind. */
-async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions): Promise<Session> {
+async function openSession(
+  written: Lineage,
+  plan: Plan,
+  options: BisectOptions,
+  context: ResolveContext,
+): Promise<Pick<Bisection, "session" | "lineage">> {
   const { registry, resume, reportsDir, budgetMs } = options;
-  const line = goodToBad(lineage);
+  const line = goodToBad(written);
   const good = line[0] as Revision;
   const bad = line.at(-1) as Revision;
   const question = questionHash(good.id, bad.id, options);
   const record: BisectionRecord =
     resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
+  const earlier = resume === undefined ? null : (record.origin ?? "source");
+  // Containers run the images of releases.
+  const { lineage, origin, prepare } =
+    plan.runtime === "process" ? await withOneOrigin(written, earlier, context) : asWritten(written);
+  if (origin !== undefined && earlier !== null && origin !== earlier)
+    throw new RunError(
+      `--resume: the releases in ${resume} have another origin (${ORIGIN_TEXTS[earlier]}) than these (${ORIGIN_TEXTS[origin]}): start a new bisection`,
+      "usage",
+    );
+  if (origin !== undefined) record.origin = origin;
   const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));
   // One run at a time: a failure rate depends on the load of the host, which must be the same for all builds.
   const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
@@ -143,6 +165,7 @@ async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions)
   const build = async (revision: Revision): Promise<ResolvedBuild> => {
     const target = lineage.targetOf(revision);
     const text = formatTarget(target, registry.targets);
+    if (!builds.has(revision.id)) await prepare(revision);
     const found = builds.get(revision.id) ?? (await find({ text, target }));
     builds.set(revision.id, found);
     return found;
@@ -150,7 +173,7 @@ async function openSession(lineage: Lineage, plan: Plan, options: BisectOptions)
   for (const end of [bad, good]) await build(end);
   const folder = resume ?? join(reportsDir, makeRunFolder(reportsDir, `bisect-${plan.name}`, new Date()));
   saveRecord(folder, record);
-  return { plan, registry, series, folder, record, good, bad, build };
+  return { session: { plan, registry, series, folder, record, good, bad, build }, lineage };
 }
 
 async function observe(revision: Revision, symptom: Symptom, session: Session): Promise<Observation> {

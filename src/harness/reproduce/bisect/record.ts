@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { replaceFile } from "../../../env/node/replace-file.ts";
+import { BUILD_ORIGINS, type BuildOrigin } from "../../model/build.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import { RunError } from "../../run/error.ts";
 import { redact } from "../../secrets/known.ts";
@@ -43,6 +44,8 @@ export interface BisectionRecord {
   readonly seed: number;
   /** The rate of requests in all pairs, once it is known. */
   ratePerSecond?: number;
+  /** The origin of all releases. If it is absent, as in the records up to 0.7.0, they were built from source. */
+  origin?: BuildOrigin;
   /** By the revision's ID, in the order of their first runs. */
   readonly builds: Record<string, { readonly title: string; readonly observations: readonly Observation[] }>;
 }
@@ -72,6 +75,7 @@ const RECORD: Format<BisectionRecord> = format(
     question: text,
     seed: z.int().nonnegative(),
     ratePerSecond: z.number().positive().optional(),
+    origin: z.enum(BUILD_ORIGINS).optional(),
     builds: z.record(text, z.object({ title: text, observations: z.array(observation) })),
   }),
 );

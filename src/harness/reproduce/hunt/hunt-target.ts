@@ -262,7 +262,7 @@ async function resolveSearchSpace(
   const options = { environment, log: (text: string) => progress.log(text), signal: interruption.signal };
   const { target, upgrade, base, includeKnownBugs, drawsBlackholes } = request;
   const runtime = base?.runtime ?? request.runtime ?? "process";
-  // A release's official image needs no Go on this machine, which its program would.
+  // A release's official image needs no build or download of its program.
   const findBuild = runtime === "docker" ? (await import("../../run/launch/containers.ts")).findImage : findProgram;
   const find = (one: LaunchedTarget): Promise<Program> =>
     unlessInterrupted(findBuild(one, registry.targets, options), interruption, "the first run");

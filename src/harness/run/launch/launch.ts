@@ -13,7 +13,7 @@ import { connectEndpoints } from "../../cluster/external-cluster.ts";
 import { memberLogFile } from "../../cluster/paths.ts";
 import { inspectMachine } from "../../host/environment.ts";
 import { logTail } from "../../host/managed-process.ts";
-import type { BuildIdentity } from "../../model/build.ts";
+import { type BuildIdentity, labelWithOrigin } from "../../model/build.ts";
 import type { MeasuredRoundTrip } from "../../model/delays.ts";
 import { plural } from "../../model/format.ts";
 import { isDeclaredDisposable, isExternal, type Plan } from "../../model/plan.ts";
@@ -97,6 +97,7 @@ export async function launchMembers(
   const { cluster, apps, machine, runsAs } = await runtime.launch(folder, prng.uint32(), { onBroken });
   if (journal !== undefined) recordMembers(cluster, folder, journal);
   const { length } = cluster.members;
+  const label = { stored: runtime.label, shown: labelWithOrigin(runtime.label, runtime.identity) };
   const size = { stored: `${length} members`, shown: plural(length, "member") };
   return {
     cluster,
@@ -106,7 +107,7 @@ export async function launchMembers(
     tls: cluster.tls,
     plan,
     ...worded((wording) => ({
-      description: [runtime.label, size[wording], runsAs, ...securityLabels(plan)].join(", "),
+      description: [label[wording], size[wording], runsAs, ...securityLabels(plan)].join(", "),
     })),
     build: runtime.identity,
     otherBuilds: [...runtime.builds.others.values()].map(({ identity }) => identity),

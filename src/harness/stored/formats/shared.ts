@@ -1,7 +1,7 @@
 /** The formats of the values that several stored files hold. */
 import { z } from "zod";
 import { API_ROWS } from "../../model/api-rows.ts";
-import type { BuildIdentity } from "../../model/build.ts";
+import { BUILD_ORIGINS, type BuildIdentity } from "../../model/build.ts";
 import { CAVEAT_NAMES } from "../../model/caveats.ts";
 import { DOUBT_CAUSES, type DoubtCause } from "../../model/doubts.ts";
 import { ERROR_CLASSES } from "../../model/etcd-errors.ts";
@@ -29,6 +29,8 @@ export const BUILD: Format<BuildIdentity> = format(
     dirty: z.boolean(),
     hash: text.optional(),
     tree: text.optional(),
+    origin: z.enum(BUILD_ORIGINS).optional(),
+    compiler: text.optional(),
   }),
 );
 export const TRAITS: Format<StoreTraits> = format(

@@ -1,5 +1,6 @@
 /** The format of a line of the suite history. */
 import { z } from "zod";
+import { BUILD_ORIGINS } from "../../model/build.ts";
 import { CHANGE_KINDS } from "../../model/fit.ts";
 import type { EntryComparison, SuiteHost, SuiteMetric, SuiteRun } from "../../model/suite-run.ts";
 import { type Format, fileName, format, innerPath, number, text, texts, timestamp } from "./format.ts";
@@ -19,6 +20,7 @@ export const SUITE_METRIC: Format<SuiteMetric> = format(
     better: z.enum(["lower", "higher"]),
     revision: number.optional(),
     path: z.enum(["direct", "embedded", "toxiproxy"]).optional(),
+    origin: z.enum(BUILD_ORIGINS).optional(),
     qualifiers: z.array(VALUE_QUALIFIER).optional(),
     caveat: text.optional(),
   }),

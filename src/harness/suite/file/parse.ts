@@ -2,6 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { withoutOfficial } from "../../model/plan.ts";
 import { refuseOtherKind } from "../../plan/file-kind.ts";
 import { settingTexts } from "../../plan/settings.ts";
 import { parseTarget, type TargetSpecs, whyNotTarget } from "../../plan/target.ts";
@@ -174,7 +175,7 @@ export function forEachTarget(
 ): readonly KnownFailure[] {
   if (known.target !== ANY_GO_ETCD) return [known];
   const goKinds = kinds.filter(({ implementation }) => implementation === "go-etcd");
-  return [...new Set(entries.flatMap(({ targets }) => targets))]
+  return [...new Set(entries.flatMap(({ targets }) => targets).map(withoutOfficial))]
     .filter((target) => parseTarget(target, goKinds) !== null)
     .map((target) => ({ ...known, target }));
 }

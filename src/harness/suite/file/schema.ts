@@ -392,7 +392,7 @@ const suiteSchema = z
         `expected a pinned build: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
       )
       .describe(
-        "A pinned build that runs first and last. A change in its CPU per request shows that the host's speed changed.",
+        "A pinned build that runs first and last. A change in its CPU per request shows that the host's speed changed. A release is downloaded only if it has `+official`.",
       )
       .optional(),
     mustFail: mustFail

@@ -4,7 +4,7 @@ import { withDefaultCostLimits } from "../../bench/costs/limits.ts";
 import { knownMetrics } from "../../metrics/known.ts";
 import { Renames } from "../../metrics/trends/renames.ts";
 import { canReplace } from "../../metrics/trends/successions.ts";
-import type { Plan } from "../../model/plan.ts";
+import { type Plan, withoutOfficial } from "../../model/plan.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { BUGS } from "../../policy/known-issues.ts";
@@ -182,8 +182,9 @@ export function knownErrors(
     if (entry === undefined) return notOneOf(["known", i, "plan"], "plan", plan, names);
     const ofKeys = knownKeyErrors(failure, ["known", i]);
     if (ofKeys.length > 0) return ofKeys;
+    const isListed = entry.targets.map(withoutOfficial).includes(withoutOfficial(target));
     const ofTarget =
-      otherTargets || target === ANY_GO_ETCD || entry.targets.length === 0
+      otherTargets || isListed || target === ANY_GO_ETCD || entry.targets.length === 0
         ? []
         : notOneOf(["known", i, "target"], "target of that plan", target, entry.targets);
     if (limit !== undefined) return [...ofTarget, ...knownLimitErrors(entry, ["known", i])];

@@ -18,6 +18,7 @@ import {
 } from "../../model/failure.ts";
 import { harmField, harmRank } from "../../model/harm.ts";
 import { about, type Evidence, failuresIn, harmOf, isFailure, isOfLogs, sourceName } from "../../model/outcome.ts";
+import { withoutOfficial } from "../../model/plan.ts";
 import { amended } from "../../model/wording.ts";
 import { withDoubtsOfAccepted } from "../../policy/accepted-doubts.ts";
 import { harmOfFailures } from "../../policy/anomaly-classes.ts";
@@ -52,12 +53,12 @@ export function rulesOfCheck(check: string, { checks }: Registry): readonly stri
   return checks.find(({ name }) => name === check)?.rules ?? [];
 }
 
-/** The suite's known failures for one plan on one target. */
+/** The suite's known failures for one plan on one target. A release has the same ones with and without `+official`. */
 export function knownOf(
   known: readonly KnownFailure[],
   { plan, target }: Pick<Attempt, "plan" | "target">,
 ): readonly KnownFailure[] {
-  return known.filter((one) => one.plan === plan && one.target === target);
+  return known.filter((one) => one.plan === plan && withoutOfficial(one.target) === withoutOfficial(target));
 }
 
 /** Describes an entry: "watch, issue 15220" or 'crash "index out of range"'. */

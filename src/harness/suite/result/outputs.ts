@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { openLimitsOf } from "../../metrics/trends/open-limits.ts";
 import { measuredChanges } from "../../metrics/trends/paired-trends.ts";
 import { type SeriesStanding, seriesSubject } from "../../metrics/trends/standing.ts";
-import { buildText } from "../../model/build.ts";
+import { fullBuildText } from "../../model/build.ts";
 import { COST_CASES, COST_MEASURE_NAMES, costMetricName } from "../../model/costs.ts";
 import { isSystemError } from "../../model/exit.ts";
 import { formatDuration } from "../../model/format.ts";
@@ -194,7 +194,7 @@ function downloadStep(folder: string, isHunt: boolean): NextStep | null {
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */
 function buildsText({ runs, label }: SuiteRun): string {
   const builds = runs.flatMap(({ target, build, part }) =>
-    build === undefined || part === "mustFail" ? [] : [`${target}: ${buildText(build)}`],
+    build === undefined || part === "mustFail" ? [] : [`${target}: ${fullBuildText(build)}`],
   );
   return [...new Set(builds), ...(label === undefined ? [] : [`label ${label}`])].join(", ");
 }

@@ -18,6 +18,7 @@ import type { Attempt } from "../attempt.ts";
 import { addHost, releaseOwnership } from "../folder/journal.ts";
 import { compressData } from "../folder/retention.ts";
 import { isTimed, keepsFolder, usesPrevious } from "../kinds/catalogue.ts";
+import { forbidsDownload } from "../reference.ts";
 import { mergedEntries } from "../result/merge.ts";
 import { asNoisy } from "../result/noise.ts";
 import type { DecidedSuiteRun } from "../result/outcome.ts";
@@ -119,7 +120,8 @@ function inputsOf({ entries, against }: Suite): PodInputs {
     const { argument, plan, target, registry } = entry;
     if (argument !== "") collector.addPlan(argument, plan);
     const previous = against !== null && usesPrevious(entry) ? [against] : [];
-    for (const text of [target, ...previous]) collector.addTarget(text, registry);
+    for (const text of [target, ...previous])
+      collector.addTarget(text, registry, !forbidsDownload({ part: entry.part, target: text }));
   }
   return collector.inputs;
 }

@@ -10,6 +10,7 @@ import { findProgram } from "../../targets/resolve.ts";
 import type { ResolveContext } from "../../targets/target.ts";
 import type { Attempt } from "../attempt.ts";
 import { comparesPrevious } from "../entry.ts";
+import { environmentFor } from "../reference.ts";
 import type { Suite } from "../suite.ts";
 
 /** The build that the suite run's latest runs tested in place of this run's. Null if they tested the same. */
@@ -31,11 +32,13 @@ export async function findRebuiltTarget(
   context: ResolveContext,
 ): Promise<string | null> {
   const compared = new Set<string>();
-  for (const { target, build, pod } of attempts) {
+  for (const { part, target, build, pod } of attempts) {
     if (build === null || hashScopeOf(build) !== "files" || pod !== undefined || compared.has(target)) continue;
     compared.add(target);
     const entry = entries.find((one) => one.target === target || (comparesPrevious(one) && target === against));
-    const current = entry === undefined ? null : await currentBuild(target, entry.registry, context);
+    const environment = environmentFor({ part, target }, context.environment);
+    const current =
+      entry === undefined ? null : await currentBuild(target, entry.registry, { ...context, environment });
     if (current !== null && !isSameBuild(build, current))
       return `${target} was ${hashedBuildText(build)}, and is now ${hashedBuildText(current)}`;
   }

@@ -19,6 +19,7 @@ import type { Interruption } from "../../run/hooks.ts";
 import type { Attempt } from "../attempt.ts";
 import { ownBudgetMs, type PortableEntry } from "../entry.ts";
 import { entryKind } from "../kinds/catalogue.ts";
+import { environmentFor } from "../reference.ts";
 import { expectedMs, type Job } from "../schedule.ts";
 import { type ChildEnd, runChild } from "./child.ts";
 
@@ -56,7 +57,7 @@ export async function runOnce(request: RunRequest, { program, environment }: Lau
   const end = await runChild({
     program,
     args: [...args, ...(kind.outArguments?.(entry, folder) ?? ["--out", folder])],
-    environment,
+    environment: environmentFor(job, environment),
     interruption,
     timeoutMs: (ownBudgetMs(entry) ?? expectedMs(entry, job.ended)) + TIMEOUT_MARGIN_MS,
     onLine: status,

@@ -11,11 +11,12 @@ import { whyImpossible } from "../../run/launch/possible.ts";
 import { planWarnings } from "../../run/plan-warnings.ts";
 import { baselineWarnings, trackedMetricWarnings } from "../../run/threshold-warnings.ts";
 import { whyTargetMissing } from "../../targets/missing.ts";
-import { comparesPrevious, type Entry, isBugPlan, isRequired, type Part } from "../entry.ts";
+import { comparesPrevious, type Entry, isBugPlan, isRequired } from "../entry.ts";
 import { knownWarnings } from "../file/known-errors.ts";
 import { failoverWarnings } from "../fit/failover.ts";
 import { leftOutBugEvidence, leftOutBugPlans } from "../kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
+import { environmentFor, isReference } from "../reference.ts";
 import { mostlySkipped } from "../result/outcome.ts";
 import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
 import { chargedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
@@ -41,7 +42,11 @@ export async function missingTargets(
     for (const name of [entry.target, ...previous]) {
       if (missing.get(name)?.isRequired) continue;
       const target = readTarget(name, registry.targets, "suite");
-      const reason = await whyMissing({ ...plan, target }, registry.targets, environment);
+      const reason = await whyMissing(
+        { ...plan, target },
+        registry.targets,
+        environmentFor({ part, target: name }, environment),
+      );
       if (reason === null) continue;
       const role = name === entry.target ? "target" : "previous build";
       const text = `the ${isReference(part) ? "reference build" : role} ${name} is missing: ${reason}`;
@@ -153,8 +158,4 @@ function usualMs(entry: Entry): number {
 
 function shortestMs(entry: Entry): number {
   return entryKind(entry).shortestMs(entry) - (entry.stretchMs ?? 0);
-}
-
-function isReference(part: Part): boolean {
-  return part === "before" || part === "after";
 }

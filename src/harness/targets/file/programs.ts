@@ -3,10 +3,12 @@
 import { readdirSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { onPath, programIn, runCommand } from "../../host/exec.ts";
-import type { FileTarget, Runtime } from "../../model/plan.ts";
+import { downloadOriginOf, ORIGIN_TEXTS } from "../../model/build.ts";
+import { type FileTarget, type ReleaseSpec, type Runtime, withoutOfficial } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
 import { buildHash, commandChecksums } from "../build-hash.ts";
 import { findGoEtcd, whyGoEtcdMissing } from "../go-etcd.ts";
+import type { GoEtcd } from "../go-etcd-version.ts";
 import { findKine, whyKineMissing } from "../kine.ts";
 import { type BuildName, type ResolveContext, TargetError } from "../target.ts";
 import { descriptionOf } from "./kind.ts";
@@ -14,7 +16,7 @@ import { commandsOf } from "./parse.ts";
 import { expand } from "./placeholders.ts";
 import type { RoleDescription } from "./schema.ts";
 
-/** The programs that are built from their Go module. */
+/** The programs that are built from their Go module, or for etcd downloaded. */
 const RELEASE = /^(etcd|kine)@(.*)$/;
 /** The pattern is strict, because the version becomes a folder name and a Go module version. */
 const MODULE_VERSION = /^\d{1,3}\.\d{1,3}\.\d{1,3}(-(alpha|beta|rc)\.?\d{1,3})?$/;
@@ -49,12 +51,19 @@ export async function findRoles(
   const folder = dirname(file);
   const values = commonValues(folder, version);
   const roles: FoundRole[] = [];
+  let release: GoEtcd | undefined;
   for (const [index, role] of described.entries()) {
     const programs = new Map<string, string>();
     for (const [, [written = ""]] of commandsOf(role)) {
       const program = expand(written, values);
       const inImage = RELEASE.exec(program)?.[1] ?? program;
-      programs.set(written, runtime !== "process" ? inImage : await findProgram(program, role, folder, context));
+      const spec = runtime === "process" ? etcdReleaseOf(program) : null;
+      const etcd = spec === null ? undefined : await findGoEtcd(spec, context);
+      // If the file names several releases, a download is the one to show.
+      if (etcd !== undefined && (release === undefined || downloadOriginOf(etcd) !== null)) release = etcd;
+      const path =
+        runtime === "process" ? (etcd?.binary ?? (await findProgram(program, role, folder, context))) : inImage;
+      programs.set(written, path);
     }
     const image = role.image && expand(role.image, values);
     roles.push({
@@ -72,8 +81,23 @@ export async function findRoles(
     commit: null,
     dirty: false,
     ...(checksums !== null && { hash: buildHash("files", [target.sha256, ...checksums]) }),
+    ...(release?.origin !== undefined && { origin: release.origin, compiler: release.compiler }),
   };
-  return { label: version === undefined ? name : `${name} ${version}`, identity, roles };
+  const label = version === undefined ? name : `${name} ${version}`;
+  const download = downloadOriginOf(identity);
+  return {
+    label: download === null ? label : `${label} (${ORIGIN_TEXTS[download]}, ${identity.compiler})`,
+    identity,
+    roles,
+  };
+}
+
+/** The release that a program such as `etcd@3.7.5` or `etcd@3.7.5+official` names. Null for any other program. */
+function etcdReleaseOf(program: string): ReleaseSpec | null {
+  const plain = withoutOfficial(program);
+  const [, store, version = ""] = RELEASE.exec(plain) ?? [];
+  if (store !== "etcd" || !MODULE_VERSION.test(version)) return null;
+  return { kind: "version", version, ...(plain !== program && { official: true }) };
 }
 
 function commonValues(folder: string, version: string | undefined): ReadonlyMap<string, string> {
@@ -98,11 +122,10 @@ async function whyProgramMissing(
   folder: string,
   context: ResolveContext,
 ): Promise<string | null> {
+  const release = etcdReleaseOf(program);
+  if (release !== null) return await whyGoEtcdMissing(release, context);
   const [, store, version = ""] = RELEASE.exec(program) ?? [];
-  if (MODULE_VERSION.test(version))
-    return store === "kine"
-      ? whyKineMissing(version, context)
-      : await whyGoEtcdMissing({ kind: "version", version }, context);
+  if (store === "kine" && MODULE_VERSION.test(version)) return whyKineMissing(version, context);
   try {
     await findProgram(program, role, folder, context);
     return null;
@@ -119,6 +142,7 @@ function roleChecksums(role: FoundRole, environment: NodeJS.ProcessEnv): readonl
   });
 }
 
+/** Finds any program but a release of etcd. */
 async function findProgram(
   program: string,
   role: RoleDescription,
@@ -129,7 +153,6 @@ async function findProgram(
   if (store !== undefined && !MODULE_VERSION.test(version))
     throw new TargetError(`role ${role.name}: "${version}" is not a release; write ${store}@1.2.3`);
   if (store === "kine") return await findKine(version, context);
-  if (store === "etcd") return (await findGoEtcd({ kind: "version", version }, context)).binary;
   return findExecutable(program, {
     owner: `role ${role.name}`,
     folder,

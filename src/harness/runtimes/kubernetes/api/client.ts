@@ -1,15 +1,15 @@
 /** The way to the API server of one context: its proxy, its TLS settings, and credentials that are renewed. */
-import { Agent as HttpAgent } from "node:http";
-import { Agent as HttpsAgent, type RequestOptions } from "node:https";
+import type { Agent as HttpAgent } from "node:http";
+import type { RequestOptions } from "node:https";
 import { isIP } from "node:net";
 import { checkServerIdentity } from "node:tls";
-import { HttpProxyAgent, HttpsProxyAgent } from "hpagent";
-import { SocksProxyAgent } from "socks-proxy-agent";
+import { hostOf } from "../../../host/proxy.ts";
+import { newAgent } from "../../../host/proxy-agent.ts";
 import type { ConnectionSettings } from "../settings.ts";
 import { runPlugin } from "./credential-plugin.ts";
 import { type Credentials, credentialsOf } from "./credentials.ts";
 import { type ClusterConfig, readContext, type UserConfig } from "./kubeconfig.ts";
-import { hostOf, proxyOf } from "./proxy.ts";
+import { proxyOf } from "./proxy.ts";
 
 /** Owns the process of a credential plugin, which `close` ends. */
 export class Client {
@@ -91,12 +91,6 @@ export class Client {
   }
 
   #newAgent(timeout: number): HttpAgent {
-    const proxy = this.#proxy;
-    const isSecure = this.server.startsWith("https:");
-    if (proxy === null) return isSecure ? new HttpsAgent() : new HttpAgent();
-    if (!proxy.protocol.startsWith("socks"))
-      return new (isSecure ? HttpsProxyAgent : HttpProxyAgent)({ proxy, timeout });
-    // Go lets a SOCKS5 proxy resolve the name, which this package calls socks5h.
-    return new SocksProxyAgent(proxy.href.replace(/^socks5:/, "socks5h:"));
+    return newAgent(this.#proxy, { isSecure: this.server.startsWith("https:"), timeoutMs: timeout });
   }
 }

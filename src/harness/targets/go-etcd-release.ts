@@ -1,0 +1,119 @@
+/**
+ * Finds a release of Go etcd. A plain release is a cached build, or else the `etcd` on the PATH, a new build with Go,
+ * or the official binary, in that order.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { onPath } from "../host/exec.ts";
+import { ORIGIN_TEXTS } from "../model/build.ts";
+import type { ReleaseSpec } from "../model/plan.ts";
+import { withBuildErrors } from "./build-errors.ts";
+import { type BuildVariant, buildEtcd, cacheFolder, isBuildable, suffixOf } from "./go-etcd-build.ts";
+import { type GoEtcd, readVersion } from "./go-etcd-version.ts";
+import { overlayDigest } from "./go-overlay.ts";
+import { findOfficialEtcd, whyOfficialMissing } from "./official/binary.ts";
+import { allowsDownloads } from "./official/mirror.ts";
+import { pinned } from "./source/pinned.ts";
+import { type ResolveContext, TargetError } from "./target.ts";
+
+export const NO_GO = "there is no Go toolchain to build etcd; install Go, or name a binary with --target etcd=BINARY";
+
+/** Rejects with `TargetError`, or with the signal's reason. A build takes minutes. */
+export async function findRelease(
+  { version, official }: ReleaseSpec,
+  variant: BuildVariant,
+  context: ResolveContext,
+): Promise<GoEtcd> {
+  if (official) return await withBuildErrors(findOfficialEtcd(version, context), context.signal);
+  if (!isBuilt(version, variant, context)) {
+    const installed = await installedRelease(version, variant, context);
+    if (installed !== null) return installed;
+    // The later runs of a command must not try a failed build again, which could change their binary.
+    if (mayFallBack(variant, context)) return await pinned(`etcd@${version}`, () => buildOrDownload(version, context));
+  }
+  return await findBuiltRelease(version, variant, context);
+}
+
+/** The release as built from source, whatever the PATH has. Rejects as `findRelease` does. */
+export async function findBuiltRelease(
+  version: string,
+  variant: BuildVariant,
+  context: ResolveContext,
+): Promise<GoEtcd> {
+  const folder = releaseFolder(version, variant, context);
+  if (!isBuilt(version, variant, context))
+    await withBuildErrors(buildEtcd(version, folder, context, variant), context.signal);
+  const binary = join(folder, "etcd");
+  const etcd = await withBuildErrors(readVersion(binary, context), context.signal);
+  if (etcd?.version === version) return { ...etcd, origin: "source" };
+  throw new TargetError(`${binary} is not etcd ${version}: remove ${folder} and run again`);
+}
+
+/** Whether the cache has a build of the plain release, or Go could make one. */
+export function mayBeBuilt(version: string, context: ResolveContext): boolean {
+  return isBuilt(version, {}, context) || whyUnbuildable(version, context) === null;
+}
+
+/** Why `findRelease` is sure to fail, or null. The only program that this may run is the `etcd` on the PATH. */
+export async function whyReleaseMissing(
+  { version, official }: ReleaseSpec,
+  variant: BuildVariant,
+  context: ResolveContext,
+): Promise<string | null> {
+  const { environment } = context;
+  if (official) return whyOfficialMissing(version, environment);
+  if (onPath("go", environment) !== null || isBuilt(version, variant, context)) return null;
+  if ((await installedRelease(version, variant, context)) !== null) return null;
+  if (!mayFallBack(variant, context)) return NO_GO;
+  const reason = whyOfficialMissing(version, environment);
+  return reason === null ? null : `there is no Go toolchain to build etcd, and ${reason}`;
+}
+
+async function buildOrDownload(version: string, context: ResolveContext): Promise<GoEtcd> {
+  let obstacle = whyUnbuildable(version, context);
+  if (obstacle === null)
+    try {
+      return await findBuiltRelease(version, {}, context);
+    } catch (error) {
+      if (!(error instanceof TargetError)) throw error;
+      obstacle = `etcd ${version} could not be built (${error.message})`;
+    }
+  try {
+    const etcd = await withBuildErrors(findOfficialEtcd(version, context), context.signal);
+    context.log(`${obstacle}, so etcd@${version} is the ${ORIGIN_TEXTS[etcd.origin]}`);
+    return etcd;
+  } catch (error) {
+    if (!(error instanceof TargetError)) throw error;
+    throw new TargetError(`${obstacle}, and ${error.message}`);
+  }
+}
+
+function whyUnbuildable(version: string, { environment }: ResolveContext): string | null {
+  if (!isBuildable(version)) return `etcd ${version} is too old to be built here`;
+  return onPath("go", environment) === null ? `there is no Go toolchain to build etcd ${version}` : null;
+}
+
+/** No official binary has what a suffix asks for. */
+function mayFallBack(variant: BuildVariant, { environment }: ResolveContext): boolean {
+  return suffixOf(variant) === "" && allowsDownloads(environment);
+}
+
+function isBuilt(version: string, variant: BuildVariant, context: ResolveContext): boolean {
+  return existsSync(join(releaseFolder(version, variant, context), "etcd"));
+}
+
+function releaseFolder(version: string, variant: BuildVariant, { environment }: ResolveContext): string {
+  const overlay = variant.instrumented ? `-${overlayDigest()}` : "";
+  return join(cacheFolder(environment), version + suffixOf(variant) + overlay);
+}
+
+/** The `etcd` on the PATH, if it is this release. */
+async function installedRelease(
+  version: string,
+  variant: BuildVariant,
+  context: ResolveContext,
+): Promise<GoEtcd | null> {
+  if (suffixOf(variant) !== "" || onPath("etcd", context.environment) === null) return null;
+  const installed = await readVersion("etcd", context).catch(() => null);
+  return installed?.version === version ? { ...installed, origin: "path" } : null;
+}
