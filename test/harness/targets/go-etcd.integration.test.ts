@@ -119,7 +119,7 @@ test("a release is built once, from its module, and then taken from the cache", 
   machine.go();
   const program = await machine.release("3.7.3");
   const binary = join(machine.cache, "3.7.3", "etcd");
-  assert.deepEqual(program, { binary, version: "3.7.3", compiler: "go1.99" });
+  assert.deepEqual(program, { binary, version: "3.7.3", compiler: "go1.99", origin: "source" });
   assert.match(readFileSync(join(machine.cache, "3.7.3", "main.go"), "utf8"), /etcdmain\.Main\(os\.Args\)/);
   assert.equal(machine.calls()[1], "get go.etcd.io/etcd/server/v3@v3.7.3");
   assert.equal(machine.messages.length, 1);
@@ -147,8 +147,12 @@ test("the etcd on the PATH is used if it is the requested release", { timeout },
     binary: "etcd",
     version: "3.4.23",
     compiler: "go1.19",
+    origin: "path",
   });
-  await assert.rejects(machine.release("3.3.27"), fails(/^etcd 3\.3\.27 is too old to be built here: install/));
+  await assert.rejects(
+    machine.release("3.3.27"),
+    fails(/^etcd 3\.3\.27 is too old to be built here, and .* has no v3\.3\.27/),
+  );
   assert.equal(existsSync(machine.cache), false);
 });
 
@@ -196,9 +200,12 @@ test("hunts do not shorten the election timeout of a build with the race detecto
 test("a missing or failing Go toolchain is reported, and the cache stays clean", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.environment["PATH"] = machine.bin;
-  await assert.rejects(machine.release("3.7.3"), fails(/^etcd 3\.7\.3 is not on this machine .* install Go, or/));
+  await assert.rejects(
+    machine.release("3.7.3"),
+    fails(/^there is no Go toolchain to build etcd 3\.7\.3, and .* has no v3/),
+  );
   machine.script("go", 'echo one >&2; echo "unknown revision" >&2; exit 1');
-  await assert.rejects(machine.release("3.7.99"), fails(/exited with 1: unknown revision$/));
+  await assert.rejects(machine.release("3.7.99"), fails(/exited with 1: unknown revision\), and .* has no v3\.7\.99/));
   assert.deepEqual(readdirSync(machine.cache), []);
 });
 
@@ -206,7 +213,7 @@ test("an unwritable cache is an environment error", { timeout }, async (t) => {
   const machine = new Machine(t);
   machine.go();
   machine.environment["XDG_CACHE_HOME"] = join(machine.bin, "go");
-  await assert.rejects(machine.release("3.7.3"), fails(/^ENOTDIR.*; set XDG_CACHE_HOME to a writable folder$/));
+  await assert.rejects(machine.release("3.7.3"), fails(/ENOTDIR.*; set XDG_CACHE_HOME to a writable folder$/));
 });
 
 test("an abort kills the build with its child processes, and leaves nothing", { timeout }, async (t) => {

@@ -3,7 +3,7 @@
 import { type BuildOrigin, labelWithOrigin, ORIGIN_TEXTS } from "../../model/build.ts";
 import { throwOfPreviousBuild } from "../../model/exit.ts";
 import { type Evidence, statusOf, withPrefix } from "../../model/outcome.ts";
-import type { Plan } from "../../model/plan.ts";
+import { isFileTarget, type Plan } from "../../model/plan.ts";
 import { mustKeepPromises, whyPromisesLess } from "../../plan/concessions.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { peakRate, scaled } from "../../plan/scale.ts";
@@ -68,7 +68,8 @@ export function originEvidence({ a, b }: Readonly<Record<"a" | "b", ResolvedBuil
   if (first === undefined || second === undefined || first === second) return [];
   const describe = ({ text, runtime: { identity } }: ResolvedBuild, origin: BuildOrigin): string =>
     `${text} (${[ORIGIN_TEXTS[origin], identity.compiler].filter(Boolean).join(", ")})`;
-  const summary = `${describe(a, first)} and ${describe(b, second)} have different origins, so a change may come from how they were compiled; to compare like with like, add +official to both`;
+  const remedy = isFileTarget(b.target) ? "" : "; to compare like with like, add +official to both";
+  const summary = `${describe(a, first)} and ${describe(b, second)} have different origins, so a change may come from how they were compiled${remedy}`;
   return [{ subject: "origins", kind: "warning", summary }];
 }
 

@@ -14,11 +14,13 @@ import { plural } from "../../model/format.ts";
 import type { Evidence } from "../../model/outcome.ts";
 import type { LaunchedTarget, Plan } from "../../model/plan.ts";
 import { asShown } from "../../model/wording.ts";
+import { withTarget } from "../../plan/overrides.ts";
 import { withoutDerivedFields } from "../../plan/record.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { unlessForced, unlessInterrupted } from "../../run/hooks.ts";
+import { refuseImpossible } from "../../run/launch/possible.ts";
 import type { LoadedPlan } from "../../run/plan-file.ts";
 import { Series, type SeriesContext } from "../../run/series/series.ts";
 import { type Lineage, lineageOf } from "../../targets/lineage.ts";
@@ -143,6 +145,11 @@ async function openSession(
   const question = questionHash(good.id, bad.id, options);
   const record: BisectionRecord =
     resume === undefined ? { version: 1, question, seed: plan.seed, builds: {} } : resumeRecord(resume, question);
+  // When bisecting a failure, each run prepares its own faults and applications, so only the server is resolved here.
+  const launched = "limit" in options.question ? plan : { ...plan, faults: [], apps: undefined };
+  // An impossible plan is refused before the ends take minutes to build.
+  if (plan.costs === undefined)
+    refuseImpossible({ plan: withTarget(launched, written.targetOf(bad), registry), registry });
   const earlier = resume === undefined ? null : (record.origin ?? "source");
   // Containers run the images of releases.
   const { lineage, origin, prepare } =
@@ -156,8 +163,6 @@ async function openSession(
   const earlierRuns = sum(Object.values(record.builds).map(({ observations }) => observations.length));
   // One run at a time: a failure rate depends on the load of the host, which must be the same for all builds.
   const series = new Series(options, { budgetMs, firstSeed: record.seed + earlierRuns });
-  // When bisecting a failure, each run prepares its own faults and applications, so only the server is resolved here.
-  const launched = "limit" in options.question ? plan : { ...plan, faults: [], apps: undefined };
   const ends = [good, bad].map((end) => lineage.targetOf(end));
   const find = (named: NamedTarget): Promise<ResolvedBuild> =>
     plan.costs === undefined ? findBuild(named, { ...options, plan: launched }) : findCostBuild(named, ends, options);

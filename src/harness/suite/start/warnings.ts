@@ -4,7 +4,7 @@ import { sum } from "../../../base/sum.ts";
 import { refersToBaseline } from "../../metrics/thresholds.ts";
 import { changesText, unfitText } from "../../model/fit.ts";
 import { plural } from "../../model/format.ts";
-import type { Plan } from "../../model/plan.ts";
+import { OFFICIAL_SUFFIX, type Plan } from "../../model/plan.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { readTarget } from "../../plan/target.ts";
 import { whyImpossible } from "../../run/launch/possible.ts";
@@ -16,7 +16,7 @@ import { knownWarnings } from "../file/known-errors.ts";
 import { failoverWarnings } from "../fit/failover.ts";
 import { leftOutBugEvidence, leftOutBugPlans } from "../kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, needsPrevious } from "../kinds/catalogue.ts";
-import { environmentFor, isReference } from "../reference.ts";
+import { environmentFor, forbidsDownload, isReference } from "../reference.ts";
 import { mostlySkipped } from "../result/outcome.ts";
 import { baselineThresholds, trackedMetrics } from "../result/tracked.ts";
 import { chargedMs, type Job, jobsOf, plannedMs } from "../schedule.ts";
@@ -49,7 +49,9 @@ export async function missingTargets(
       );
       if (reason === null) continue;
       const role = name === entry.target ? "target" : "previous build";
-      const text = `the ${isReference(part) ? "reference build" : role} ${name} is missing: ${reason}`;
+      const isPlainRelease = forbidsDownload({ part, target: name }) && /^etcd@[^:+]+$/.test(name);
+      const remedy = isPlainRelease ? `; to have it downloaded, write ${name}${OFFICIAL_SUFFIX}` : "";
+      const text = `the ${isReference(part) ? "reference build" : role} ${name} is missing: ${reason}${remedy}`;
       missing.set(name, { text, isRequired: !isReference(part) });
     }
   }

@@ -65,18 +65,20 @@ export async function unpackPrograms({ archive, path, programs, into, signal }: 
 }
 
 async function* tarEntries(path: string): AsyncGenerator<Entry> {
-  const { createTarDecoder } = await import("modern-tar");
+  const { default: tar } = await import("tar-stream");
   const file = createReadStream(path);
   const unzipped = createGunzip();
-  file.on("error", (error) => unzipped.destroy(error)).pipe(unzipped);
+  const entries = tar.extract();
+  for (const stream of [file, unzipped]) stream.on("error", (error: Error) => entries.destroy(error));
+  file.pipe(unzipped).pipe(entries);
   try {
-    for await (const { header, body } of ReadableStream.from<Uint8Array>(unzipped).pipeThrough(
-      createTarDecoder({ strict: true }),
-    )) {
-      const open = async (): Promise<Readable> => Readable.from(body, { objectMode: false });
-      yield { name: header.name, isFile: header.type === "file", bytes: header.size, open };
-      // The next entry comes only after this one was read or cancelled.
-      if (!body.locked) await body.cancel();
+    for await (const body of entries) {
+      const { name, type, size = 0 } = body.header;
+      // The loop reports the error, also for an entry that has no reader.
+      body.on("error", () => undefined);
+      yield { name, isFile: type === "file", bytes: size, open: async () => Readable.from(body) };
+      // The next entry comes only after this one was read.
+      body.resume();
     }
   } finally {
     file.destroy();
