@@ -82,7 +82,8 @@ export function fullBuildText(build: BuildIdentity): string {
 }
 
 /** Adds the origin to the label of a build that lacks it. JSON has such labels, so they stay as they were in 0.7.0. */
-export function labelWithOrigin(label: string, { origin }: BuildIdentity): string {
+export function labelWithOrigin(label: string, build: BuildIdentity | undefined): string {
+  const origin = build?.origin;
   return origin === "source" || origin === "path" ? `${label}, ${ORIGIN_TEXTS[origin]}` : label;
 }
 

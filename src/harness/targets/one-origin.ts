@@ -12,7 +12,7 @@ import { findOfficialEtcd } from "./official/binary.ts";
 import type { Revision } from "./revision.ts";
 import { type ResolveContext, TargetError } from "./target.ts";
 
-export interface UniformLineage {
+interface UniformLineage {
   readonly lineage: Lineage;
   /** Absent if the builds can have only one origin anyway. */
   readonly origin?: BuildOrigin;

@@ -10,7 +10,7 @@ import { nodeClock } from "../../../src/env/node/clock.ts";
 import { nodeStreams } from "../../../src/env/node/streams.ts";
 import { GrpcConnection } from "../../../src/grpc/connection.ts";
 import { ProbedCluster } from "../../../src/harness/cluster/probed-cluster.ts";
-import type { GoEtcd } from "../../../src/harness/targets/go-etcd.ts";
+import type { GoEtcd } from "../../../src/harness/targets/go-etcd-version.ts";
 import { freePorts, type ServerOptions, ServerProcess } from "../../support/etcd-server.ts";
 import { Cleanups, type Owner } from "../../support/owner.ts";
 import { EVENT_METER } from "./metered-process.ts";

@@ -6,7 +6,7 @@ import { TargetError } from "../target.ts";
 export const CHECKSUMS_FILE = "SHA256SUMS";
 
 /** A system and an architecture, as Node names them. */
-export interface Platform {
+interface Platform {
   readonly platform: string;
   readonly arch: string;
 }

@@ -26,7 +26,7 @@ export interface ReleaseServer {
   readonly authorization?: string;
 }
 
-export interface ReleaseFolder {
+interface ReleaseFolder {
   readonly kind: "folder";
   readonly origin: "mirror";
   readonly name: string;

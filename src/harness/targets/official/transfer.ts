@@ -10,9 +10,9 @@ import { MIRROR_VARIABLE, type ReleaseSource } from "./mirror.ts";
 /** How long a source may send nothing. */
 export const IDLE_TIMEOUT_MS = 30_000;
 /** How long one file may take. It is below the margin that a suite gives a run for finding its target. */
-export const TRANSFER_TIMEOUT_MS = 600_000;
+const TRANSFER_TIMEOUT_MS = 600_000;
 
-export interface Transfer {
+interface Transfer {
   readonly source: ReleaseSource;
   /** The file's path below the source. */
   readonly path: string;

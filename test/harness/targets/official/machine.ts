@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 import { gzipSync } from "node:zlib";
-import tar, { type Headers } from "tar-stream";
+import { type Headers, pack } from "tar-stream";
 import { readLaunchedTarget } from "../../../../src/harness/plan/target.ts";
 import { TARGET_KINDS } from "../../../../src/harness/targets/catalogue.ts";
 import { archiveOf } from "../../../../src/harness/targets/official/archive.ts";
@@ -24,10 +24,10 @@ export function etcdScript(version: string, compiler = "go1.1", server = ""): st
 }
 
 export async function tarGz(entries: readonly TarEntry[]): Promise<Buffer> {
-  const pack = tar.pack();
-  for (const { text = "", ...header } of entries) pack.entry(header, text);
-  pack.finalize();
-  return gzipSync(await buffer(pack));
+  const archive = pack();
+  for (const { text = "", ...header } of entries) archive.entry(header, text);
+  archive.finalize();
+  return gzipSync(await buffer(archive));
 }
 
 /** Expects a one-line `TargetError`. */
