@@ -8,6 +8,7 @@
  * time at the end. The time includes the original run.
  */
 
+import "../support/no-downloads.ts";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";

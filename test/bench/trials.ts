@@ -7,6 +7,7 @@
  * A trial's overhead is its time outside the load and the recovery check, which follows the load.
  */
 
+import "../support/no-downloads.ts";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

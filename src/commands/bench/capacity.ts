@@ -31,7 +31,7 @@ import { outputOptions } from "../shared/outputs.ts";
 import { PLUGIN_OPTIONS } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
-import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
+import { downloadReleases, namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
 const OPTIONS = {
@@ -90,6 +90,7 @@ async function capacity(options: Options, line: CommandLine<typeof OPTIONS>): Pr
   await enterPrivateNetwork(targets, { reportsDir });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budgetMs);
+    await downloadReleases(targets, context);
     const names = targets.map(({ name }) => name);
     return await benchmarkCapacity(prepared, { reportsDir, command, runCommand }, namingTargets(context, names));
   });

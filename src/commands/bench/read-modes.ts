@@ -20,7 +20,7 @@ import { PLUGIN_OPTIONS, pluginsOf } from "../shared/plugin-options.ts";
 import { enterPrivateNetwork } from "../shared/private-network.ts";
 import { commandText } from "../shared/program-text.ts";
 import { readRate } from "../shared/scale-options.ts";
-import { namingTargets, withSeriesContext } from "../shared/series-context.ts";
+import { downloadReleases, namingTargets, withSeriesContext } from "../shared/series-context.ts";
 import { budgetOption, targetsOption } from "./options.ts";
 
 /** The largest delay that may be injected between members: well below the election timeout of one second. */
@@ -90,11 +90,13 @@ async function readModes(options: Options, line: CommandLine<typeof OPTIONS>): P
     });
   const runCommand = (folder: string): string => commandText(["run", folder, ...line.words(PLUGIN_OPTIONS)]);
   // This also reports settings that do not fit one of the clusters, before the first run.
-  await enterPrivateNetwork(readModePlans(config, registry), { reportsDir: out });
+  const plans = readModePlans(config, registry);
+  await enterPrivateNetwork(plans, { reportsDir: out });
   return await withSeriesContext("stopping, and writing the results so far", async (context) => {
     announce(context, [], budget);
     const overrun = overrunWarning(config);
     if (overrun !== null) context.progress.log(`warning: ${overrun}`);
+    await downloadReleases(plans, context);
     const benchmark = { config, registry, reportsDir: out, command, runCommand };
     return await benchmarkReadModes(benchmark, namingTargets(context, targets));
   });

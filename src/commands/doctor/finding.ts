@@ -11,6 +11,8 @@ export interface Prerequisite {
   readonly enables: string;
   /** Advice on fixing the problem; null if `state` is "ok". */
   readonly remedy: string | null;
+  /** What people are shown instead of the released sentences; see harness/model/wording.ts. */
+  readonly shown?: { readonly enables?: string; readonly remedy?: string };
   /** Machine-readable details (bytes, nanoseconds, versions); null where unknown. */
   readonly figures: Readonly<Record<string, string | number | null>>;
 }

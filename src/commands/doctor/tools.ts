@@ -19,6 +19,7 @@ interface Tool {
   readonly versionPattern: RegExp;
   readonly enables: string;
   readonly remedy: string;
+  readonly shown?: Prerequisite["shown"];
 }
 
 const DOCKER_CLIENT: Tool = {
@@ -36,7 +37,10 @@ const ETCD: Tool = {
   versionArguments: ["--version"],
   versionPattern: /^etcd Version: (\S+)/m,
   enables: "running plans against Go etcd (--target etcd)",
-  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or get a release with --target etcd@${NEWEST_ETCD}`,
+  remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or install Go and use --target etcd@${NEWEST_ETCD}`,
+  shown: {
+    remedy: `install etcd (Debian: etcd-server, Homebrew: etcd), or get a release with --target etcd@${NEWEST_ETCD}`,
+  },
 };
 
 const TOOLS: readonly Tool[] = [
@@ -53,7 +57,8 @@ const TOOLS: readonly Tool[] = [
     programs: ["go"],
     versionArguments: ["version"],
     versionPattern: /^go version go(\S+)/m,
-    enables: "building Go etcd from a checkout or with +failpoints, +instrumented or +race, and kine",
+    enables: `building any release of Go etcd (--target etcd@${NEWEST_ETCD})`,
+    shown: { enables: "building Go etcd from a checkout or with +failpoints, +instrumented or +race, and kine" },
     remedy: "install Go (go.dev, Homebrew: go)",
   },
   {
@@ -91,7 +96,8 @@ export async function checkTools(environment: NodeJS.ProcessEnv): Promise<readon
 }
 
 async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Prerequisite> {
-  const { name, enables, remedy } = tool;
+  const { name, enables, remedy, shown } = tool;
+  const advice = { remedy, ...(shown && { shown }) };
   const path = programPath(tool, environment);
   const about = { name, needed: false, enables };
   if (path === null)
@@ -99,12 +105,12 @@ async function checkTool(tool: Tool, environment: NodeJS.ProcessEnv): Promise<Pr
       ...about,
       state: "missing",
       found: `no ${tool.programs[0]} on the PATH`,
-      remedy,
+      ...advice,
       figures: { path, version: null },
     };
   const { version, problem } = await readVersion(tool, path, environment);
   if (version === null)
-    return { ...about, state: "poor", found: `${path} ${problem}`, remedy, figures: { path, version } };
+    return { ...about, state: "poor", found: `${path} ${problem}`, ...advice, figures: { path, version } };
   return { ...about, state: "ok", found: `${version} (${path})`, remedy: null, figures: { path, version } };
 }
 

@@ -1,6 +1,8 @@
 /** Sets up progress output and signal handling for a command that runs a series. */
+import type { Plan } from "../../harness/model/plan.ts";
 import { TargetNames } from "../../harness/report/text/target-names.ts";
 import type { SeriesContext } from "../../harness/run/series/series.ts";
+import { downloadAhead } from "../../harness/targets/go-etcd-release.ts";
 import { Interrupt } from "./interrupt.ts";
 import { Progress } from "./progress.ts";
 
@@ -19,6 +21,16 @@ export async function withSeriesContext<Result>(
     progress.end();
     interruption.close();
   }
+}
+
+/** Downloads the releases that the plans need, with its progress on standard error. */
+export async function downloadReleases(
+  loaded: readonly { readonly plan: Plan }[],
+  context: SeriesContext,
+): Promise<void> {
+  const { environment, progress, interruption } = context;
+  const plans = loaded.map(({ plan }) => plan);
+  await downloadAhead(plans, { environment, log: (text) => progress.log(text), signal: interruption.signal });
 }
 
 /** The same context, with short names for these targets in its progress. */

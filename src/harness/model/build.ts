@@ -101,6 +101,6 @@ export function commitText({ commit, dirty }: Pick<BuildIdentity, "commit" | "di
 
 /** Formats a run's build and label: "0.1.0 (f09421d), label rc1". Null for a run of a release that recorded neither. */
 export function labelledBuildText(run: { readonly build?: BuildIdentity; readonly label?: string }): string | null {
-  const parts = [run.build && fullBuildText(run.build), run.label && `label ${run.label}`];
+  const parts = [run.build && buildText(run.build), run.label && `label ${run.label}`];
   return parts.filter(Boolean).join(", ") || null;
 }

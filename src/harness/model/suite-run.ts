@@ -102,7 +102,7 @@ export interface SuiteHost {
 }
 
 export interface MachineProbe {
-  /** Which benchmark of the host this is: "cpu", "sync" or "reference". */
+  /** Which benchmark of the host this is: "cpu", "sync", "reference", "official reference" or "mirror reference". */
   readonly name: string;
   readonly beforeNs: number;
   readonly afterNs: number;

@@ -1,4 +1,5 @@
 /** The suite's reference build, which runs first and last to measure the host. */
+import { type BuildIdentity, downloadOriginOf } from "../model/build.ts";
 import { withoutOfficial } from "../model/plan.ts";
 import { withoutDownloads } from "../targets/official/mirror.ts";
 import type { Part } from "./entry.ts";
@@ -18,6 +19,12 @@ export function isReference(part: Part): boolean {
  */
 export function forbidsDownload({ part, target }: PlacedTarget): boolean {
   return isReference(part) && withoutOfficial(target) === target;
+}
+
+/** A downloaded reference is a probe of its own, or the change of its compiler would pass for a change of the host. */
+export function referenceProbeName(build: BuildIdentity | null | undefined): string {
+  const origin = downloadOriginOf(build ?? {});
+  return origin === null ? "reference" : `${origin} reference`;
 }
 
 /** The variables with which the target of a part of the suite is found. */

@@ -19,6 +19,7 @@ import { compressData, pruneSuiteRuns } from "./folder/retention.ts";
 import { leftOutBugEvidence, withBugPlansShuffled } from "./kinds/bug-plans.ts";
 import { entryKind, isSelfCheck, keepsFolder, kindOfRun, withKnown } from "./kinds/catalogue.ts";
 import { withPreviousFailures } from "./previous/previous-failures.ts";
+import { referenceProbeName } from "./reference.ts";
 import { historyEvidence, missedAgainstBaseline } from "./result/against-history.ts";
 import { historyEntries, OUT_OF_TIME } from "./result/history-entries.ts";
 import {
@@ -258,8 +259,9 @@ export class SuiteRunner {
 
   /** The host probes from before (0) or after (1) the runs, plus the CPU per request of that part's reference run. */
   #timesOf(index: 0 | 1, part: Part): ProbeTimes {
-    const reference = this.#attempts.find((one) => one.part === part && one.isNoisy !== true)?.figures[0]?.value;
-    return { ...this.#probes[index], ...(reference === undefined ? {} : { reference }) };
+    const reference = this.#attempts.find((one) => one.part === part && one.isNoisy !== true);
+    const cpuNs = reference?.figures[0]?.value;
+    return { ...this.#probes[index], ...(cpuNs !== undefined && { [referenceProbeName(reference?.build)]: cpuNs }) };
   }
 
   async #run(job: Job): Promise<Attempt | null> {

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { onPath } from "../host/exec.ts";
 import { ORIGIN_TEXTS } from "../model/build.ts";
-import type { ReleaseSpec } from "../model/plan.ts";
+import type { GoEtcdTarget, Plan, ReleaseSpec } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { type BuildVariant, buildEtcd, cacheFolder, isBuildable, suffixOf } from "./go-etcd-build.ts";
 import { type GoEtcd, readVersion } from "./go-etcd-version.ts";
@@ -52,6 +52,24 @@ export async function findBuiltRelease(
 /** Whether the cache has a build of the plain release, or Go could make one. */
 export function mayBeBuilt(version: string, context: ResolveContext): boolean {
   return isBuilt(version, {}, context) || whyUnbuildable(version, context) === null;
+}
+
+/**
+ * Downloads those releases of the plans that will not be built. Call it before a series, whose runs would show the
+ * download and the fallback only in a passing status line. A failure is left for those runs to report.
+ */
+export async function downloadAhead(plans: readonly Plan[], context: ResolveContext): Promise<void> {
+  const targets = plans.flatMap(({ target, runtime }) =>
+    target.kind === "etcd" && runtime === "process" ? [target as GoEtcdTarget] : [],
+  );
+  for (const target of new Map(targets.map((one) => [JSON.stringify(one), one])).values()) {
+    const { source } = target;
+    if (source.kind !== "version" || suffixOf(target) !== "") continue;
+    if (!source.official && mayBeBuilt(source.version, context)) continue;
+    await findRelease(source, {}, context).catch((error: unknown) => {
+      if (!(error instanceof TargetError || context.signal.aborted)) throw error;
+    });
+  }
 }
 
 /** Why `findRelease` is sure to fail, or null. The only program that this may run is the `etcd` on the PATH. */

@@ -68,7 +68,8 @@ export function originEvidence({ a, b }: Readonly<Record<"a" | "b", ResolvedBuil
   if (first === undefined || second === undefined || first === second) return [];
   const describe = ({ text, runtime: { identity } }: ResolvedBuild, origin: BuildOrigin): string =>
     `${text} (${[ORIGIN_TEXTS[origin], identity.compiler].filter(Boolean).join(", ")})`;
-  const remedy = isFileTarget(b.target) ? "" : "; to compare like with like, add +official to both";
+  const hasChoice = !isFileTarget(b.target) && first !== "image" && second !== "image";
+  const remedy = hasChoice ? "; to compare like with like, add +official to both" : "";
   const summary = `${describe(a, first)} and ${describe(b, second)} have different origins, so a change may come from how they were compiled${remedy}`;
   return [{ subject: "origins", kind: "warning", summary }];
 }

@@ -2,6 +2,7 @@
 
 import { relative } from "node:path";
 import { MEASURES } from "../../metrics/measures.ts";
+import { fullBuildText } from "../../model/build.ts";
 import type { Caveat } from "../../model/caveats.ts";
 import { coresText } from "../../model/cores.ts";
 import { roundTripText } from "../../model/delays.ts";
@@ -117,7 +118,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
               ],
       },
       ...answering.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
-      { only: ["terminal", "markdown"], blocks: [markLegend(answering), rateText] },
+      { only: ["terminal", "markdown"], blocks: [markLegend(answering), rateText, ...releaseTexts(answering)] },
       ...chartSections(featured, clusters),
       ...others.map(
         (cluster): ResultSection => ({
@@ -140,7 +141,10 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       {
         title: "Method",
         only: ["page"],
-        blocks: [{ facts: [...METHOD, ...siteFacts(first), networkFact(clusters), ...hostFacts(machine), repeat] }],
+        blocks: [
+          { facts: [...METHOD, ...siteFacts(first), networkFact(clusters), ...hostFacts(machine), repeat] },
+          ...releaseTexts(answering),
+        ],
       },
     ],
   };
@@ -228,6 +232,13 @@ function textSections(cluster: ClusterResult, result: ReadModesResult, summary: 
     { title: conditionsText(cluster, result), only, blocks: [...summary, healthy] },
     ...partitioned.map((table) => ({ only, blocks: [table] })),
   ];
+}
+
+/** The name of a release does not tell which binary it is. */
+function releaseTexts(clusters: readonly ClusterResult[]): readonly Text[] {
+  return clusters.flatMap(({ target, build }) =>
+    build?.origin === undefined ? [] : [{ text: `${target} is ${fullBuildText(build)}.`, style: "soft" } as const],
+  );
 }
 
 function siteFacts(cluster: ClusterResult | undefined): readonly Fact[] {

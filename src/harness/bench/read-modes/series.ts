@@ -2,6 +2,7 @@
 
 import { assert } from "../../../base/assert.ts";
 import type { RunHistory } from "../../history/run-history.ts";
+import type { BuildIdentity } from "../../model/build.ts";
 import type { MeasuredRoundTrip } from "../../model/delays.ts";
 import { EXIT, SIGNAL_EXITS } from "../../model/exit.ts";
 import { decideOutcome, type Evidence, interruptEvidence, type Outcome } from "../../model/outcome.ts";
@@ -37,6 +38,8 @@ interface RunOutcome extends Cluster {
 }
 
 export interface ClusterResult extends Cluster, Places {
+  /** The build that was measured. Absent in the results up to 0.7.0. */
+  readonly build?: BuildIdentity | undefined;
   /** What the traffic of the healthy cluster passed through. Partitions always have proxies. */
   readonly path: NetworkPath;
   /** Those of the run that measured the healthy cluster. Empty if it had no delays. */
@@ -145,9 +148,9 @@ export async function measureReadModes(
         partitions: limitsWhere(second ?? result, ({ faults }) => faults.length > 0),
         rates: rateLimits,
       };
-      const { path, roundTrips = [] } = result.samples.environment;
+      const { path, roundTrips = [], build } = result.samples.environment;
       assert(path !== undefined, "a new run records its path");
-      clusters.push({ ...cluster, ...places, path, roundTrips, limits, rates });
+      clusters.push({ ...cluster, ...places, path, roundTrips, limits, rates, build });
     } else if (result.verdict.exitCode === EXIT.pass)
       evidence.push({
         subject,

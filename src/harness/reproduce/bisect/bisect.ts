@@ -151,7 +151,7 @@ async function openSession(
   if (plan.costs === undefined)
     refuseImpossible({ plan: withTarget(launched, written.targetOf(bad), registry), registry });
   const earlier = resume === undefined ? null : (record.origin ?? "source");
-  // Containers run the images of releases.
+  // Containers run the images of releases, which need no choice of a binary.
   const { lineage, origin, prepare } =
     plan.runtime === "process" ? await withOneOrigin(written, earlier, context) : asWritten(written);
   if (origin !== undefined && earlier !== null && origin !== earlier)

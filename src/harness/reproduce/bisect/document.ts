@@ -1,6 +1,7 @@
 /** The result of a bisection, for the terminal, as JSON and as a page. */
 import { shellWord } from "../../../base/shell-word.ts";
 import { diagnosisJson, diagnosisSections } from "../../bench/compare/document.ts";
+import { ORIGIN_TEXTS } from "../../model/build.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { capitalize, clip, plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
@@ -71,7 +72,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     outcome,
     headline: capitalize(headline),
     success: "FOUND",
-    proof: [{ facts: factsOf(bisection) }, explanation?.text ?? null],
+    proof: [{ facts: [...factsOf(bisection), ...originFacts(bisection)] }, explanation?.text ?? null],
     explainsDoubts: true,
     next: [stepAfter(bisection, resume)],
     command: repeat({ ...ends, resume: [] }),
@@ -161,6 +162,10 @@ function runsText(observations: readonly Observation[], symptom: Symptom): strin
   return levels === null ? result : `${levels}, ${result}`;
 }
 
+function originFacts({ session: { record } }: Bisection): readonly Fact[] {
+  return record.origin === undefined ? [] : [["origin", ORIGIN_TEXTS[record.origin]]];
+}
+
 function factsOf(bisection: Bisection): readonly Fact[] {
   const { symptom, result, session } = bisection;
   const side = (revision: Revision): string => {
@@ -229,6 +234,7 @@ function jsonOf(bisection: Bisection, builds: readonly TriedBuild[], text: strin
     good: location && targetText(location.good, bisection),
     bad: location && targetText(location.bad, bisection),
     ...(lineage.divergedGood && { mergeBase: session.good }),
+    ...(session.record.origin && { origin: session.record.origin }),
     builds,
     ...(explanation && { diagnosis: diagnosisJson(explanation.diagnosis) }),
     folder: session.folder,

@@ -36,7 +36,7 @@ export function archiveOf(version: string, { platform, arch }: Platform): Releas
   if (since === undefined || compareVersions(version, since) < 0) {
     const later = since === undefined ? "" : `choose ${since} or newer, `;
     throw new TargetError(
-      `etcd ${version} has no official binary for ${name}: ${later}install Go to build etcd@${version}, or use etcd=BINARY`,
+      `etcd ${version} has no official binary for ${name}: ${later}build etcd@${version} with Go, or use etcd=BINARY`,
     );
   }
   const folder = `etcd-v${version}-${name}`;
@@ -44,11 +44,10 @@ export function archiveOf(version: string, { platform, arch }: Platform): Releas
   return { folder, file: `${folder}.${format}`, format };
 }
 
-/** The checksum of `file` in the output of `shasum -a 256`, in lower case. Null if it has none. */
-export function checksumIn(checksums: string, file: string): string | null {
-  for (const line of checksums.split("\n")) {
+/** The checksums of `file` in the output of `shasum -a 256`, in lower case. A correct list has one. */
+export function checksumsIn(checksums: string, file: string): readonly string[] {
+  return checksums.split("\n").flatMap((line) => {
     const [, checksum, name] = /^([0-9a-f]{64}) [ *]?(?:\.\/)?(\S+)$/i.exec(line.trim()) ?? [];
-    if (checksum !== undefined && name === file) return checksum.toLowerCase();
-  }
-  return null;
+    return checksum !== undefined && name === file ? checksum.toLowerCase() : [];
+  });
 }

@@ -20,9 +20,10 @@ export async function findOfficialEtcd(
 ): Promise<GoEtcd & { readonly origin: BuildOrigin }> {
   const release = officialRelease(version, context.environment);
   const folder = await cached(DOWNLOADS, keyOf(release), context.environment, (work) => fill(release, work, context));
-  const etcd = await readVersion(join(folder, "etcd"), context);
+  // The program ran when it was cached, so a failure now means that the entry is damaged.
+  const etcd = await readVersion(join(folder, "etcd"), context).catch(() => context.signal.throwIfAborted());
   if (etcd?.version === version) return { ...etcd, origin: release.source.origin };
-  throw new TargetError(`${folder} does not hold etcd ${version}: remove that folder and run again`);
+  throw new TargetError(`${folder} holds no working etcd ${version}: remove that folder and run again`);
 }
 
 /** Why `findOfficialEtcd` is sure to fail, or null. It makes no request. */

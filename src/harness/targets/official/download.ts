@@ -4,7 +4,7 @@ import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatBytes } from "../../model/format.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
-import { CHECKSUMS_FILE, checksumIn } from "./archive.ts";
+import { CHECKSUMS_FILE, checksumsIn } from "./archive.ts";
 import { MIRROR_VARIABLE } from "./mirror.ts";
 import { lacksFileText, type OfficialRelease } from "./release.ts";
 import { transfer } from "./transfer.ts";
@@ -45,9 +45,10 @@ async function publishedChecksum(release: OfficialRelease, context: ResolveConte
   const onData = (chunk: Buffer): void => void chunks.push(chunk);
   if (!(await transfer({ source, path, bytesMax: CHECKSUMS_BYTES_MAX, onData }, context)))
     throw new TargetError(lacksFileText(release, CHECKSUMS_FILE));
-  const checksum = checksumIn(Buffer.concat(chunks).toString(), archive.file);
-  if (checksum !== null) return checksum;
-  throw new TargetError(`${path} of ${source.name} has no checksum for ${archive.file}: ${unverifiedRemedy(release)}`);
+  const [checksum, ...others] = new Set(checksumsIn(Buffer.concat(chunks).toString(), archive.file));
+  if (checksum !== undefined && others.length === 0) return checksum;
+  const found = checksum === undefined ? "no checksum" : "conflicting checksums";
+  throw new TargetError(`${path} of ${source.name} has ${found} for ${archive.file}: ${unverifiedRemedy(release)}`);
 }
 
 /** Resolves with the checksum of what was saved. */
@@ -74,5 +75,5 @@ async function saveArchive(release: OfficialRelease, file: string, context: Reso
 }
 
 function unverifiedRemedy({ version }: OfficialRelease): string {
-  return `choose another release, set ${MIRROR_VARIABLE} to a correct copy, or install Go to build etcd@${version}`;
+  return `choose another release, set ${MIRROR_VARIABLE} to a correct copy, or build etcd@${version} with Go`;
 }

@@ -26,6 +26,6 @@ export function whyNotInSource(release: OfficialRelease): string | null {
 }
 
 export function lacksFileText({ version, source }: OfficialRelease, file: string): string {
-  const remedy = source.origin === "mirror" ? "add that file to the mirror" : "install Go to build that release";
+  const remedy = source.origin === "mirror" ? "add that file to the mirror" : "build that release from source";
   return `${source.name} has no v${version}/${file}: check the version, or ${remedy}`;
 }

@@ -1,4 +1,5 @@
 /** Reads one file of a release from its source, within limits on size and time. */
+import { setMaxListeners } from "node:events";
 import { createReadStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { addAbortSignal, type Readable } from "node:stream";
@@ -31,6 +32,8 @@ export async function transfer(wanted: Transfer, { environment, signal }: Resolv
   const { source, path, bytesMax } = wanted;
   const ending = new AbortController();
   const ends = AbortSignal.any([signal, ending.signal]);
+  // The request after each redirect adds its own listeners.
+  setMaxListeners(0, ends);
   const giveUpAfter = (timeoutMs: number, problem: string): NodeJS.Timeout => {
     const remedy = `check the network and HTTPS_PROXY, or set ${MIRROR_VARIABLE} to another source`;
     return setTimeout(() => ending.abort(new TargetError(`${source.name} ${problem}: ${remedy}`)), timeoutMs);

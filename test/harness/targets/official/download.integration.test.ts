@@ -145,6 +145,18 @@ test("a redirect is followed, and the mirror's password stays with the mirror", 
   assert.doesNotMatch(JSON.stringify([found, machine.messages]), /s3cret/);
 });
 
+test("conflicting checksums are refused, and a damaged entry of the cache is named", options, async (t) => {
+  const machine = new Machine(t);
+  await machine.publish("3.7.5");
+  const list = join(machine.mirror, "v3.7.5", "SHA256SUMS");
+  const line = readFileSync(list, "utf8");
+  writeFileSync(list, line + line.replace(/^\w+/, "0".repeat(64)));
+  await assert.rejects(machine.find(OFFICIAL), fails(/has conflicting checksums for /));
+  writeFileSync(list, line + line);
+  writeFileSync((await machine.find(OFFICIAL)).command[0], "#!/bin/sh\nkill -SEGV $$");
+  await assert.rejects(machine.find(OFFICIAL), fails(/holds no working etcd 3\.7\.5: remove that folder/));
+});
+
 test("each failure of a server is one line with its remedy, and leaves nothing", options, async (t) => {
   const cases: readonly (readonly [RequestListener, RegExp])[] = [
     [(_, response) => response.writeHead(403).end(), /status 403 .*: check the user and the password/],

@@ -14,7 +14,7 @@ import { findProgram } from "../../../../src/harness/targets/resolve.ts";
 import { type Program, type ResolveContext, TargetError } from "../../../../src/harness/targets/target.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
 
-export type TarEntry = Headers & { readonly text?: string };
+export type TarEntry = Headers & { readonly text?: string | Buffer };
 
 /** The mirror's archives are those of Linux. */
 export const skip: string | false = process.platform !== "linux" && "needs Linux";
@@ -27,7 +27,7 @@ export async function tarGz(entries: readonly TarEntry[]): Promise<Buffer> {
   const archive = pack();
   for (const { text = "", ...header } of entries) archive.entry(header, text);
   archive.finalize();
-  return gzipSync(await buffer(archive));
+  return gzipSync(await buffer(archive), { level: 1 });
 }
 
 /** Expects a one-line `TargetError`. */
@@ -61,7 +61,7 @@ export class Machine {
   }
 
   /** Adds a release with these programs to the mirror. */
-  async publish(version: string, programs: Readonly<Record<string, string>> = {}): Promise<void> {
+  async publish(version: string, programs: Readonly<Record<string, string | Buffer>> = {}): Promise<void> {
     const { folder } = archiveOf(version, process);
     const files = { "README.md": "", etcd: etcdScript(version), etcdctl: "ctl", etcdutl: "utl", ...programs };
     const entries = Object.entries(files).map(([name, text]) => ({ name: `${folder}/${name}`, text }));

@@ -6,7 +6,7 @@ import { isSameSource, labelledBuildText } from "../../../../src/harness/model/b
 import { formatTarget, parseTarget, whyNotTarget } from "../../../../src/harness/plan/target.ts";
 import { methodChangeText } from "../../../../src/harness/report/text/method.ts";
 import { TARGET_KINDS } from "../../../../src/harness/targets/catalogue.ts";
-import { archiveOf, checksumIn } from "../../../../src/harness/targets/official/archive.ts";
+import { archiveOf, checksumsIn } from "../../../../src/harness/targets/official/archive.ts";
 import { releaseSourceOf } from "../../../../src/harness/targets/official/mirror.ts";
 import { describeTarget } from "../../../../src/harness/targets/resolve.ts";
 import { fails } from "./machine.ts";
@@ -44,8 +44,8 @@ test("an archive is named by Go's names for the platform, if etcd has published 
 test("a checksum counts only for exactly its file", () => {
   const [first, second] = ["a", "B"].map((digit) => digit.repeat(64));
   const checksums = `${first}  one.tar.gz.sig\r\n${second} *one.tar.gz\r\nabc  two.zip\n`;
-  assert.equal(checksumIn(checksums, "one.tar.gz"), "b".repeat(64));
-  assert.equal(checksumIn(checksums, "two.zip"), null);
+  assert.deepEqual(checksumsIn(checksums, "one.tar.gz"), ["b".repeat(64)]);
+  assert.deepEqual(checksumsIn(checksums, "two.zip"), []);
 });
 
 test("the source is GitHub unless the variable names a mirror, whose credentials only its header holds", () => {

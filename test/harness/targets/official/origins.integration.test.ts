@@ -6,10 +6,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { shellLine } from "../../../../src/base/shell-word.ts";
 import { originEvidence } from "../../../../src/harness/bench/compare/qualify.ts";
+import { onPath } from "../../../../src/harness/host/exec.ts";
 import { formatTarget, readLaunchedTarget } from "../../../../src/harness/plan/target.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { readSamples } from "../../../../src/harness/stored/run-files.ts";
 import { loadSuite } from "../../../../src/harness/suite/load.ts";
+import { referenceProbeName } from "../../../../src/harness/suite/reference.ts";
 import { knownOf } from "../../../../src/harness/suite/result/known.ts";
 import { runOnce } from "../../../../src/harness/suite/run/run-once.ts";
 import { jobsOf } from "../../../../src/harness/suite/schedule.ts";
@@ -109,6 +111,29 @@ test("a suite downloads its targets, but its reference only with +official", opt
   assert.deepEqual([exitCode, machine.downloads()], [69, []]);
 });
 
+test("a downloaded reference is not compared with the host's speed under a built one", () => {
+  const build = { version: "3.7.5", commit: null, dirty: false };
+  const origins = [undefined, "source", "path", "official", "mirror"];
+  assert.deepEqual(
+    origins.map((origin) => referenceProbeName({ ...build, origin })),
+    ["reference", "reference", "reference", "official reference", "mirror reference"],
+  );
+});
+
+const realEtcd = onPath("etcd", process.env);
+
+test("the archive of a real etcd unpacks to the same program", {
+  skip: skip || (!realEtcd && "needs etcd"),
+}, async (t) => {
+  const machine = new Machine(t);
+  const [, version] = /etcd Version: (\S+)/.exec(spawnSync(realEtcd, ["--version"], { encoding: "utf8" }).stdout);
+  const program = readFileSync(realEtcd);
+  await machine.publish(version, { etcd: program });
+  const { command, identity } = await machine.find(`etcd@${version}+official`);
+  assert.ok(readFileSync(command[0]).equals(program));
+  assert.match(identity.compiler, /^go1\.\d+/);
+});
+
 test("either form of a release matches a known entry, and another release does not", options, async () => {
   const forms = ["etcd@3.7.5", "etcd@3.7.5+official"];
   for (const [listed, target] of [forms, forms.toReversed()]) {
@@ -129,6 +154,47 @@ test("a comparison warns only of two releases with different origins", options, 
   assert.match(summary, /^etcd@3.7.4 \(built from source, go1.2\) and etcd@3.7.5 \(binary from a mirror, go1.1\) have/);
   assert.deepEqual(await warningsOf("etcd@3.7.5", "etcd@3.7.5+official"), []);
   assert.deepEqual(await warningsOf("etcd@3.7.5", "etcd=own"), []);
+});
+
+/** Runs the whole command. The machine's servers exit at once, so it ends soon after it has found them. */
+function faultline(machine: Machine, ...args: string[]) {
+  const env = machine.environment;
+  return spawnSync(process.execPath, [FAULTLINE, ...args], { env, cwd: machine.folder, encoding: "utf8" });
+}
+
+test("compare warns of different origins, and a benchmark says that it falls back", options, async (t) => {
+  const machine = new Machine(t);
+  machine.addBuild("3.7.4");
+  await machine.publish("3.7.5");
+  const benchmark = faultline(
+    machine,
+    "bench",
+    "read-modes",
+    "--target",
+    "etcd@3.7.5",
+    "--members",
+    "1",
+    "--rate",
+    "9",
+  );
+  assert.match(benchmark.stderr, /s there is no Go toolchain .*, so etcd@3\.7\.5 is the binary from a mirror\n/);
+  const comparison = faultline(machine, "compare", "etcd@3.7.4", "etcd@3.7.5", "--plan", "costs");
+  assert.match(comparison.stderr, /warning: etcd@3\.7\.4 \(built from source, go1\.2\) and .* have different origins/);
+});
+
+test("a bisection names its origin, and is not resumed with another one", options, async (t) => {
+  const machine = new Machine(t);
+  for (const version of ["3.7.4", "3.7.5"]) {
+    machine.addBuild(version);
+    await machine.publish(version);
+  }
+  const bisect = (bad: string, ...more: string[]) =>
+    faultline(machine, "bisect", "steady", "--good", "etcd@3.7.4", "--bad", bad, "--budget", "10s", ...more);
+  assert.match(bisect("etcd@3.7.5").stderr, /has one origin: built from source/);
+  const [folder] = readdirSync(join(machine.folder, "reports")).filter((name) => name.includes("bisect"));
+  const { status, stderr } = bisect("etcd@3.7.5+official", "--resume", join("reports", folder));
+  assert.match(stderr, /have another origin \(built from source\) than these \(binary from a mirror\)/);
+  assert.equal(status, 64);
 });
 
 test("a bisection keeps to one origin, whatever the cache and the PATH have", options, async (t) => {
