@@ -2,7 +2,7 @@
 
 import { faultlineVersion } from "../../harness/host/package.ts";
 import { EXIT } from "../../harness/model/exit.ts";
-import { asShown } from "../../harness/model/wording.ts";
+import { asShown, inWording } from "../../harness/model/wording.ts";
 import { type Command, defineCommand } from "../shared/command.ts";
 import { jsonOption, outOption } from "../shared/options.ts";
 import { paint } from "../shared/table.ts";
@@ -31,7 +31,7 @@ export const DOCTOR: Command = defineCommand({
     const diagnosis = await diagnose(out);
     return {
       text: diagnosisText(diagnosis),
-      json: diagnosis,
+      json: { ...diagnosis, findings: diagnosis.findings.map((finding) => inWording(finding, "stored")) },
       exitCode: diagnosis.ready ? EXIT.pass : EXIT.environment,
     };
   },

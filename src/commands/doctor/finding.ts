@@ -1,4 +1,4 @@
-/** The result of one check of `faultline doctor`. `--json` prints it unchanged, so the field names are fixed. */
+/** The result of one check of `faultline doctor`. `--json` prints it without `shown`, so the field names are fixed. */
 export interface Prerequisite {
   readonly name: string;
   /** "poor" means that the requirement is present, but measurements or features suffer. */

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { onPath } from "../host/exec.ts";
 import { ORIGIN_TEXTS } from "../model/build.ts";
-import type { GoEtcdTarget, Plan, ReleaseSpec } from "../model/plan.ts";
+import { type GoEtcdTarget, OFFICIAL_SUFFIX, type Plan, type ReleaseSpec } from "../model/plan.ts";
 import { withBuildErrors } from "./build-errors.ts";
 import { type BuildVariant, buildEtcd, cacheFolder, isBuildable, suffixOf } from "./go-etcd-build.ts";
 import { type GoEtcd, readVersion } from "./go-etcd-version.ts";
@@ -24,7 +24,11 @@ export async function findRelease(
   variant: BuildVariant,
   context: ResolveContext,
 ): Promise<GoEtcd> {
-  if (official) return await withBuildErrors(findOfficialEtcd(version, context), context.signal);
+  if (official) {
+    // The later runs of a command must not wait again for a source that has failed.
+    const download = (): Promise<GoEtcd> => withBuildErrors(findOfficialEtcd(version, context), context.signal);
+    return await pinned(`etcd@${version}${OFFICIAL_SUFFIX}`, download);
+  }
   if (!isBuilt(version, variant, context)) {
     const installed = await installedRelease(version, variant, context);
     if (installed !== null) return installed;

@@ -237,7 +237,9 @@ function textSections(cluster: ClusterResult, result: ReadModesResult, summary: 
 /** The name of a release does not tell which binary it is. */
 function releaseTexts(clusters: readonly ClusterResult[]): readonly Text[] {
   return clusters.flatMap(({ target, build }) =>
-    build?.origin === undefined ? [] : [{ text: `${target} is ${fullBuildText(build)}.`, style: "soft" } as const],
+    build?.origin === undefined
+      ? []
+      : [{ text: `Build of ${target}: ${fullBuildText(build)}.`, style: "soft" } as const],
   );
 }
 

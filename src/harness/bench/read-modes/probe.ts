@@ -99,7 +99,7 @@ export function choiceText(config: BenchmarkConfig, result: ProbeResult): string
   const rate = `The rate is ${formatCount(result.ratePerSecond)} requests/s`;
   if (!isTooHigh(config, result)) return `${rate}, which this host carried in a probe.`;
   const probe = `in a probe of ${clusterText(result.cluster)}`;
-  if (!result.fits) return `${rate}, the lowest that is chosen. This host did not carry even that ${probe}.`;
+  if (!result.fits) return `${rate}, the lowest that the benchmark tries. This host did not carry even that ${probe}.`;
   return `${rate}, because this host did not carry ${formatCount(config.workload.ratePerSecond)} ${probe}.`;
 }
 

@@ -39,6 +39,7 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
   const wantedPerSecond = planned.workload.ratePerSecond;
   let least: ProbeResult | null = null;
   let rateNote: string | null = null;
+  const unprobed: string[] = [];
   for (const setup of probedSetups(planned)) {
     if (series.isInterrupted) break;
     const { cluster } = setup;
@@ -50,6 +51,7 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
     if (measurements === null) {
       const reason = error?.text.split("\n")[0] ?? "it ended before its last step";
       progress.log(`warning: the rate may be too high for ${cluster.target}, whose probe has no result: ${reason}`);
+      unprobed.push(`The probe of ${cluster.target} had no result.`);
       continue;
     }
     const result = { ...carriedRate(measurements, wantedPerSecond), cluster };
@@ -62,7 +64,10 @@ export async function settleRate(planned: BenchmarkConfig, series: Series, run: 
       progress.log(`warning: ${rateNote}`);
     }
   }
-  if (planned.probe === "lower" && rateNote !== null) progress.log(rateNote);
+  if (planned.probe === "lower" && rateNote !== null) {
+    progress.log(rateNote);
+    rateNote = [rateNote, ...unprobed].join(" ");
+  }
   const ratePerSecond = planned.probe === "lower" && least !== null ? least.ratePerSecond : wantedPerSecond;
   const spentMs = Math.min(series.elapsedMs, CHARGED_FACTOR_MAX * probeMs(planned));
   return { config: atRate(planned, ratePerSecond, spentMs), ...(rateNote !== null && { rateNote }) };

@@ -20,10 +20,15 @@ export async function findOfficialEtcd(
 ): Promise<GoEtcd & { readonly origin: BuildOrigin }> {
   const release = officialRelease(version, context.environment);
   const folder = await cached(DOWNLOADS, keyOf(release), context.environment, (work) => fill(release, work, context));
-  // The program ran when it was cached, so a failure now means that the entry is damaged.
-  const etcd = await readVersion(join(folder, "etcd"), context).catch(() => context.signal.throwIfAborted());
+  const damaged = (cause: string): TargetError =>
+    new TargetError(`${folder} holds no working etcd ${version}${cause}: remove that folder and run again`);
+  // The program ran when it was cached, so a failure now most likely means that the entry is damaged.
+  const etcd = await readVersion(join(folder, "etcd"), context).catch((error: Error) => {
+    context.signal.throwIfAborted();
+    throw damaged(` (${error.message.split("\n", 1)[0]})`);
+  });
   if (etcd?.version === version) return { ...etcd, origin: release.source.origin };
-  throw new TargetError(`${folder} holds no working etcd ${version}: remove that folder and run again`);
+  throw damaged("");
 }
 
 /** Why `findOfficialEtcd` is sure to fail, or null. It makes no request. */

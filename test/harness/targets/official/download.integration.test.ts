@@ -154,7 +154,7 @@ test("conflicting checksums are refused, and a damaged entry of the cache is nam
   await assert.rejects(machine.find(OFFICIAL), fails(/has conflicting checksums for /));
   writeFileSync(list, line + line);
   writeFileSync((await machine.find(OFFICIAL)).command[0], "#!/bin/sh\nkill -SEGV $$");
-  await assert.rejects(machine.find(OFFICIAL), fails(/holds no working etcd 3\.7\.5: remove that folder/));
+  await assert.rejects(machine.find(OFFICIAL), fails(/holds no working etcd 3\.7\.5 \(.+\): remove that folder/));
 });
 
 test("each failure of a server is one line with its remedy, and leaves nothing", options, async (t) => {

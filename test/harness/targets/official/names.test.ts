@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { methodKey, methodOf } from "../../../../src/harness/metrics/method.ts";
-import { isSameSource, labelledBuildText } from "../../../../src/harness/model/build.ts";
+import { fullBuildText, isSameSource } from "../../../../src/harness/model/build.ts";
 import { formatTarget, parseTarget, whyNotTarget } from "../../../../src/harness/plan/target.ts";
 import { methodChangeText } from "../../../../src/harness/report/text/method.ts";
 import { TARGET_KINDS } from "../../../../src/harness/targets/catalogue.ts";
@@ -38,7 +38,7 @@ test("an archive is named by Go's names for the platform, if etcd has published 
   assert.equal(fileOf("3.4.23", "linux", "x64"), "etcd-v3.4.23-linux-amd64.tar.gz");
   assert.equal(fileOf("3.5.5", "darwin", "arm64"), "etcd-v3.5.5-darwin-arm64.zip");
   assert.throws(() => fileOf("3.5.4", "darwin", "arm64"), fails(/for darwin-arm64: choose 3\.5\.5 or newer/));
-  assert.throws(() => fileOf("3.7.5", "linux", "riscv64"), fails(/no official binary for linux-riscv64: install Go/));
+  assert.throws(() => fileOf("3.7.5", "linux", "riscv64"), fails(/no official binary for linux-riscv64: build etcd@/));
 });
 
 test("a checksum counts only for exactly its file", () => {
@@ -76,5 +76,5 @@ test("a changed origin starts a new series, and a record without one counts as b
   assert.equal(isSameSource(buildOf(), buildOf("source")), true);
   assert.equal(isSameSource(buildOf(), buildOf("official")), false);
   const build = { ...buildOf("source"), compiler: "go1.2" };
-  assert.equal(labelledBuildText({ build }), "3.7.5 (0a1b2c3), built from source, go1.2");
+  assert.equal(fullBuildText(build), "3.7.5 (0a1b2c3), built from source, go1.2");
 });
