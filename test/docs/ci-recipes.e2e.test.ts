@@ -13,6 +13,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -192,6 +193,20 @@ test("actionlint accepts our workflows, the documented ones, and their use of th
   runOrFail("actionlint", folder);
 });
 
+test("the README's command puts a clone's faultline on the PATH, and faultline then calls itself by that name", () => {
+  const [clone, prefix] = ["clone", "prefix"].map((name) => mkdtempSync(join(scratch, `${name}-`)));
+  // Without tsconfig.json, the script `prepare` leaves the build alone that is running this test.
+  cpSync("package.json", join(clone, "package.json"));
+  symlinkSync(resolve("dist"), join(clone, "dist"));
+  const link = readPage("README.md", readFileSync("README.md", "utf8")).blocks.find(({ text }) =>
+    /^npm link/.test(text),
+  );
+  const variables = { npm_config_prefix: prefix, npm_config_audit: "false", PATH: `${prefix}/bin:${process.env.PATH}` };
+  runOrFail(link.text, clone, variables);
+  writeFileSync(join(prefix, "plan.yaml"), PLAN);
+  assert.match(runOrFail("faultline run plan.yaml", prefix, variables), /^repeat +faultline run plan\.yaml /m);
+});
+
 test("every recipe uploads the pages and the packs, and nothing else of a run folder", () => {
   const uploads = ["gate", "nightly"].map((name) => {
     const [job] = Object.values(parse(recipe(new RegExp(`^name: ${name}\n`))).jobs) as [{ steps: Step[] }];
@@ -358,7 +373,7 @@ nightlyTest(
       (start) => tutorial.find(({ text }) => start.test(text))?.text,
     );
     writeFileSync(join(folder, "my-plan.yaml"), plan as string);
-    const steps = `shopt -s expand_aliases\n${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
+    const steps = `${setUp}\ncd bin\nfaultline validate ../my-plan.yaml --target mutant:read-locally`;
     assert.match(runOrFail(steps, folder, variables), /my-plan/);
 
     writeFileSync(join(folder, "plan.yaml"), PLAN + UNREACHABLE_THRESHOLD);

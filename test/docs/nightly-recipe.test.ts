@@ -1,4 +1,4 @@
-/** The condition under which the manual's nightly workflow publishes its history. */
+/** The conditions under which the manual's nightly workflow saves its history and publishes its dashboard. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -8,24 +8,53 @@ import { readPage } from "./markdown.ts";
 
 const PAGE = "docs/guide/ci.md";
 
-/** Evaluates the condition of the step that pushes. The operators that it uses mean the same in JavaScript. */
-function publishes(event: string, ref: string, repository: object = { default_branch: "trunk" }): boolean {
-  const recipe = readPage(PAGE, readFileSync(PAGE, "utf8")).blocks.find(({ text }) => /^name: nightly\n/.test(text));
-  const step = parse(recipe.text).jobs.suite.steps.find(({ run }) => run?.includes("git push"));
-  return runInNewContext(step.if, {
-    cancelled: () => false,
+const recipe = readPage(PAGE, readFileSync(PAGE, "utf8")).blocks.find(({ text }) => /^name: nightly\n/.test(text));
+const { suite, dashboard } = parse(recipe.text).jobs;
+const push = suite.steps.find(({ run }) => run?.includes("git push"));
+
+/** Evaluates an expression of the workflow. The operators that the workflow uses mean the same in JavaScript. */
+function evaluate(expression: string, context: object) {
+  return runInNewContext(expression.replace(/^\$\{\{(.*)\}\}$/, "$1"), { cancelled: () => false, ...context });
+}
+
+function saves(event: string, ref: string, repository: object = { default_branch: "trunk" }): boolean {
+  return evaluate(push.if, {
     format: (pattern: string, value: string) => pattern.replace("{0}", value),
     steps: { restore: { outcome: "success" } },
     github: { event_name: event, ref, event: { repository } },
   });
 }
 
-test("the nightly workflow publishes its history only from the default branch", () => {
-  assert.equal(publishes("workflow_dispatch", "refs/heads/trunk"), true);
-  assert.equal(publishes("workflow_dispatch", "refs/heads/experiment"), false);
-  assert.equal(publishes("workflow_dispatch", "refs/tags/trunk"), false);
+function publishes(vars: object, outcomeOfPush: string): boolean {
+  const steps = { [push.id]: { outcome: outcomeOfPush } };
+  const outputs = Object.entries(suite.outputs).map(([name, expression]) => [name, evaluate(expression, { steps })]);
+  return evaluate(dashboard.if, { vars, needs: { [dashboard.needs]: { outputs: Object.fromEntries(outputs) } } });
+}
+
+test("the nightly workflow saves its history only from the default branch", () => {
+  assert.equal(saves("workflow_dispatch", "refs/heads/trunk"), true);
+  assert.equal(saves("workflow_dispatch", "refs/heads/experiment"), false);
+  assert.equal(saves("workflow_dispatch", "refs/tags/trunk"), false);
 });
 
-test("a scheduled run, which is always on the default branch, publishes even if its event does not name it", () => {
-  assert.equal(publishes("schedule", "refs/heads/trunk", {}), true);
+test("a scheduled run, which is always on the default branch, saves even if its event does not name the branch", () => {
+  assert.equal(saves("schedule", "refs/heads/trunk", {}), true);
+});
+
+test("the dashboard is published only on request, and only after the history has been saved", () => {
+  assert.equal(publishes({ PUBLISH_DASHBOARD: "true" }, "success"), true);
+  assert.equal(publishes({}, "success"), false);
+  for (const outcome of ["skipped", "failure"]) assert.equal(publishes({ PUBLISH_DASHBOARD: "true" }, outcome), false);
+});
+
+test("the saved branch is deployed to Pages even after a failed suite, by a job that cannot fail the workflow", () => {
+  // Unless a condition calls a status function, GitHub skips the job when the job that it needs has failed.
+  assert.match(dashboard.if, /!cancelled\(\)/);
+  assert.equal(dashboard["continue-on-error"], true);
+  assert.deepEqual(dashboard.permissions, { contents: "read", pages: "write", "id-token": "write" });
+  assert.deepEqual(
+    dashboard.steps.map(({ uses }) => uses.split("@")[0]),
+    ["actions/checkout", "actions/upload-pages-artifact", "actions/deploy-pages"],
+  );
+  assert.ok(push.run.includes(`:refs/heads/${dashboard.steps[0].with.ref}"`));
 });
