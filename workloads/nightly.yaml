@@ -1,6 +1,6 @@
 # The nightly suite: tracks the performance of etcd-ts and two releases of Go etcd over time, and checks their
 # consistency while members are killed, paused and partitioned. Its benchmarks need two fast cores, or more.
-# To fail on the first slow night, pin a build: faultline suite nightly --target ts=DIR --against ts=LAST
+# To fail on the first slow night, name the previous build: faultline suite nightly --target ts=DIR --against ts=LAST
 name: nightly
 description: Benchmarks, watches, leases and faults on etcd-ts and two releases of Go etcd, in half an hour.
 budget: 30m
@@ -46,7 +46,8 @@ plans:
   # The leader is paused for longer than the lease TTL.
   - bugs/etcd-15247
 
-# With --against, the targets of that store are measured beside it. The budget has time for this with one target.
+# With --against, the targets of the same store are measured beside the previous build. The budget has time for this
+# with one target.
 compare:
   - plan: paired
     budget: 15m
