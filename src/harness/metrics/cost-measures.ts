@@ -25,14 +25,14 @@ interface CostMeasure {
 export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   cpu: {
     label: "CPU",
-    definition: "The CPU time of all members per request.",
+    definition: "The CPU time that all members together use per request.",
     unit: "ns",
     factor: 1.7,
     floor: 10e3,
   },
   latency: {
     label: "latency",
-    definition: "The median latency, with one request at a time.",
+    definition: "The median latency of requests that are sent one at a time.",
     unit: "ns",
     factor: 2,
     floor: 50e3,
@@ -40,7 +40,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   allocated: {
     label: "allocation",
-    definition: "The bytes that all members allocate per request. Only stores in Go report them.",
+    definition: "The bytes of memory that all members allocate per request. Only stores written in Go report this.",
     unit: "bytes",
     factor: 1.5,
     floor: 1000,
@@ -61,7 +61,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   syncs: {
     label: "syncs",
-    definition: "The syncs of all members' write-ahead logs per request.",
+    definition: "How many times all members together sync their write-ahead logs per request.",
     unit: "count",
     factor: 1.3,
     floor: 0.1,
@@ -69,14 +69,14 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   commits: {
     label: "commits",
     definition:
-      "The commits of all members' databases per request that writes. The floor includes those of a 100 ms timer.",
+      "How many times all members together commit their databases per write request. Members also commit on a 100 ms timer, and those commits are treated as noise: the floor is raised to cover them.",
     unit: "count",
     factor: 2,
     floor: 0.1,
   },
   duration: {
     label: "duration",
-    definition: "How long a job takes.",
+    definition: "How long a heavy job, such as a compaction, takes.",
     unit: "ns",
     factor: 2,
     floor: 20e6,
@@ -84,7 +84,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   "put-latency": {
     label: "put latency",
-    definition: "The mean latency of an open loop of small puts beside a job.",
+    definition: "The mean latency of small puts that are sent at a fixed rate while a heavy job runs.",
     unit: "ns",
     factor: 2,
     floor: 2e6,
@@ -92,7 +92,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   "get-latency": {
     label: "get latency",
-    definition: "The mean latency of an open loop of linearizable gets beside a job.",
+    definition: "The mean latency of linearizable gets that are sent at a fixed rate while a heavy job runs.",
     unit: "ns",
     factor: 2,
     floor: 2e6,
@@ -100,7 +100,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   "keepalive-latency": {
     label: "keepalive latency",
-    definition: "The mean latency of an open loop of keepalives beside a job.",
+    definition: "The mean latency of lease keepalives that are sent at a fixed rate while a heavy job runs.",
     unit: "ns",
     factor: 2,
     floor: 10e6,
@@ -110,7 +110,7 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   "watch-latency": {
     label: "watch latency",
-    definition: "The mean time from sending one of the small puts beside a job until its watch event arrives.",
+    definition: "The mean time from sending a small put until its watch event arrives, while a heavy job runs.",
     unit: "ns",
     factor: 2,
     floor: 2e6,
@@ -118,21 +118,22 @@ export const COST_MEASURES: Readonly<Record<CostMeasureName, CostMeasure>> = {
   },
   heap: {
     label: "heap",
-    definition: "What a case, with its trial rounds, adds to the leader's heap after a forced collection.",
+    definition:
+      "How much the leader's heap grows during a case, measured after a forced garbage collection. This includes the trial requests that precede the case's measurement.",
     unit: "bytes",
     factor: 1.25,
     floor: 10e6,
   },
   goroutines: {
     label: "goroutines",
-    definition: "The goroutines that a case leaves in all members, after its connection has closed.",
+    definition: "The number of extra goroutines that remain in all members after a case has closed its connection.",
     unit: "count",
     factor: 1.5,
     floor: 5,
   },
   "open-files": {
     label: "descriptors",
-    definition: "The file descriptors that a case leaves open in all members.",
+    definition: "The number of extra file descriptors that remain open in all members after a case has ended.",
     unit: "count",
     factor: 1.5,
     floor: 5,
