@@ -161,7 +161,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, () => string>>>> = 
   "docs/reference/checks.md": {
     deviations: () =>
       markdownTable(
-        ["deviation", "what Go etcd does", "what still fails it"],
+        ["deviation", "what Go etcd does", "similar behaviour that still fails the run"],
         Object.entries(ETCD_DEVIATIONS).map(([name, { summary, limit }]) => [`\`${name}\``, summary, limit]),
       ),
     checks: () =>

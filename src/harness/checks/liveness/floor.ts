@@ -151,8 +151,10 @@ function isCovered(
 }
 
 /**
- * When calls may have caused an outage. In a small store, a single call that hangs is only a symptom of one: a
- * compaction needs a commit, so it hangs in every outage, and would otherwise excuse them all.
+ * The periods in which maintenance calls, such as compactions, suspend the floor. Any call suspends it if the store is
+ * larger than `SCANNED_BYTES_MAX` or reports no size. In a smaller store, only calls that queue up suspend it, because
+ * a single call that hangs is a symptom of an outage and not its cause: a compaction needs a commit, so it hangs in
+ * every outage, and would otherwise excuse them all.
  */
 function blockingCalls({ disruptions, dbBytes }: FloorContext): SpanSet {
   const isSmall = dbBytes !== undefined && dbBytes <= SCANNED_BYTES_MAX;
