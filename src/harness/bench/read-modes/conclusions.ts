@@ -25,7 +25,7 @@ interface Conclusions {
 const SAVING_MIN = 0.1;
 /** The share of the saving by which a marked serializable median may understate it. */
 const SAVING_ERROR_MAX = 0.25;
-const ONLY_CHECKS = "The consistency checks passed, and the exit code says only that.";
+const ONLY_CHECKS = "The exit code means only that the consistency checks passed.";
 const LIGHTER_LOAD = "with more cores, or with a lower `--rate`";
 
 export function conclude(cluster: ClusterResult): Conclusions {
@@ -116,7 +116,7 @@ function latencyText(place: Place): string {
   const [serializable, linearizable] = READ_MODES.map((mode) => percentileText(place[mode], "p50"));
   const start = `Through ${placeText(place)}, the median read takes`;
   if (hasMark(place.serializable, "p50"))
-    return `${start} ${linearizable} if linearizable. Serializable reads were sent too late for an exact median.`;
+    return `${start} ${linearizable} if linearizable. Serializable reads were sent too late to measure their median exactly.`;
   return `${start} ${serializable} if serializable and ${linearizable} if linearizable.`;
 }
 
@@ -173,13 +173,13 @@ function partitionAdvice({ partitions }: ClusterResult): string | null {
     ({ linearizable }) => linearizable.answered !== null && linearizable.pauseNs === null,
   );
   if (stopped.some(({ linearizable }) => !hasMark(linearizable, "answered")))
-    return `${advice} In a partition, they stopped on the majority too.`;
+    return `${advice} In a partition, linearizable reads stopped on the majority side too.`;
   if (stopped.length > 0)
-    return `${advice} Run again on an idle host to see whether the majority serves them in a partition.`;
+    return `${advice} Run again on an idle host to see whether the majority serves linearizable reads in a partition.`;
   const reads = worst(majorities, (place) => pauseOf(place, "linearizable"))?.linearizable;
   if (!reads?.pauseNs) return advice;
   const length = reads.disturbed.includes("pause")
-    ? "run again on an idle host to measure it"
+    ? "run again on an idle host to measure its length"
     : `up to ${formatRoughDuration(reads.pauseNs)} here`;
   return `${advice} Allow for a pause when a partition begins (${length}).`;
 }

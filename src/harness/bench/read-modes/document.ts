@@ -11,7 +11,15 @@ import { headlineOf } from "../../model/outcome.ts";
 import { roundTripWarning } from "../../model/round-trip-warning.ts";
 import { asShown } from "../../model/wording.ts";
 import type { Chart } from "../../report/document/chart.ts";
-import type { Block, Fact, ResultDocument, ResultSection, Text } from "../../report/document/result.ts";
+import {
+  type Block,
+  type Fact,
+  type ResultDocument,
+  type ResultSection,
+  styled,
+  type Text,
+  type TextBlock,
+} from "../../report/document/result.ts";
 import { MARK } from "../../report/text/indicative.ts";
 import { limitCaveats, limitText } from "../../report/text/limit.ts";
 import { PATH_TEXTS } from "../../report/text/method.ts";
@@ -21,13 +29,13 @@ import { ANSWER_STYLE, answerHtml, answerTables } from "./answer.ts";
 import { ageChart, CHART_STYLE, rateChart, roundTripChart } from "./chart.ts";
 import { conclude, isDisturbed } from "./conclusions.ts";
 import { type Featured, fallbackText, featuredOf } from "./featured.ts";
-import { ACCESS_MODES, clusterText } from "./options.ts";
+import { clusterText } from "./options.ts";
 import type { ClusterResult, ReadModesResult } from "./series.ts";
 import { THROUGHPUT_LEGEND, throughputTable } from "./table.ts";
 
 const ANSWER_LEGEND =
   "Each cell begins with the median latency; for a watch, that is the time from the start of a put to its event. The time behind is the longest lag seen on any key, not a guarantee. A read returns an old value only if its own key was written within the lag, which is more likely for keys that change often.";
-const MARK_LEGEND = `${MARK} marks a figure that may be worse than the store's own, because the host stalled or was overloaded, or requests were sent late.`;
+const MARK_LEGEND = `${MARK} marks a figure that may make the store look worse than it is, because the host stalled or was overloaded, or requests were sent late.`;
 const METHOD: readonly Fact[] = [
   [
     "read modes",
@@ -76,6 +84,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
   const [first, ...others] = answering;
   const fallback = fallbackText(featured);
   const rateText: Text | null = rateNote === undefined ? null : { text: rateNote, style: "soft" };
+  const legend = markLegend(answering.flatMap(answerTables));
   const hasPassed = outcome.status === "PASS" && first !== undefined;
   const checked = `The consistency checks passed in ${plural(runs.length, "run")}`;
   // The head has the conclusions on the first target.
@@ -111,14 +120,14 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
             : [
                 ...summaryOf(first),
                 answerHtml(first),
-                markLegend(answering),
+                legend,
                 { text: ANSWER_LEGEND, style: "soft" },
                 { text: `Load: ${loadText(first, result)}.`, style: "soft" },
                 rateText,
               ],
       },
       ...answering.flatMap((cluster) => textSections(cluster, result, summaryOf(cluster))),
-      { only: ["terminal", "markdown"], blocks: [markLegend(answering), rateText, ...releaseTexts(answering)] },
+      { only: ["terminal", "markdown"], blocks: [legend, rateText, ...releaseTexts(answering)] },
       ...chartSections(featured, clusters),
       ...others.map(
         (cluster): ResultSection => ({
@@ -135,7 +144,7 @@ export function readModesDocument(result: ReadModesResult, command: string, fold
       {
         title: "Throughput",
         verbose: true,
-        blocks: [...throughputBlocks(figures, clusters), answering.some(hasMarks) ? null : markLegend(clusters)],
+        blocks: throughputBlocks(figures, clusters, legend !== null),
       },
       { title: "Runs", only: ["page"], blocks: [hasPassed ? `${checked}.` : null, runTable(runs, folder)] },
       {
@@ -155,7 +164,7 @@ function largestSections({ largest, answering }: Featured, result: ReadModesResu
   if (largest === answering) return [];
   const conditions: Text = { text: conditionsText(largest, result), style: "soft" };
   const title = `On ${largest.target} with ${plural(largest.members, "member")}`;
-  return [{ title, only: ["page"], blocks: [conditions, answerHtml(largest), markLegend([largest])] }];
+  return [{ title, only: ["page"], blocks: [conditions, answerHtml(largest), markLegend(answerTables(largest))] }];
 }
 
 function runTable(runs: ReadModesResult["runs"], folder: string): Block {
@@ -207,22 +216,29 @@ function roundTripWarnings({ target, roundTrips, path }: ClusterResult): readonl
   return text === null ? [] : [`${target}: ${text}`];
 }
 
-function hasMarks({ byRole, bySite, partitions }: ClusterResult): boolean {
-  return [...byRole, ...bySite, ...partitions.flatMap(({ isolated, others }) => [isolated, others])]
-    .flatMap((place) => ACCESS_MODES.map((mode) => place[mode]))
-    .some(({ indicative, disturbed }) => indicative.length + disturbed.length > 0);
+/** Looks at the cells, because a table leaves out some marked figures. A row's label can have a ~ as part of a path. */
+function hasMarks(table: TextBlock): boolean {
+  if (typeof table === "string" || !("rows" in table)) return false;
+  return table.rows.some((row) => row.slice(1).some((cell) => styled(cell).text.includes(MARK)));
 }
 
 function warning(text: string | null): Text | null {
   return text === null ? null : { text: `${text}.`, style: "warning" };
 }
 
-function markLegend(clusters: readonly ClusterResult[]): Text | null {
-  return clusters.some(hasMarks) ? { text: MARK_LEGEND, style: "soft" } : null;
+function markLegend(tables: readonly TextBlock[]): Text | null {
+  return tables.some(hasMarks) ? { text: MARK_LEGEND, style: "soft" } : null;
 }
 
-function throughputBlocks(figures: ReadModesResult["figures"], clusters: readonly ClusterResult[]): readonly Block[] {
-  return figures.length === 0 ? [] : [throughputTable(figures, clusters), { text: THROUGHPUT_LEGEND, style: "soft" }];
+/** `isMarkExplained` is set if the legend of the mark is already above the table. */
+function throughputBlocks(
+  figures: ReadModesResult["figures"],
+  clusters: readonly ClusterResult[],
+  isMarkExplained: boolean,
+): readonly (Block | null)[] {
+  if (figures.length === 0) return [];
+  const table = throughputTable(figures, clusters);
+  return [table, { text: THROUGHPUT_LEGEND, style: "soft" }, isMarkExplained ? null : markLegend([table])];
 }
 
 function textSections(cluster: ClusterResult, result: ReadModesResult, summary: Summary): readonly ResultSection[] {

@@ -97,17 +97,18 @@ export function isTooHigh({ workload }: BenchmarkConfig, { ratePerSecond, fits }
 /** Says which rate the benchmark has chosen, and why. */
 export function choiceText(config: BenchmarkConfig, result: ProbeResult): string {
   const rate = `The rate is ${formatCount(result.ratePerSecond)} requests/s`;
-  if (!isTooHigh(config, result)) return `${rate}, which this host carried in a probe.`;
+  if (!isTooHigh(config, result)) return `${rate}, which this host sustained in a probe.`;
   const probe = `in a probe of ${clusterText(result.cluster)}`;
-  if (!result.fits) return `${rate}, the lowest that the benchmark tries. This host did not carry even that ${probe}.`;
-  return `${rate}, because this host did not carry ${formatCount(config.workload.ratePerSecond)} ${probe}.`;
+  if (!result.fits)
+    return `${rate}, the lowest that the benchmark tries. This host could not sustain even that rate ${probe}.`;
+  return `${rate}, because this host could not sustain ${formatCount(config.workload.ratePerSecond)} requests/s ${probe}.`;
 }
 
 /** Says that the rate of the user's plan is too high, and names one that is not. */
 export function overloadText({ workload }: BenchmarkConfig, { cluster, ratePerSecond, fits }: ProbeResult): string {
   const remedy = fits
-    ? `\`--rate ${ratePerSecond}\` would fit`
-    : `Even \`--rate ${ratePerSecond}\` would not fit, so use fewer members or more cores`;
+    ? `This host can sustain \`--rate ${ratePerSecond}\``
+    : `Even \`--rate ${ratePerSecond}\` would be too high, so use fewer members or more cores`;
   const rate = `The plan's ${formatCount(workload.ratePerSecond)} requests/s`;
   return `${rate} overload this host, as a probe of ${clusterText(cluster)} showed. ${remedy}.`;
 }

@@ -7,7 +7,7 @@ import { clusterText } from "./options.ts";
 import type { ClusterResult } from "./series.ts";
 
 export const THROUGHPUT_LEGEND =
-  "Each pair is linearizable / serializable. A maximum is a rate that twice as many readers did not raise by 10 %. ≥ marks a lower bound: they did, reads timed out, the host was busy or stalled, or the load generator was saturated. Latencies are at the fixed rate, not at the maximum.";
+  "Each cell shows linearizable / serializable reads. A rate counts as the maximum if twice as many readers raised it by less than 10 %. ≥ marks a rate that is only a lower bound, because more readers still raised it, reads timed out, the host was busy or stalled, or the load generator was saturated. Latencies are measured at the fixed request rate, not at the maximum.";
 
 /** Shows both read modes in each cell, with a row for each cluster and role. */
 export function throughputTable(metrics: readonly ModeMetrics[], clusters: readonly ClusterResult[]): TextBlock {

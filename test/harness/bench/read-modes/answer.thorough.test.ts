@@ -84,7 +84,7 @@ test("a stall in a partition leaves the answer, but its pause is not quoted", as
   assert.match(document.headline, ANSWER);
   assert.match(tables[1][0], /\| 0 % served/);
   assert.match(tables[1][3], /pauses for ~1\.5 s/);
-  assert.match(document.next[0].text, /run again on an idle host to measure it/);
+  assert.match(document.next[0].text, /run again on an idle host to measure its length/);
   assert.match(ageChart(cluster).caption, /stalled/);
 });
 

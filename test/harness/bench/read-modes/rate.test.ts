@@ -180,7 +180,7 @@ slowTest("the target that carries least sets the rate of every run, and the resu
     const slower = fullAt.ts < fullAt.etcd ? "ts" : "etcd";
     assert.ok(
       JSON.stringify(sections).includes(
-        `The rate is 150 requests/s, because this host did not carry 1,200 in a probe of ${slower}, 3 members`,
+        `The rate is 150 requests/s, because this host could not sustain 1,200 requests/s in a probe of ${slower}, 3 members`,
       ),
     );
   }
@@ -198,7 +198,10 @@ slowTest("a plan's rate stays, and a warning before the next run names one that 
   const config = { probe: "warn", workload: workloadWith({ open: { ratePerSecond: 5000 } }) } as const;
   const { rates, logged } = await benchmarkWith(config, { ts: 602, etcd: 602 });
   assert.deepEqual(rates, [5000]);
-  assert.match(logged[1], /^warning: The plan's 5,000 requests\/s overload this host, .* `--rate 150` would fit\.$/);
+  assert.match(
+    logged[1],
+    /^warning: The plan's 5,000 requests\/s overload this host, .* This host can sustain `--rate 150`\.$/,
+  );
   assert.equal(logged.filter((line) => line.startsWith("warning")).length, 1);
   const carried = await benchmarkWith(config, { ts: 90_000, etcd: 90_000 });
   assert.deepEqual([carried.logged.join().includes("warning"), carried.result.rateNote], [false, undefined]);

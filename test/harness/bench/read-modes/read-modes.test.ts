@@ -1,6 +1,7 @@
 /** Which figures of the read-modes benchmark a busy host puts in doubt, and which partitions a topology gets. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { terminalText } from "../../../../src/commands/shared/outcome-text.ts";
 import { readModesDocument } from "../../../../src/harness/bench/read-modes/document.ts";
 import { setupsOf } from "../../../../src/harness/bench/read-modes/options.ts";
 import { capacityPhase, planOf, READER_FACTORS, STEADY_PHASE } from "../../../../src/harness/bench/read-modes/plan.ts";
@@ -58,4 +59,22 @@ test("without a round trip, only the partitions have proxies, and their run coun
   assert.equal((await measured({ ...config, workload: defaultWorkloadIn("docker") })).runs.length, 1);
   const violated = await measured(config, [0, 2]);
   assert.deepEqual([violated.outcome.exitCode, violated.figures], [2, []]);
+});
+
+test("the legend of ~ is printed only if a cell has that mark", async () => {
+  const result = await measured({}, [], {});
+  const textOf = (verbose = false) => terminalText(readModesDocument(result, "faultline bench", "out"), { verbose });
+  const [{ byRole, partitions }] = result.clusters;
+  // The tables show no pause this short, no p99 of so few reads, and no old values in a partition.
+  Object.assign(byRole[0].linearizable, { disturbed: ["pause"], indicative: ["p99"] });
+  Object.assign(partitions[0].others.serializable, { disturbed: ["outdated"] });
+  for (const verbose of [false, true]) assert.doesNotMatch(textOf(verbose), /~/);
+
+  Object.assign(result.figures[0], { disturbed: ["p50"] });
+  assert.doesNotMatch(textOf(), /~/);
+  assert.match(textOf(true), /~1\.00 ms.*~ marks a figure/s);
+
+  Object.assign(byRole[0].serializable, { disturbed: ["stale"] });
+  assert.match(textOf(), /up to ~10 ms behind.*~ marks a figure/s);
+  assert.equal(textOf(true).match(/~ marks a figure/g)?.length, 1);
 });
