@@ -136,7 +136,7 @@ function stalenessTexts(verdict: Verdict): string[] {
 function recoveryFacts({ recoveryNs }: Samples): readonly Fact[] {
   if (recoveryNs === undefined) return [];
   return [
-    ["recovery", `${formatDuration(recoveryNs)} from the last heal until every member served every request shape`],
+    ["recovery", `${formatDuration(recoveryNs)} from the last heal until every member served every kind of request`],
   ];
 }
 

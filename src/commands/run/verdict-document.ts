@@ -23,7 +23,7 @@ interface VerdictContext {
 }
 
 export function verdictDocument(verdict: Verdict, context: VerdictContext): ResultDocument {
-  const head = verdictHead(verdict, "--verbose lists all");
+  const head = verdictHead(verdict, "--verbose lists all results");
   const bugs = knownBugLines(verdict);
   return {
     ...head,

@@ -90,5 +90,5 @@ export function shownCoverage(coverage: AvailabilityCoverage): string {
 /** What even a run with a failover leaves out. A fault that excused more is named in a clause of its own. */
 function excusedSituations({ runs, requests, checkedRequests, excusedBy }: AvailabilityCoverage): readonly string[] {
   if (checkedRequests === requests || excusedBy !== undefined) return [];
-  return runs === 1 ? ["on the hit members", "in the time allowed for recovery"] : ["where a fault excused errors"];
+  return runs === 1 ? ["on the hit members", "in the time allowed for recovery"] : ["where a fault allowed errors"];
 }

@@ -207,7 +207,7 @@ export interface PairedMetric {
   readonly limit: number;
 }
 
-/** What an entry of `compare` measured beside the pinned build, which is the suite's `against`. */
+/** What an entry of `compare` measured beside the previous build, which is the suite's `against`. */
 export interface EntryComparison {
   readonly pinned: { readonly target: string; readonly build: BuildIdentity };
   /** One for each limit, so a metric may have two: a percentage and a factor. Empty if no pair was measured. */
@@ -221,7 +221,10 @@ export interface EntryComparison {
   readonly costsRevision?: number;
   /** The command that bisects the two builds, without its `--limit`. Only if the target is surely worse. */
   readonly bisect?: string;
-  /** The value of `--against` that pins the tested build. Only beside `bisect`, and for a commit or a release. */
+  /**
+   * The value of `--against` that makes the tested build the previous build. Only beside `bisect`, and for a commit or
+   * a release.
+   */
   readonly newPin?: string;
   /** Set if the comparison's report shows a profiled pair of runs. */
   readonly isProfiled?: true;
@@ -234,7 +237,7 @@ export const PAIRS_MAX = 40;
 
 /** The costs of one case that have passed their default limits without moving. */
 export interface CaseRatios {
-  /** The target's value over the pinned build's, by measure. */
+  /** The target's value over the previous build's, by measure. */
   readonly ratios: Readonly<Record<string, number>>;
   /** The pairs that ran the case. Default: 1. */
   readonly pairs?: number;
@@ -242,13 +245,13 @@ export interface CaseRatios {
   readonly revision?: number;
 }
 
-/** How one metric differs from that of the pinned build. Changes are relative: 0.1 means 10 % more. */
+/** How one metric differs from that of the previous build. Changes are relative: 0.1 means 10 % more. */
 export interface PairedChange {
   readonly metric: string;
   readonly unit: MetricUnit;
   /** The number of pairs of runs that have the metric. If it is 0, the values and the change mean nothing. */
   readonly pairs: number;
-  /** The medians of the pinned build's runs and of the target's. Absent if the change was read from `CaseRatios`. */
+  /** The medians of the previous build's runs and of the target's. Absent if the change was read from `CaseRatios`. */
   readonly pinnedValue?: number;
   readonly value?: number;
   /** It is estimated within pairs, so it need not match the two medians. */

@@ -60,7 +60,7 @@ test("a regression that one kind of host has confirmed fails the next night on a
   // This machine now plays the other host, which has too few slow values to confirm anything.
   rewrite(history().map((one) => onCpu(one, one.machine.cpu === OTHER_CPU ? real.machine.cpu : OTHER_CPU)));
   assert.match(await night(1), /confirmed on another kind of host .* not back at its own baseline of 500/);
-  assert.doesNotMatch(readFileSync(join(reports, "index.html"), "utf8"), /No open regression/);
+  assert.doesNotMatch(readFileSync(join(reports, "index.html"), "utf8"), /No unresolved regression/);
 });
 
 test("validate warns of a tracked percentile that the load cannot supply", async (t) => {

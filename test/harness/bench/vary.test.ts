@@ -43,7 +43,10 @@ test("beside thresholds, an unconfirmed difference and an undecided run are name
 test("two rounds show the runs' own values instead of intervals, and call no difference noise", async () => {
   const { text, headline, document } = await vary({ a: [10, 14], b: [20, 30] }, { rounds: 2 });
   assert.equal(headline, "All runs passed, but they are too few to compare");
-  assert.match(text, /#2 +b +24.5 ms +20.0 ms, 30.0 ms +2.07 times \(too few runs\)\nAn interval needs 3 runs/);
+  assert.match(
+    text,
+    /#2 +b +24.5 ms +20.0 ms, 30.0 ms +2.07 times \(too few runs\)\nA confidence interval needs 3 runs/,
+  );
   assert.doesNotMatch(text + (await resultPage(document)), /noise|95 %/i);
   assert.match((await vary({ a: [10, 10.1], b: [90, 91] }, { rounds: 2 })).text, /9.00 times \(worse\)/);
 });

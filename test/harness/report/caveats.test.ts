@@ -84,7 +84,7 @@ test("a stall that leaves a threshold undecided is the reason, and no caveat", (
   const verdict = gate(PASSED, [{ ...MISSED, onlyInStalls: true }]);
   const head = headOf({ ...runDocument(verdict), caveats: valueCaveats([{ name: "a", qualifiers: [STALLED] }]) });
   assert.equal(head.sentence, `${HEADLINE}, but the host stalled`);
-  assert.match(head.proof.join(), /too few samples outside the stalls/);
+  assert.match(head.proof.join(), /too few samples missed the limit outside the host's stalls/);
   assert.doesNotMatch(head.caveat, /stall/);
 });
 
@@ -135,7 +135,7 @@ test("a suite tells a change of speed, a shared node and a stall apart", () => {
     runs: [{ part: "plans", plan: "steady", target: "ts", figures: [{ name: "put.run.p50", qualifiers: [STALLED] }] }],
   });
   const head = headOf({ outcome, headline: "", caveats });
-  assert.match(head.caveat, /the host's speed changed\..*their node was shared\..*the host stalled\.$/);
+  assert.match(head.caveat, /the host's speed changed\..*other work shared their node\..*the host stalled\.$/);
   assert.deepEqual(head.warnings, []);
   assert.match(head.caveatDetails[1], /^Timed on a shared node, .*: steady on ts$/);
 });

@@ -57,14 +57,14 @@ test("the first suite run after the upgrade says which baselines start again and
   assert.equal(code, 3, stderr + stdout);
   assert.match(
     output,
-    /may have regressed: median put latency in steady .* it was open when the method of measurement changed/,
+    /may have regressed: median put latency in steady .* it was unresolved when the method of measurement changed/,
   );
   assert.match(output, /p50 of calm.yaml: the plan now runs without proxies, and latencies no longer include/);
   assert.match(output, /cpu of calm.yaml: the plan now runs without proxies, so it starts a new series/);
   // Its only mention is its row in the table of metrics, where it has kept its baseline.
   assert.equal(output.match(/errors of calm.yaml/g)?.length, 1, output);
   assert.match(output, /errors of calm.yaml on ts ~?[\d.]+ % ≤?[\d.]+ %/);
-  assert.match(dashboardOf(fake), /1 open regression</);
+  assert.match(dashboardOf(fake), /1 unresolved regression</);
 });
 
 test("the dashboard marks the new method, and does not call its lower level an improvement", async (t) => {

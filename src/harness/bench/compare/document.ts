@@ -34,7 +34,7 @@ import { buildTexts, namesOf, pairCaveats, proofText, syncText, valuesText } fro
 
 export const COMPARISON_FILES = { comparison: "comparison.json", page: "report.html" } as const;
 
-const PAIRING = "A change is estimated within pairs, so it need not match the two medians.";
+const PAIRING = "A change is estimated within each pair of runs, so it can differ from the ratio of the two medians.";
 
 /** Writes comparison.json and the report into the comparison's folder. */
 export async function saveComparison(
@@ -88,7 +88,7 @@ export function comparisonDocument(comparison: Comparison, bisect?: string): Res
       ? "Performance was not compared."
       : `${pairs.length} pairs of runs, both builds at the same time, each on a new cluster, at ${loadText(comparison)}${path}. The change is the Hodges-Lehmann median of the pairs' ratios; its interval is that of Wilcoxon's signed-rank test, on logarithms. Interim analyses were planned after ${comparison.looks.join(", ")} pairs.`;
   const chance =
-    "These do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.";
+    "These metrics do not affect the outcome. About one in fifty unchanged metrics appears to have changed by chance.";
   return {
     name: run,
     outcome,
@@ -146,7 +146,7 @@ export function diagnosisSections(diagnosis: RegressionProfile | undefined): rea
   const { server, notes, profile = server?.profile } = redact(diagnosis);
   const warnings = notes.map((text): Text => ({ text, style: "warning" }));
   const source =
-    "From one more pair of runs, which is no part of the statistics, because profiling slows it down. A is the baseline, and B the build under test.";
+    "These measurements come from one more pair of runs. The statistics leave that pair out, because profiling slows it down. A is the baseline, and B is the build under test.";
   return [
     {
       title: DIAGNOSIS_TITLES.server,
@@ -216,12 +216,12 @@ export function calibrationDocument(calibration: Calibration, interruptedBy: Sto
     outcome,
     headline: headlineOf(
       outcome,
-      `This host can hold CPU per request to a limit of ${percent(smallestLimit)}`,
+      `On this host, the smallest usable limit on CPU per request is ${percent(smallestLimit)}`,
       "shown",
     ),
     proof: [{ facts }],
     ...(outcome.status === "PASS" && {
-      next: [{ text: "Set no `--limit` on CPU below that, or use a quieter host." }],
+      next: [{ text: "Do not set a smaller `--limit` on CPU per request. A smaller limit needs a quieter host." }],
     }),
     json: calibration,
     sections: [],

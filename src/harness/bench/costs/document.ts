@@ -52,7 +52,10 @@ export function costDocument(comparison: Comparison, commands: CostCommands): Re
   const decisive = worse.find(({ limit }) => limitSubject(limit) === reason?.subject);
   const failedCase = decisive?.costCase ?? COST_CASES.find((costCase) => caseSubject(costCase) === reason?.subject);
   const isByLimits = outcome.reasons.every(({ subject }) => worse.some(({ limit }) => limitSubject(limit) === subject));
-  const rest = moved.length > listed.length ? `The report has ${moved.length - listed.length} more that moved. ` : "";
+  const rest =
+    moved.length > listed.length
+      ? `The report has ${plural(moved.length - listed.length, "more cost")} that moved. `
+      : "";
   const basis = `${rest}Measured on ${plural(pairs.length, "pair")} of clusters, in ${took}.`;
   const ofListedCases = [...new Set(listed.map(({ costCase }) => costCase))].flatMap((costCase) =>
     results.filter((one) => one.costCase === costCase),

@@ -28,10 +28,10 @@ import { type Estimate, INTERVAL_RUNS_MIN, isRelative, type MetricSummary } from
 import { variantName } from "./rounds.ts";
 
 const TEST_NOTE =
-  "A difference counts only if Welch's test confirms it, with 5 % false alarms over all metrics. More runs may confirm others.";
+  "A difference counts only if Welch's test confirms it. The chance of a false alarm is 5 % for all metrics together. More runs may confirm more differences.";
 /** A difference that the test does not confirm is called noise up to this share. A larger one needs more runs. */
 const NOISE_SHARE_MAX = 0.1;
-const FEW_RUNS_NOTE = `An interval needs ${INTERVAL_RUNS_MIN} runs, and fewer show only large differences: raise --repeat or --budget.`;
+const FEW_RUNS_NOTE = `A confidence interval needs ${INTERVAL_RUNS_MIN} runs. Fewer runs show only large differences, so raise --repeat or --budget.`;
 const HEAD_METRICS_MAX = 3;
 const HEAD_COMBINATIONS_MAX = 6;
 /** These fill one row of a page. */

@@ -12,7 +12,7 @@ import { costsOf, type Point, STEP_RUNS, stepScore, stepSizeNeeded } from "./ste
 const BASELINE_MAX = 30;
 /** Number of values that a baseline needs before a regression can be confirmed against it. */
 export const BASELINE_MIN = 3;
-/** Number of consecutive worse values that confirm a regression, and of good ones that close it. */
+/** Number of consecutive worse values that confirm a regression, and of good values that resolve it. */
 export const CONFIRMING_RUNS = 3;
 
 /**
@@ -175,7 +175,7 @@ export class BaselineTracker {
     return level === null ? null : this.#valueOf(fixedCost(level, Math.abs(Math.log(ratio))));
   }
 
-  /** The open regression; null if none is confirmed or the latest value is back at the baseline. */
+  /** The unresolved regression; null if none is confirmed or the latest value is back at the baseline. */
   get regression(): ConfirmedRegression | null {
     const episode = this.#episode;
     if (episode === null || episode.fixed.length > 0) return null;
@@ -368,8 +368,8 @@ export class BaselineTracker {
   }
 
   /**
-   * Updates an open regression with a new value. One good value suspends it, so that a fix shows at once; it takes
-   * several to close it.
+   * Updates an unresolved regression with a new value. One good value suspends it, so that a fix shows at once; it
+   * takes several to resolve it.
    */
   #follow(episode: Episode, point: Point): Improvement | null {
     if (point.cost > episode.fixedAt) {

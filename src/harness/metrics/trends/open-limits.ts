@@ -1,6 +1,7 @@
 /**
- * Follows the limits of a suite's comparisons from one suite run to the next. A limit that failed is open until it
- * passes or the user accepts the change. Both builds share a host, so a change of host does not matter here.
+ * Follows the limits of a suite's comparisons from one suite run to the next. A limit that failed is an unresolved
+ * regression (`OpenLimit`) until the limit passes or the user accepts the change. Both builds share a host, so a change
+ * of host does not matter here.
  */
 
 import { isSameSource } from "../../model/build.ts";
@@ -11,7 +12,7 @@ import { withLatestNames } from "./renames.ts";
 import { earlierSuiteRuns, type SeriesRun } from "./standing.ts";
 import { canReplace, Successions } from "./successions.ts";
 
-/** For how many suite runs a missing comparison is remembered. No later result closes one that was removed for good. */
+/** For how many suite runs a missing comparison is remembered. A comparison that was removed never passes again. */
 const LEFT_OUT_RUNS = 30;
 
 /** The result of one limit in one suite run. */
@@ -22,13 +23,13 @@ export interface LimitPoint {
   readonly change: PairedChange;
 }
 
-/** A regression against the pinned build that is neither fixed nor accepted. */
+/** A regression against the previous build that is neither fixed nor accepted. */
 export interface OpenLimit {
   /** The entry in the current suite run. */
   readonly run: SuiteEntry;
   /** Its result for the limit, which is a failure or undecided. Null if it did not measure the metric. */
   readonly current: PairedChange | null;
-  /** The last pass before `firstBad`. Null if there was none, so that only the pinned build is known to be good. */
+  /** The last pass before `firstBad`. Null if there was none, so that only the previous build is known to be good. */
   readonly lastGood: LimitPoint | null;
   readonly firstBad: LimitPoint;
   readonly lastBad: LimitPoint;
@@ -39,7 +40,7 @@ interface LimitState {
   readonly bad: Pick<OpenLimit, "firstBad" | "lastBad"> | null;
 }
 
-/** Whether two comparisons have one pinned build, even if it was compiled again or has another path. */
+/** Whether two comparisons have the same previous build, even if it was compiled again or has another path. */
 export function isSamePin(a: EntryComparison, b: EntryComparison): boolean {
   return isSameSource(a.pinned.build, b.pinned.build);
 }
@@ -49,7 +50,7 @@ export function isWorse(share: number, than: number, limit: PairedLimit): boolea
   return limit.share > 0 ? share > than : share < than;
 }
 
-/** The open limits of the entries of `current`, largest first. `history` holds every suite run of its directory. */
+/** The unresolved regressions of `current`'s entries, largest first. `history` has all suite runs of its directory. */
 export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
   const compared = comparedIn(current);
   if (compared.length === 0) return [];
@@ -72,8 +73,8 @@ export function openLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): 
 }
 
 /**
- * The open limits of the comparisons that `current` lacks although it tests their target, as without `--against`. Each
- * is as the last suite run with its entry left it.
+ * The unresolved regressions of the comparisons that `current` lacks although it tests their target, as without
+ * `--against`. Each is as the last suite run with its entry left it.
  */
 export function leftOutLimitsOf(current: SeriesRun, history: readonly SuiteRun[]): readonly OpenLimit[] {
   const recent = withLatestNames([...earlierSuiteRuns(current, history).slice(-LEFT_OUT_RUNS), current]);
@@ -106,7 +107,7 @@ function replay(comparisons: readonly Omit<LimitPoint, "change">[]): ReadonlyMap
   let states = new Map<string, LimitState>();
   for (const one of comparisons) {
     const changes = changesWith(one.comparison, followed);
-    // Moving the pin accepts every change, and moving it back takes that back.
+    // Naming another previous build accepts every change. Returning to the earlier build undoes that.
     if (!isSamePin(one.comparison, latest.comparison)) continue;
     if (changes.length === 0 && one.comparison.costs === undefined) continue;
     // A limit that the suite no longer has is dropped here. A cost that was only not measured keeps its state.

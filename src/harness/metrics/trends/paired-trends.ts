@@ -19,7 +19,7 @@ export interface PairedTrend extends MetricSeries {
   readonly points: readonly LimitPoint[];
 }
 
-/** A lasting change for the worse that no limit has caught. `before` and `after` are ratios to the pinned build. */
+/** A lasting change for the worse that no limit has caught. `before` and `after` are ratios to the previous build. */
 export interface RatioRegression extends Pick<ConfirmedRegression, "before" | "after"> {
   readonly trend: PairedTrend;
   /** The last value at the earlier level, and the first at the present one. A drift lies between them. */
@@ -72,7 +72,8 @@ export function trendSubjectOf({ run: { plan, target }, lastBad }: OpenLimit): s
 
 /**
  * The regressions in the ratios that `current` measured, largest first. After an improvement, a build can lose all of
- * it again and stay within its limit. A metric with an open limit is left out, because that is reported already.
+ * it again and stay within its limit. A metric with an unresolved regression is left out, because that is reported
+ * already.
  */
 export function ratioRegressionsOf(
   current: SeriesRun,
@@ -98,7 +99,7 @@ export function ratioRegressionsOf(
     .sort((a, b) => size(b) - size(a));
 }
 
-/** Watches the values from `sinceMs` on that have the latest pin, origin, method and version of the plan. */
+/** Watches the values from `sinceMs` on that have the latest previous build, origin, method and version of the plan. */
 function regressionIn(trend: PairedTrend, sinceMs: number): RatioRegression | null {
   const latest = trend.points.at(-1) as LimitPoint;
   const points = trend.points.filter(

@@ -1,5 +1,5 @@
 /**
- * Follows a suite's entries through changes of their names, which must not close their regressions. An entry was
+ * Follows a suite's entries through changes of their names, which must not resolve their regressions. An entry was
  * renamed if its name has gone, and one other name has appeared with the fingerprint of its plan.
  */
 import { getOrAdd } from "../../../base/get-or-add.ts";
@@ -87,7 +87,7 @@ export class Renames {
         .map(([name, entries]) => ({ lineage, name, entries })),
     );
     for (const { lineage, name, entries } of candidates.filter((one) => isBest(one, candidates))) {
-      // Up to 0.7.0, only comparisons followed a rename. An upgrade must not reopen what those releases have closed.
+      // Up to 0.7.0, only comparisons followed a rename. An upgrade must not bring back a regression that had ended.
       if (roster.gate?.followsRenames !== true && entries[0]?.part !== "compare") {
         lineage.hasEnded = true;
         continue;

@@ -1,4 +1,4 @@
-/** Compares one metric of a suite run with its history: finds its baseline and any open regression. */
+/** Compares one metric of a suite run with its history: finds its baseline and any unresolved regression. */
 
 import { standardName } from "../../model/metric.ts";
 import { evidenceOf, type Status } from "../../model/outcome.ts";
@@ -66,7 +66,7 @@ export interface Regression {
   readonly fixedAt: number;
   /** How the host's probes changed at the same time; null if they did not. */
   readonly host: HostChange | null;
-  /** What separates this suite run from the series in which the regression is open; null if it is its own. */
+  /** What separates this suite run from the series in which the regression is unresolved; null if it is its own. */
   readonly inheritedAcross: "host" | "plan" | "method" | null;
   /** If it is inherited, the present series' own baseline from before it, to which that is not back. Else null. */
   readonly ownBaseline: number | null;
@@ -97,7 +97,7 @@ interface Standing {
   readonly baselineFrom: SeriesRun | null;
   /** The smallest step that the series can detect from now on, as a ratio. Null while it is too short for any. */
   readonly detectable: number | null;
-  /** The open regression, taking into account this suite run's value if it has one. */
+  /** The unresolved regression, taking into account this suite run's value if it has one. */
   readonly regression: Regression | null;
   /** An unconfirmed change for the worse, which began with the value `first`. */
   readonly suspicion: (Suspicion & Pick<Regression, "first">) | null;
@@ -168,8 +168,8 @@ export function standingsOf(
 }
 
 /**
- * The open regressions of the entries that the previous suite run had, and that `current` has under no name. An entry
- * that was renamed and edited at once is among them, because nothing tells it from one that was removed.
+ * The unresolved regressions of the entries that the previous suite run had, and that `current` has under no name. An
+ * entry that was renamed and edited at once is among them, because nothing tells it from one that was removed.
  */
 export function abandonedRegressionsOf(
   current: SeriesRun,
@@ -216,9 +216,9 @@ function methodChangeOf(earlier: readonly MetricPoint[], after: Method): MethodC
 }
 
 /**
- * The standing in the series of the present conditions. That series inherits a regression that is open on another kind
- * of host, or with another plan or method, unless it is back at its own baseline from before it. It inherits none that
- * went unreported, as under an earlier release, because no later value of that series could close it.
+ * The standing in the series of the present conditions. That series inherits a regression that is unresolved on another
+ * kind of host, or with another plan or method, unless it is back at its own baseline from before it. It inherits none
+ * that went unreported, as under an earlier release, because no later value of that series could resolve it.
  */
 function standingAcross(
   earlier: readonly MetricPoint[],
@@ -278,7 +278,7 @@ function echoOf(regression: Regression, series: readonly MetricPoint[], restarts
   const baseline = median(tracker.baseline);
   const isBack = ({ measured }: MetricPoint): boolean => reaches(flooredValue(measured), fixedAt, better);
   const later = points.filter(({ suiteRun }) => suiteRun.startedAt > first.suiteRun.startedAt);
-  // The confirming series may never run again. If nothing closed it here, every later outlier would fail the suite.
+  // The confirming series may never run again. If nothing resolved it here, every later outlier would fail the suite.
   const closedAt = later.findIndex(({ suiteRun }, start) => {
     const good = later.slice(start, start + CONFIRMING_RUNS).filter(isBack);
     return suiteRun.startedAt > latest.suiteRun.startedAt && good.length === CONFIRMING_RUNS;

@@ -20,7 +20,7 @@ const DEVIATION_MIN = 0.016;
 /**
  * The t statistic that confirms a step is `base` plus `perDeviation` times the deviation, up to `max`. It is far above
  * Student's, because values are correlated and tested many times. It rises with the noise, because a baseline that was
- * low by luck keeps a noisy metric's false alarm open for longest.
+ * low by luck keeps a noisy metric's false alarm unresolved for longest.
  */
 const SCORE = { base: 5, perDeviation: 270, max: 20 } as const;
 

@@ -132,7 +132,7 @@ function seriesByTarget(lineups: readonly Lineup[]): ReadonlyMap<string, Series>
       series.push({ target: entry.target, startedAt, hasRun: hasRun(entry), change });
       byTarget.set(entry.target, series);
     };
-    // New targets go first, so that an old build that runs beside tonight's does not take the series from it.
+    // New targets go first, so that an older build that runs beside the new build does not take over its series.
     for (const entry of added) {
       if (gone.length === 0) append([], entry);
       else if (gone.length === 1 && added.length === 1) append(gone[0] as Series, entry);

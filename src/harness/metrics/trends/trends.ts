@@ -48,7 +48,7 @@ export interface TrendPoint {
 
 /** A change point of a metric, at or near the two suite runs `last` and `first`. */
 export interface TrendChange extends Pick<LevelChange, "before" | "after"> {
-  /** Only `withOpenRegression` sets "open", so that the charts show as open what the verdict does. */
+  /** Only `withOpenRegression` sets "open", so that the charts and the verdict agree on what is unresolved. */
   readonly state: LevelChange["state"] | "open";
   readonly last: TrendPoint;
   readonly first: TrendPoint;
@@ -143,7 +143,7 @@ interface OpenChange extends Pick<TrendChange, "before" | "after" | "host"> {
   readonly first: OpenChange["last"];
 }
 
-/** The line with a change point for its open regression, unless that began before the line's first point. */
+/** The line with a change point for its unresolved regression, unless that began before the line's first point. */
 export function withOpenRegression(line: TrendLine, open: OpenChange): TrendLine {
   const pointAt = ({ suiteRun }: OpenChange["last"]): TrendPoint | undefined =>
     line.points.findLast((point) => point.suiteRun.startedAt === suiteRun.startedAt);

@@ -30,7 +30,7 @@ export function stepsTable(trends: readonly Trend[]): Html {
   const changes = changesOf(trends);
   if (changes.length === 0) return html`<p>No change points: no regression or improvement has been confirmed.</p>`;
   const older = changes.slice(EXPANDED, CHANGES_MAX);
-  return html`<p>Confirmed regressions and improvements, including past ones. A regression whose series has ended may be "not open", and then fails nothing. Dates are approximate.</p>
+  return html`<p>Confirmed regressions and improvements, including past ones. If the series of a regression has ended, the regression may be marked "no longer checked", and then does not fail the suite. Dates are approximate.</p>
 ${table(changes.slice(0, EXPANDED))}
 ${older.length === 0 ? null : html`<details><summary>${older.length} earlier changes</summary>${table(older)}</details>`}`;
 }
@@ -100,10 +100,10 @@ function styleOf({ state, host }: TrendChange): "host" | "worse" | "better" | "s
   return state === "open" ? "worse" : "soft";
 }
 
-/** Why a regression fails nothing, as in " (fixed)". Empty for an open one and for an improvement. */
+/** Why a regression fails nothing, as in " (fixed)". Empty if the suite reports it, and for an improvement. */
 export function stateNote({ state }: TrendChange): string {
   if (state === "open" || state === "improvement") return "";
-  return state === "unresolved" ? " (not open)" : ` (${state})`;
+  return state === "unresolved" ? " (no longer checked)" : ` (${state})`;
 }
 
 /** A note for a host change that is under half the metric's, and so explains only part of it. */

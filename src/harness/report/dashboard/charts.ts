@@ -51,7 +51,7 @@ export function targetsOf(trends: readonly Trend[]): readonly string[] {
   return [...new Set(trends.flatMap(({ lines }) => lines.map(({ target }) => target)))];
 }
 
-/** One target's line, with no change point but its open regression. */
+/** One target's line, with no change point but its unresolved regression. */
 export function regressionChart(
   trend: Trend,
   { run, regression }: OpenRegression,
@@ -153,7 +153,7 @@ function editMarks(metric: string, lines: readonly TrendLine[]): readonly Mark[]
   return [...edits].map(([at, label]) => ({ at, kind: "note", label }));
 }
 
-/** An alert for each open regression, unless the host caused it, and a note for every other change point. */
+/** An alert for each unresolved regression, unless the host caused it, and a note for every other change point. */
 function stepMarks({ target, steps }: TrendLine): readonly Mark[] {
   return steps.map((step) => {
     const at = between(step.last, step.first);

@@ -39,7 +39,7 @@ interface Lead {
   readonly paired?: PairedLead;
 }
 
-/** The worst reason against a pass, or else the largest open regression that is certain. */
+/** The worst reason against a pass, or else the largest unresolved regression that is certain. */
 export function leadOf(
   { suiteRuns, rows }: SuiteTable,
   { latest, open }: SuiteStanding,
@@ -123,7 +123,7 @@ export function suiteHead(
 ): Html {
   // A metric may have exceeded both a percentage and a factor.
   const count = open.length + new Set(limits.map(({ chart }) => chart)).size;
-  const regressions = count === 0 ? "" : `; ${plural(count, "open regression")}`;
+  const regressions = count === 0 ? "" : `; ${plural(count, "unresolved regression")}`;
   const source = {
     outcome: outcomeOf(latest),
     headline: clip(sentence, SENTENCE_MAX),

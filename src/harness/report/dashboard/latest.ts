@@ -1,4 +1,4 @@
-/** The dashboard's header: the result of a suite's latest run, and its open regressions. */
+/** The dashboard's header: the result of a suite's latest run, and its unresolved regressions. */
 
 import { type Evidence, evidenceOf, statusOf } from "../../model/outcome.ts";
 import { runSubject, type SuiteEntry, type SuiteRun } from "../../model/suite-run.ts";
@@ -31,7 +31,7 @@ interface SuiteCharts {
   readonly overview: Html | null;
 }
 
-/** The head and its trends, then the other failures with their commands, the open regressions and the warnings. */
+/** The head and its trends, then the other failures with their commands, unresolved regressions and warnings. */
 export function latestSuiteRun(
   table: SuiteTable,
   standing: SuiteStanding,

@@ -117,7 +117,7 @@ function metricsOverTime(trends: readonly Trend[], plotted: readonly Trend[]): H
   const note =
     trends.length === 0
       ? 'No metrics yet. A suite tracks those that its file lists under "metrics".'
-      : "Each baseline is that of the latest kind of host. A red line marks an open regression. A dashed one marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
+      : "Each baseline is that of the latest kind of host. A red line marks an unresolved regression. A dashed line marks a past regression, an improvement, a change of the host's speed or an edit of the plan. A recent point has a halo if that speed had changed, or a node was shared.";
   return html`<h2 id="metrics">Metrics over time</h2>
 <p class="soft">${note}</p>
 ${chartsOf(trends, plotted)}

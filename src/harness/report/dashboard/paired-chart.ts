@@ -1,4 +1,4 @@
-/** The chart of one paired metric: its change against the pinned build, with its interval and its limit. */
+/** The chart of one paired metric: its change against the previous build, with its interval and its limit. */
 import { costRevision } from "../../metrics/trends/cost-changes.ts";
 import { isSamePin, type LimitPoint } from "../../metrics/trends/open-limits.ts";
 import type { PairedTrend } from "../../metrics/trends/paired-trends.ts";
@@ -82,7 +82,7 @@ export function pairedChart(chart: PairedChart, id: string, runsMax: number): Ht
 function editBetween(last: LimitPoint, point: LimitPoint): Mark | null {
   const note = (label: string): Mark => ({ at: between(last, point), kind: "note", label });
   if (!isSamePin(last.comparison, point.comparison))
-    return note(`new pin: ${buildText(point.comparison.pinned.build)}`);
+    return note(`previous build changed: ${buildText(point.comparison.pinned.build)}`);
   const { metric } = point.change;
   if (costRevision(last.comparison, metric) !== costRevision(point.comparison, metric)) return note("new method");
   const [before, after] = [last.run.fingerprint, point.run.fingerprint];

@@ -1,4 +1,4 @@
-/** The dashboard's paired changes: which charts come first, the open limits, and the sections that show them. */
+/** The dashboard's paired changes: which charts come first, the unresolved regressions, and their sections. */
 
 import { hasCostMoved } from "../../metrics/trends/cost-changes.ts";
 import { type LimitPoint, leftOutLimitsOf, type OpenLimit, openLimitsOf } from "../../metrics/trends/open-limits.ts";
@@ -30,9 +30,9 @@ const OPEN_LIMITS_MAX = 20;
 /** Beyond half a year of nights, a point's interval is narrower than two pixels. */
 const RUNS_MAX = 180;
 
-/** An open limit, with the short names of targets. */
+/** An unresolved regression, with the short names of targets. */
 interface ShownLimit {
-  /** Identifies the evidence that the limit is still open, so that the page does not show it twice. */
+  /** Identifies the evidence that the regression is unresolved, so that the page does not show it twice. */
   readonly subject: string;
   readonly text: string;
   readonly chart: PairedChart | undefined;
@@ -60,9 +60,12 @@ export interface PairedStanding {
   readonly charts: readonly PairedChart[];
   /** The largest first. */
   readonly limits: readonly ShownLimit[];
-  /** How to bisect or accept the open limits. These steps have the targets' full names, because users paste them. */
+  /**
+   * How to bisect or accept the unresolved regressions. These steps have the targets' full names, because users paste
+   * them.
+   */
   readonly steps: readonly NextStep[];
-  /** Whether a ratio has regressed without failing a limit, or an entry with an open limit was left out. */
+  /** Whether a ratio has regressed without failing a limit, or an entry with an unresolved regression was left out. */
   readonly hasWarning: boolean;
 }
 
@@ -137,16 +140,16 @@ export function pairedOverview({ latest, charts }: PairedStanding, id: string, c
   const drawn = listed
     .slice(0, chartsMax)
     .flatMap((chart, i) => pairedChart(chart, `${id}-${i + 1}`, RECENT_RUNS) ?? []);
-  return html`<div class="charts">${drawn}</div><p class="legend"><a href="#paired">All changes against the pinned build</a> <a href="#runs">All runs</a></p>`;
+  return html`<div class="charts">${drawn}</div><p class="legend"><a href="#paired">All changes against the previous build</a> <a href="#runs">All runs</a></p>`;
 }
 
-/** The open limits except that of `lead`, which the head shows together with the steps for all of them. */
+/** The unresolved regressions except that of `lead`, which the head shows together with the steps for all of them. */
 export function openLimitsCard({ limits, steps }: PairedStanding, lead: PairedLead | undefined): Html | null {
   const others = limits.filter((limit) => limit !== lead?.limit);
   if (others.length === 0) return null;
   const texts = others.slice(0, OPEN_LIMITS_MAX).map(({ text }) => text);
   if (others.length > texts.length) texts.push(`Omitted: ${plural(others.length - texts.length, "smaller change")}`);
-  return html`<section class="regressions"><h2>${plural(others.length, lead?.limit === undefined ? "exceeded limit" : "more exceeded limit")}</h2>
+  return html`<section class="regressions"><h2>${plural(others.length, lead?.limit === undefined ? "unresolved regression" : "more unresolved regression")} against the previous build</h2>
 ${texts.map((text) => html`<p>${text}.</p>`)}${lead === undefined ? steps.map(stepHtml) : null}</section>
 `;
 }
@@ -172,7 +175,7 @@ export function changesOverTime(standings: readonly PairedStanding[]): Html | nu
   });
   if (sections.length === 0) return null;
   return html`<h2 id="paired">Paired changes over time</h2>
-<p class="soft">Each point compares a suite run's build with the pinned one on the same host. The band is the confidence interval, and is pale where too few pairs left it unbounded.</p>
+<p class="soft">Each point compares a suite run's build with the previous build on the same host. The band is the confidence interval, and is pale where too few pairs left it unbounded.</p>
 ${sections}`;
 }
 

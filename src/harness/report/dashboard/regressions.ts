@@ -1,4 +1,4 @@
-/** The dashboard's open regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
+/** The dashboard's unresolved regressions: confirmed by the suite's gate, and neither fixed nor accepted. */
 
 import { BASELINE_MIN, CONFIRMING_RUNS } from "../../metrics/trends/baseline.ts";
 import { type Regression, type SeriesStanding, seriesSubject, standingsOf } from "../../metrics/trends/standing.ts";
@@ -45,7 +45,7 @@ export function suiteStanding(latest: SuiteRun, history: readonly SuiteRun[]): S
   const earlier = history.filter(({ suite }) => suite === latest.suite).flatMap(({ runs }) => runs);
   const successions = new Successions(history);
   const subjectOf = (run: SuiteEntry): string => successions.subjectOf(latest.suite, run);
-  // A regression stays open while its plan is skipped or fails to start, which leaves the entry without metrics.
+  // A regression remains unresolved while its plan is skipped or fails to start, and so has no metrics.
   const withNames = (run: SuiteEntry): SuiteEntry => {
     if (run.figures.length > 0 || run.unmeasured !== undefined) return run;
     const last = earlier.findLast((one) => one.figures.length > 0 && subjectOf(one) === subjectOf(run));
@@ -76,7 +76,7 @@ export function regressionsCard(standing: SuiteStanding, paired: PairedStanding,
     const coarse = coarseSeriesText(standing.all, standing.latest);
     const isPaired = paired.charts.some(({ isCurrent }) => isCurrent);
     const isClear = unchecked < metrics && paired.limits.length === 0 && !paired.hasWarning;
-    const finding = html`<b>No open regression${coarse === null || isPaired ? "" : ", but a large one could go unnoticed"}.</b> `;
+    const finding = html`<b>No unresolved regression${coarse === null || isPaired ? "" : ", but a large one could go unnoticed"}.</b> `;
     return html`<p class="no-regression">${isClear ? finding : null}${coarse === null ? null : `${coarse} `}${unchecked === 0 ? null : caveat}</p>
 `;
   }
@@ -86,7 +86,7 @@ export function regressionsCard(standing: SuiteStanding, paired: PairedStanding,
   const hints = listed.map(
     ({ run, series, regression }) => `${acceptanceText(series, levelStartOf(regression))}\nrepeat: ${run.command}`,
   );
-  return html`<section class="regressions"><h2>${plural(open.length, "open regression")}</h2>
+  return html`<section class="regressions"><h2>${plural(open.length, "unresolved regression")}</h2>
 ${table(listed.slice(0, EXPANDED))}
 ${rest.length === 0 ? null : html`<details><summary>${rest.length} more${listed.length < open.length ? ` of ${open.length - EXPANDED}` : ""}</summary>${table(rest)}</details>`}
 <details><summary>How to repeat or accept ${open.length === 1 ? "it" : "them"}</summary><pre>${hints.join("\n\n")}</pre></details>

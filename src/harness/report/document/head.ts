@@ -84,14 +84,14 @@ const REASONS_MAX = 3;
 const DETAILS_MAX = 8;
 const WARNINGS_MAX = 3;
 
-const INTERRUPTED = "Run it again, and let it finish.";
-const LOGGED = "Search the member's log for the whole report, and for what led up to it.";
+const INTERRUPTED = "Run the command again, and let it finish.";
+const LOGGED = "Search the member's log for the full error report, and for the events that led up to it.";
 const ADVICE: Readonly<Partial<Record<EvidenceKind, string>>> = {
   violation: "Read the counterexample in the report of the run, and repeat the failure to debug it.",
   crash: "Read the end of the crashed member's log, which is in the report of its run.",
   liveness: "Read the errors and the members' logs from that time, which are in the report of the run.",
   threshold: "Find out why the limit was missed, or change it if the measured value is acceptable.",
-  regression: "Find the commit that caused it with `faultline bisect`.",
+  regression: "Find the commit that caused the regression with `faultline bisect`.",
   bug: "This is a bug in faultline. Please report it with this output.",
   environment: "Remove that cause, and run again. `faultline doctor` checks this machine.",
   SIGHUP: INTERRUPTED,

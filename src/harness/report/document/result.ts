@@ -77,7 +77,7 @@ export type Success = "REPRODUCED" | "FOUND" | "UNANSWERED";
 
 /** A metric with the plan and the target that identify its series in a tracker. */
 export interface ExportedMetric extends Pick<Metric, "name" | "value"> {
-  /** A `ratio` is a paired change: the target's value divided by the pinned build's. */
+  /** A `ratio` is a paired change: the target's value divided by the previous build's. */
   readonly unit: Metric["unit"] | "ratio";
   /** An unbounded end is absent. */
   readonly interval?: { readonly low?: number; readonly high?: number } | undefined;

@@ -25,7 +25,7 @@ const FINDING_LINES_MAX = 3;
 const LINE_CHARACTERS_MAX = 400;
 const PROOF_CHARACTERS_MAX = 900;
 
-/** `more` says where the reasons are that do not fit, as in "--verbose lists all". A pass has no proof here. */
+/** `more` says where to find the reasons that do not fit: "--verbose lists all results". A pass has no proof here. */
 export function verdictHead(verdict: Verdict, more: string): VerdictHead {
   const { outcome, headline, silentPhases = [] } = asShown(verdict);
   return {
@@ -114,7 +114,7 @@ function thresholdLines(threshold: ThresholdResult, { waived }: Evidence): reado
   if (waived?.by !== "stalled-metric" || threshold.cpuLimit !== undefined) return [thresholdSentence(threshold)];
   const { reason: _stall, ...measured } = threshold;
   if (measured.value === null) return [];
-  const reason = "too few samples outside the stalls miss the limit";
+  const reason = "too few samples missed the limit outside the host's stalls";
   return [thresholdSentence(measured.onlyInStalls ? { ...measured, reason } : measured)];
 }
 

@@ -15,7 +15,7 @@ export function acceptingSteps(runs: readonly SuiteEntry[]): readonly NextStep[]
   const more = lines.length > PRINTED_MAX ? [`# and ${lines.length - PRINTED_MAX} more: see acceptedBy in --json`] : [];
   const hasLimit = runs.some(({ acceptedBy = [] }) => acceptedBy.some(({ limit }) => limit !== undefined));
   const margin = hasLimit ? " (each limit is the measured ratio plus room for noise)" : "";
-  const text = `To accept a failure, put its line into a file, and pass that with \`--known FILE\`${margin}:`;
+  const text = `To accept a failure, copy its line into a file, and pass the file with \`--known FILE\`${margin}:`;
   return [{ text, command: [...lines.slice(0, PRINTED_MAX), ...more].join("\n") }];
 }
 

@@ -65,10 +65,13 @@ export function coarseSeriesText(
 ): string | null {
   const coarse = series.filter(({ detectable }) => 100 * Math.abs((detectable ?? 1) - 1) > COARSE_PERCENT).length;
   if (coarse === 0) return null;
-  const which = series.length === 1 ? "The" : `${formatCount(coarse)} of ${formatCount(series.length)}`;
-  const finding = `${which} unpaired series cannot detect a change of ${COARSE_PERCENT} % so far.`;
+  const which =
+    series.length === 1
+      ? "the metric that is compared with its history"
+      : `${formatCount(coarse)} of the ${formatCount(series.length)} metrics that are compared with their history`;
+  const finding = `So far, the suite cannot detect a change of ${COARSE_PERCENT} % in ${which}.`;
   if (runs.some(({ part }) => part === "compare")) return finding;
-  return `${finding} To see smaller ones, pair the build with a pinned one, which takes --against and an entry under "compare".`;
+  return `${finding} To detect smaller changes, name the previous build with --against, and add an entry under "compare".`;
 }
 
 function rowOf(standing: SeriesStanding, name: string): BaselineRow {
@@ -97,7 +100,9 @@ export function baselineBlocks(rows: readonly BaselineRow[], rowsMax: number): r
     shown.some(({ isIndicative }) => isIndicative)
       ? `${MARK} marks a value that the load generator or the host may have distorted.`
       : "",
-    canDetect ? `"detects" is the smallest step that ${DETECTION_RUNS} suite runs are likely to confirm.` : "",
+    canDetect
+      ? `"detects" is the smallest lasting change that ${DETECTION_RUNS} suite runs are likely to confirm.`
+      : "",
   ];
   const columns = [
     { title: "metric", kind: "name" } as const,

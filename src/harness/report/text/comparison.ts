@@ -7,7 +7,9 @@ export function comparisonTexts({ comparisons = [], capacity }: Samples): readon
   if (comparisons.length > 0) return comparisons.map(comparisonText);
   const isMeasured = (name: OperationClass): boolean => capacity.some((one) => onlyClassOf(one) === name);
   return isMeasured("get-serializable") && isMeasured("get-linearizable")
-    ? ["The read modes ran one after the other, so their order may explain a difference; `slices` alternates them"]
+    ? [
+        "The read modes ran one after the other, so their order may explain a difference; set `slices` in the plan to alternate them",
+      ]
     : [];
 }
 

@@ -22,13 +22,15 @@ export function costBlocks(subject: string, { pinned, changes, costs = {} }: Ent
   moved.sort((a, b) => Number(b.status === "FAIL") - Number(a.status === "FAIL") || size(b) - size(a));
   const undecided = changes.filter(({ status }) => status === "INCONCLUSIVE").length;
   const doubt = undecided === 0 ? "" : `, with ${undecided} undecided`;
-  const caption = `${subject}: ${moved.length} of ${plural(measured, "cost")} moved against ${buildText(pinned.build)}${doubt}`;
+  const caption = `${subject}: ${moved.length} of ${plural(measured, "cost")} moved against the previous build, ${buildText(pinned.build)}${doubt}`;
   if (moved.length === 0) return [caption];
   const rows = moved.slice(0, LISTED_COSTS_MAX).map(cellsOf);
   return [
     caption,
     { columns: [{ title: "metric", kind: "name" }, "ratio", "pairs", "limit", "result"], rows },
-    ...(rows.length === moved.length ? [] : [`The comparison's report has ${moved.length - rows.length} more.`]),
+    ...(rows.length === moved.length
+      ? []
+      : [`The comparison's report has ${plural(moved.length - rows.length, "more cost")}.`]),
   ];
 }
 

@@ -1,4 +1,4 @@
-/** Describes a regression against the pinned build, and how to find or to accept it. */
+/** Describes a regression against the previous build, and how to find or to accept it. */
 
 import { groupBy } from "../../../base/group-by.ts";
 import { shellWord } from "../../../base/shell-word.ts";
@@ -22,7 +22,7 @@ export function openLimitSubject({ run, lastBad }: OpenLimit): string {
   return `limit ${lastBad.change.limit.text} of ${runSubject(run)}`;
 }
 
-/** One sentence on the regression, and on why it is still open if the current suite run has not failed it. */
+/** One sentence on the regression, and on why it is unresolved if the current suite run has not failed it. */
 export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit, wording: Wording): string {
   const { metric, limit } = lastBad.change;
   const size = `${changeText(lastBad.change)} against ${lastBad.comparison.pinned.target} (limit ${limitText(limit)})`;
@@ -33,7 +33,8 @@ export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit, wo
     current === null
       ? "did not measure it"
       : `is undecided at ${changeText(current)} (${certaintyText(current, wording)})`;
-  return `${found}; it stays open, because this suite run ${why}`;
+  const state = wording === "stored" ? "stays open" : "remains unresolved";
+  return `${found}; it ${state}, because this suite run ${why}`;
 }
 
 /** The headline for a limit that an earlier suite run has failed, and that the current one has not decided. */
@@ -55,7 +56,7 @@ export function openLimitSteps(open: readonly OpenLimit[], lead?: OpenLimit): re
     const search = searchStep(first);
     const subject = first === lead ? "" : `${runSubject(run)}, ${metricWords(lastBad.change.metric)}: `;
     const step = { ...search, text: subject + search.text };
-    // `acceptingSteps` writes the entries for `known` that accept single costs, which is narrower than a new pin.
+    // `acceptingSteps` writes the entries for `known` that accept single costs, which is narrower than a new `against`.
     if (run.comparison?.costs !== undefined && run.acceptedBy !== undefined) return [step];
     const changes = ofEntry.map((one) => one.lastBad.change);
     return [step, acceptanceStep(run, lastBad.comparison, changes)];
@@ -72,15 +73,17 @@ function searchStep({ lastGood, firstBad, lastBad, current }: OpenLimit): NextSt
   const isProfiled = current?.status === "FAIL" && lastBad.comparison.isProfiled === true;
   const hasSameCode = build !== undefined && build.hash === pinned.build.hash && isSameSource(build, pinned.build);
   if (hasSameCode && bisect === undefined && !isProfiled)
-    return { text: "The build has the pinned build's code, so find out what else differs between the targets." };
-  // The search starts at the pin: the last good build may already have most of a change that grew in steps.
+    return {
+      text: "This build has the same code as the previous build, so find out what else differs between the targets.",
+    };
+  // The search starts at the previous build: the last good build may already have most of a change that grew in steps.
   const facts = {
     ...(bisect !== undefined && { bisect }),
     ...(isProfiled && { isProfiled }),
   };
   const step = causeStep(bad.change, facts, hasGrown ? firstBad.change : undefined);
   if (lastGood === null && firstBad.change === current) return step;
-  const good = lastGood === null ? `the pinned ${buildText(pinned.build)}` : pointText(lastGood);
+  const good = lastGood === null ? `the previous build, ${buildText(pinned.build)}` : pointText(lastGood);
   const grown = hasGrown
     ? ` The change has since grown from ${changeText(firstBad.change)} to ${changeText(lastBad.change)}.`
     : "";

@@ -77,7 +77,7 @@ export function pairedBlocks({ runs }: Pick<SuiteRun, "runs">, isBrief = false):
     const legend = changesLegend(shown);
     const columns = [{ title: "metric", kind: "name" } as const, "change", "interval", "limit", "result"];
     return [
-      `${runSubject(run)}: ${pairs} of runs beside ${buildText(pinned.build)}`,
+      `${runSubject(run)}: ${pairs} of runs against the previous build, ${buildText(pinned.build)}`,
       { columns, rows: shown.map(cellsOf) },
       ...(others === 0 ? [] : [`${plural(others, "more limit")} passed.`]),
       ...(legend === "" ? [] : [legend]),
@@ -103,10 +103,10 @@ export function changesLegend(changes: readonly PairedChange[]): string {
   if (undecided.some(({ limit }) => !limit.required))
     sentences.push(
       required.size === 0
-        ? "A pass does not need the undecided rows."
-        : `Of the undecided rows, a pass needs only ${[...required].join(", ")}.`,
+        ? "The undecided metrics do not prevent a pass."
+        : `Of the undecided metrics, only ${[...required].join(", ")} must be decided for a pass.`,
     );
   if (changes.some(({ low, high }) => (low === null) !== (high === null)))
-    sentences.push("An interval with one end needs more pairs for the other.");
+    sentences.push("Where an interval has only one bound, the other bound needs more pairs of runs.");
   return sentences.join(" ");
 }

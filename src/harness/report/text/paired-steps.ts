@@ -38,7 +38,7 @@ export function pairedStep(lead: PairedChange, facts: StepFacts, command: string
       command: longer,
     };
   if (budget === null) return { text: "Repeat the comparison, if possible on a quieter host:", command };
-  const prospect = lead.spread === undefined ? "" : "More pairs of runs are likely to tell. ";
+  const prospect = lead.spread === undefined ? "" : "More pairs of runs are likely to decide this metric. ";
   return { text: `${prospect}Repeat the comparison with a larger budget:`, command: longer };
 }
 
@@ -66,7 +66,9 @@ export function entryBudgetSteps(
   const budget = largerBudget(facts, command);
   const needsTime = splitCostMetric(lead.metric) !== null || (!lacksSamples(lead, facts) && mayMorePairsHelp(lead));
   if (budget === null || isSurelyWorse(lead) || !needsTime) return [];
-  return [{ text: `If this happens often, set \`budget: ${budget}\` for "${plan}", and raise the suite's to match.` }];
+  return [
+    { text: `If this happens often, set \`budget: ${budget}\` for "${plan}", and raise the suite's budget to match.` },
+  ];
 }
 
 /** How to find out why a build is worse, or why it is worse than after the `earlier` change. */
@@ -76,7 +78,7 @@ export function causeStep(
   earlier?: PairedChange,
 ): NextStep {
   const limit = earlier === undefined ? bisectLimit(change) : limitBetween(earlier, change);
-  const goal = earlier === undefined ? "Find the commit" : "Find the commit that made it grow";
+  const goal = earlier === undefined ? "Find the commit" : "Find the commit that made the regression larger";
   if (bisect !== undefined) {
     const why =
       earlier !== undefined || limit === change.limit.text ? "" : ", with a limit that the change clearly exceeds";
@@ -85,7 +87,7 @@ export function causeStep(
   const section = splitCostMetric(change.metric) === null ? DIAGNOSIS_TITLES.server : DIAGNOSIS_TITLES.profile;
   if (isProfiled) return { text: `Look for the cause under "${section}" in the HTML report.` };
   return {
-    text: `${goal}: give \`faultline bisect\` both builds as commits, and \`--limit ${shellWord(limit)}\`.`,
+    text: `${goal}: run \`faultline bisect\` on the commits of both builds, with \`--limit ${shellWord(limit)}\`.`,
   };
 }
 

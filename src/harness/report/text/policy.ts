@@ -139,19 +139,20 @@ function coverageOf({ notes, reasons }: Outcome): AvailabilityCoverage | null {
 
 function availabilityText(total: AvailabilityCoverage): string {
   const checked = shownCoverage(total);
-  const excused = total.checkedRequests === 0 ? "every request" : "the rest";
+  const excused = total.checkedRequests === 0 ? "every request was" : "the other requests were";
   if (total.lacksPromise === true)
-    return `${checked}; faults excused every error, because the target file has no \`availability.mayLose\``;
+    return `${checked}; the faults were allowed to cause any error, because the target file has no \`availability.mayLose\``;
   if (total.excusedBy !== undefined && total.checkedRequests < total.requests)
     return `${checked}; ${excusedText(total.excusedBy, excused)}`;
-  if (total.checkedRequests === 0) return `${checked}; faults, their recovery time or the plan excused ${excused}`;
+  if (total.checkedRequests === 0)
+    return `${checked}; ${excused} allowed to fail because of a fault, its recovery time or the plan`;
   const isShort = total.runs === 1 && total.runsWithFailover + total.runsWithLoadAfterFaults === 0;
-  return checked + (isShort ? "; that needs a long leader fault and a longer load" : "");
+  return checked + (isShort ? "; to check both, use a long fault on the leader and a longer load" : "");
 }
 
 function excusedText({ fault, otherFaults, isFloorChecked }: ExcusingFaults, requests: string): string {
   const faults = otherFaults === 0 ? fault : `${fault} and ${plural(otherFaults, "other fault")}`;
-  return `${faults} excused ${requests}${isFloorChecked ? ", but a connected majority had to commit" : ""}`;
+  return `${requests} allowed to fail because of ${faults}${isFloorChecked ? ", but a connected majority had to commit some write" : ""}`;
 }
 
 /**

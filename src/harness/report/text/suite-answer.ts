@@ -13,11 +13,13 @@ export interface SuiteAnswer {
   readonly run: SuiteEntry;
   readonly change: PairedChange;
   readonly headline: string;
-  /** The step for `change` comes first. Those for all open limits are included. */
+  /** The step for `change` comes first. Those for all unresolved regressions are included. */
   readonly steps: readonly NextStep[];
 }
 
-/** Null unless the first reason is a comparison's limit, or a pass has an open limit or a `leadingChange`. */
+/**
+ * Null unless the first reason is a comparison's limit, or a pass has an unresolved regression or a `leadingChange`.
+ */
 export function suiteAnswer({ outcome, runs }: SuiteRun, open: readonly OpenLimit[]): SuiteAnswer | null {
   if (outcome === undefined) return null;
   const reason = leadingReason(outcome);
@@ -36,7 +38,9 @@ export function suiteAnswer({ outcome, runs }: SuiteRun, open: readonly OpenLimi
 
 /** The answer for a limit that an earlier suite run has failed, and that this one has not decided. */
 function earlierAnswer(earlier: OpenLimit, open: readonly OpenLimit[]): SuiteAnswer {
-  const closing = { text: "If it is fixed, run the suite again: the regression closes when its limit passes." };
+  const closing = {
+    text: "If you have fixed the regression, run the suite again. A regression stays unresolved until its metric is within the limit.",
+  };
   const steps = [...openLimitSteps(open, earlier), closing];
   return { run: earlier.run, change: earlier.lastBad.change, headline: openLimitHeadline(earlier), steps };
 }
@@ -54,7 +58,7 @@ function entryAnswer(run: SuiteEntry, open: readonly OpenLimit[]): SuiteAnswer |
   if (change === undefined) return null;
   const answer = { run, change, headline: pairedHeadline(change, changes, buildNames(pinned.target, run.target)) };
   const blocking = blockingSteps(change, comparison, run.command);
-  // The history of an open limit tells which build was the first bad one.
+  // The history of an unresolved regression tells which build was the first bad one.
   const own = open.find(({ current }) => current === change);
   if (own !== undefined)
     return isSurelyWorse(change)

@@ -1,4 +1,4 @@
-/** Turns what faults observed, and what fails no run, into evidence. */
+/** Converts the faults' observations and the run's warnings into evidence for the verdict. */
 import type { RunEvent } from "../../model/events.ts";
 import { refusalText, stopTimeoutText } from "../../model/exit-texts.ts";
 import { plural } from "../../model/format.ts";

@@ -52,7 +52,7 @@ const SELF_CHECK: Shared = {
   keepsFolder: () => false,
 };
 
-/** A run of a pinned build before or after the others, which shows whether the host's speed has changed. */
+/** A run of the reference build before or after the others, which shows whether the host's speed has changed. */
 export function referenceKind<Kind extends "before" | "after">(kind: Kind): EntryKind<ReferenceSpec<Kind>> {
   return {
     ...SELF_CHECK,

@@ -47,7 +47,7 @@ function isCausedByPrevious({ isOfPreviousBuild, kind }: Evidence): boolean {
 
 /**
  * Keeps only the regressions of a comparison in which the previous build failed; null if there are none. Its passes
- * would close open limits, and so would its record of a new pinned build, which accepts every change.
+ * would resolve earlier regressions, and so would its record of a new previous build, which accepts every change.
  */
 function onlyRegressions({ pinned, changes, costs }: EntryComparison): EntryComparison | null {
   if (!changes.some(({ status }) => status === "FAIL")) return null;

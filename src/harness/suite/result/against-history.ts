@@ -132,9 +132,9 @@ function abandonedWarning(abandoned: readonly SeriesStanding[]): readonly Eviden
   const [first, ...others] = abandoned.map(({ series }) => series);
   if (first === undefined) return [];
   const more = others.length === 0 ? "" : ` (and ${plural(others.length, "other metric")})`;
-  const summary = `${first.plan} is no longer in the suite, so the open regression in ${seriesSubject(first)}${more} is no longer checked`;
+  const summary = `${first.plan} is no longer in the suite, so the unresolved regression in ${seriesSubject(first)}${more} is no longer checked`;
   const details = [
-    "a regression follows a renamed entry only if you rename one entry of that plan at a time, and edit the plan in another suite run",
+    "to keep tracking a regression when you rename an entry, rename only one entry of its plan at a time, and do not edit the plan in the same suite run",
     ...others.slice(0, OTHER_METRICS_MAX).map(seriesSubject),
   ];
   return [{ subject: "removed entries", kind: "warning", summary, details }];
@@ -261,7 +261,7 @@ function regressionEvidence(
     ...rephrased(
       finding,
       (text, wording) =>
-        `${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression)}${doubtText(regression, wording)}`,
+        `${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression, wording)}${doubtText(regression, wording)}`,
     ),
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),

@@ -44,7 +44,8 @@ export function knownCostEvidence({ comparison }: Attempt, entries: readonly Kno
 
 /**
  * The limits that would accept the failed cases of a comparison of costs. They include the undecided measures of those
- * cases, which would block the next run. A build that is slower in general gets none, because it needs a new pin.
+ * cases, which would block the next run. A build that is slower in general gets none, because it needs a new previous
+ * build.
  */
 export function acceptingLimits({ comparison }: Attempt): readonly string[] {
   const exceeded = (comparison?.changes ?? []).flatMap((change) => {

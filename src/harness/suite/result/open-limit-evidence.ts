@@ -16,7 +16,10 @@ import { firstCosts } from "../kinds/cost-attempt.ts";
 
 const OTHERS_MAX = 20;
 
-/** One warning for the open limits of entries that did not run. An entry may be left out, so it fails nothing. */
+/**
+ * One warning for the unresolved regressions of entries that did not run. An entry may be left out, so it fails
+ * nothing.
+ */
 export function leftOutLimitWarning(current: SeriesRun, history: readonly SuiteRun[]): readonly Evidence[] {
   const [first, ...others] = leftOutLimitsOf(current, history);
   if (first === undefined) return [];

@@ -187,8 +187,8 @@ function reportSteps(run: SuiteEntry, reportsDir: string): readonly NextStep[] {
 /** `folder` has an entry's report. The runs of a hunt are beside it. */
 function downloadStep(folder: string, isHunt: boolean): NextStep | null {
   const path = isHunt ? uploadedPacksIn(dirname(folder)) : uploadedPack(folder);
-  const what = isHunt ? "the packs that it names" : "its pack";
-  return path === null ? null : { text: `Download ${what}, which \`run\` and \`shrink\` take: \`${path}\`` };
+  const what = isHunt ? "the packs that the report names" : "the run's pack";
+  return path === null ? null : { text: `Download ${what}, which you can pass to \`run\` or \`shrink\`: \`${path}\`` };
 }
 
 /** For example "ts: 0.1.0 (f09421d), etcd: 3.4.23, label rc1". Empty if no run recorded a build. */

@@ -275,7 +275,10 @@ test("a verdict says how much it has checked, without a warning", () => {
 test("requests that the plan allows to fail are neither checked nor explained by a fault", () => {
   for (const plan of [{ thresholds: ["request.run.errors <= 100%"] }, { mayOverload: true, put: () => NO_LEADER }]) {
     const outcome = outcomeOf({ events: FAILOVER, ...plan });
-    assert.match(coverageLines(outcome).at(-1), /^Availability was not checked; .* the plan excused every request$/);
+    assert.match(
+      coverageLines(outcome).at(-1),
+      /^Availability was not checked; every request was allowed to fail because of .* the plan$/,
+    );
     assert.match(outcome.notes.find(({ coverage }) => coverage).summary, /^Availability was checked on 0 % of/);
     assert.equal(outcome.waived.find(({ by }) => by === "explained-by-fault").count, 1200 - 480);
   }
@@ -283,7 +286,7 @@ test("requests that the plan allows to fail are neither checked nor explained by
 
 test("a success does not count as checked if its timeout would have been excused", () => {
   const lineOf = (scenario) => coverageLines(outcomeOf(scenario)).join();
-  const nothing = /Availability was not checked; .* excused every request/;
+  const nothing = /Availability was not checked; every request was allowed to fail because of /;
   assert.match(lineOf({ events: [...FAILOVER, ...fault(DELAY, 0, 40, "delay")] }), nothing);
   assert.match(lineOf({ events: FAILOVER, mayOverload: true }), nothing);
   assert.match(storedLineOf({ events: [...fault(MAINTENANCE, 0, 40), ...calls(10, 20)] }), /on 75 %/);
@@ -295,7 +298,7 @@ test("a series adds up what its runs have checked", () => {
   );
   for (const evidence of [parts, mergeEvidence(parts)])
     assert.deepEqual(coverageLines(decideOutcome(["plan"], evidence)), [
-      "Availability was checked before the faults, across a failover (in some runs) and after the last fault (in some runs), but not where a fault excused errors",
+      "Availability was checked before the faults, across a failover (in some runs) and after the last fault (in some runs), but not where a fault allowed errors",
     ]);
 });
 

@@ -307,9 +307,12 @@ test("the coverage line names the fault that excused the rest", () => {
   const lineOf = (events) => coverageLines(decideOutcome(["liveness"], allEvidenceOf({ events }))).join();
   assert.match(
     lineOf(DEAF_LEADER),
-    /checked before the faults, but not .*; f excused the rest, but a connected majority had to commit$/,
+    /checked before the faults, but not .*; the other requests were allowed to fail because of f, but a connected majority had to commit some write$/,
   );
-  assert.match(lineOf([...fault(FLOOR, 2, 5), ...fault(FLOOR, 6, 20, "g")]), /; g and 1 other fault excused the rest$/);
+  assert.match(
+    lineOf([...fault(FLOOR, 2, 5), ...fault(FLOOR, 6, 20, "g")]),
+    /; the other requests were allowed to fail because of g and 1 other fault$/,
+  );
 });
 
 slowTest("epochs find the outages of the whole history", () => {

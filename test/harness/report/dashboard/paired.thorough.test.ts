@@ -38,10 +38,10 @@ test("the first chart is one line across hosts, with its band, its limits and a 
   );
   assert.equal(shapes("interval").length, 4);
   assert.match(shapes("unbounded").join(), /^\d+ 0H\d+v150H\d+z$/, "from the top to the bottom");
-  assert.deepEqual(chart.match(/(?<=>)(limit|new pin|failed|undecided)[^<]*/g), [
+  assert.deepEqual(chart.match(/(?<=>)(limit|previous build changed|failed|undecided)[^<]*/g), [
     "failed",
     "undecided",
-    "new pin: 1.1",
+    "previous build changed: 1.1",
     "limit +5 %",
     "limit +8 %",
   ]);
@@ -50,17 +50,17 @@ test("the first chart is one line across hosts, with its band, its limits and a 
 test("the head is about an exceeded limit, also on an undecided night, and claims no absence of regressions", async (t) => {
   const fake = fakeSuiteRunner(t);
   await runPaired(fake, times(4, { more: UNPAIRED }));
-  assert.match(partOf(fake, /<header>.*<\/header>/s), /No open regression/);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.match(partOf(fake, /id="chart-1".*?<\/figure>/s), />baseline<.*class="curve dashed"[^>]* d="M\d+ 75 \d+ 75"/s);
   for (const [night, headline] of [
     [{ cpu: 1.1 }, /<h1>ts=…\/b9 uses [\d.]+ to [\d.]+ % more CPU per request than ts=…/],
-    [{ pairs: 2 }, /<h1>ts=…\/b11 has not shown that a regression is fixed: CPU per request .* it stays open/s],
+    [{ pairs: 2 }, /<h1>ts=…\/b11 has not shown that a regression is fixed: CPU per request .* it remains unresolved/s],
   ]) {
     await runPaired(fake, [{ ...night, more: UNPAIRED }]);
     const head = partOf(fake, /<header>.*<\/header>/s);
     assert.match(head, headline);
-    assert.match(head, /1 open regression.*2\.0 \(c7\).*2\.0 \(c9\).*<h3>CPU per request/s);
-    assert.doesNotMatch(head, /No open regression|class="run failed"/);
+    assert.match(head, /1 unresolved regression.*2\.0 \(c7\).*2\.0 \(c9\).*<h3>CPU per request/s);
+    assert.doesNotMatch(head, /No unresolved regression|class="run failed"/);
   }
 });
 
@@ -84,11 +84,11 @@ test("nights without the comparison warn of its open limit, on its target and fo
   };
   await runPaired(fake, [{ cpu: 1.1 }, ...times(3, { more: UNPAIRED })]);
   assert.equal(await warningOn(), undefined);
-  assert.match(partOf(fake, /<header>.*<\/header>/s), /No open regression/);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   await runPaired(fake, [{ cpu: 1.1 }]);
   for (let night = 1; night < 29; night++) assert.match(await warningOn(), /request\.steady\.cpu .* stays open/);
-  assert.match(partOf(fake, /<header>.*<\/header>/s), /stays open/);
-  assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No open regression/);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /remains unresolved/);
+  assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.equal(await warningOn("ts"), undefined);
   assert.match(await warningOn(), /stays open/);
   assert.equal(await warningOn(), undefined);

@@ -80,7 +80,7 @@ test("the header shows the latest failures, since when they fail, and the known 
   const head = MONTH_PAGE.split("<main>")[0] as string;
   assert.match(
     textOf(head),
-    /FAIL.*writes on ts: 2 acknowledged writes were lost.*Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec.*\d+ open regressions.*Next:.*faultline run writes --target ts/s,
+    /FAIL.*writes on ts: 2 acknowledged writes were lost.*Failed in 3 suite runs, since Wed 16 Dec; last passed Tue 15 Dec.*\d+ unresolved regressions.*Next:.*faultline run writes --target ts/s,
   );
   assert.equal(head.includes("<h2>writes on ts"), false, "the failure is shown once");
   assert.match(
@@ -111,20 +111,20 @@ test("the dashboard leads with a regression, and with its chart, until it is fix
     page,
     /<h1>The suite passed, but steady on ts has regressed: median put latency in steady rose from 2\.00 ms to 6\.00 ms.*id="lead-chart-1"/s,
   );
-  assert.match(page, /<h2>1 open regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
+  assert.match(page, /<h2>1 unresolved regression<.*Since Wed 16 Dec, on the same build.*href="#chart-1".*<main>/s);
   assert.match(page, /id="chart-1".*class="labels of-alerts"><i[^>]*><\/i><span[^>]*>3\.00 times ts</s);
   assert.match(page, /steady on ts\)<.*>2\.00 ms<.*>6\.00 ms<.*class="worse">3\.00 times</);
   assert.match(page, /`accepted`: \{ plan: steady, target: ts, metric: put\.steady\.p50, since: 2026-12-16T/);
-  assert.match(headOf(historyOf([...regressed, "skipped"])), /1 open regression/);
-  assert.match(headOf(historyOf([...regressed, 2])), /<b>No open regression\.<\/b> <\/p>/);
+  assert.match(headOf(historyOf([...regressed, "skipped"])), /1 unresolved regression/);
+  assert.match(headOf(historyOf([...regressed, 2])), /<b>No unresolved regression\.<\/b> <\/p>/);
   const gate = { failsOnRegression: true, accepted: [{ since: "2026-12-16" }], thresholds: [] };
-  assert.doesNotMatch(headOf(historyOf(regressed).map((one) => ({ ...one, gate }))), /\d open regression/);
+  assert.doesNotMatch(headOf(historyOf(regressed).map((one) => ({ ...one, gate }))), /\d unresolved regression/);
   const young = headOf(historyOf([2, 6]));
   assert.match(young, /3 of 3 metrics could not be checked/);
-  assert.doesNotMatch(young, /No open regression/);
+  assert.doesNotMatch(young, /No unresolved regression/);
 });
 
-test("a chart has a red line only for an open regression, and says what became of the others", () => {
+test("a chart has a red line only for an unresolved regression, and says what became of the others", () => {
   const marksOf = (history: readonly SuiteRun[]): readonly string[] => {
     const page = indexOf(history);
     const charts = page.slice(page.indexOf('id="metrics"'), page.indexOf('id="changes"'));
@@ -135,7 +135,7 @@ test("a chart has a red line only for an open regression, and says what became o
       .flatMap(([, kind, labels = ""]) =>
         [...labels.matchAll(/<span[^>]*>([^<]*)/g)].map(([, label]) => `${kind}: ${label}`),
       );
-    assert.equal(page.includes("No open regression"), !marks.some((mark) => mark.startsWith("alert")));
+    assert.equal(page.includes("No unresolved regression"), !marks.some((mark) => mark.startsWith("alert")));
     return marks;
   };
   const early = [2, 2, 2, 2, 3.2, 3.2, 3.2, 3.2, 3.2];
@@ -152,7 +152,7 @@ test("a chart has a red line only for an open regression, and says what became o
   const moved = historyOf([...early, 3.2, 3.2, 3.2, 3.2]).map((one, i) =>
     i < early.length ? one : { ...one, machine: { ...one.machine, cpu: "another CPU" } },
   );
-  assert.deepEqual(marksOf(moved), ["note: +60 % ts (not open)"]);
+  assert.deepEqual(marksOf(moved), ["note: +60 % ts (no longer checked)"]);
 });
 
 test("the head, the grid, the charts and the list show labels, and the grid ends with the latest", () => {

@@ -125,7 +125,7 @@ test("only what moved is listed and charted, and the advice runs only the failed
   assert.match(text, /faultline compare A B --set 'costs.cases=\[put\]'/);
   assert.match(text, /bisect costs --good A --bad B --limit 'cost.put.wal-bytes 1.25x'/);
   assert.match(text, /cost.put.wal-bytes 1.6x/);
-  assert.doesNotMatch(text, /last good build is the pinned/);
+  assert.doesNotMatch(text, /last good build is the previous build/);
   const page = dashboard();
   for (const output of [text, page.split('id="paired"')[1]])
     assert.deepEqual([...new Set(output.match(COST_TITLES))], ["WAL bytes of a put", "CPU of a keepalive"]);

@@ -79,7 +79,7 @@ test("a fivefold regression fails once it is confirmed, names its size and build
   assert.ok(annotationsOf(confirmed.outcome)[0]?.includes(shown));
   assert.match(
     readFileSync(join(fake.reports, "index.html"), "utf8"),
-    /1 open regression<.*>p99 put latency in steady<.*\(steady on ts.*5\.00 times/s,
+    /1 unresolved regression<.*>p99 put latency in steady<.*\(steady on ts.*5\.00 times/s,
   );
   const accepted = `${FAILING}${accepting(confirmed)}`;
   assert.deepEqual(exitCodes(await runEach(fake, accepted, [25, 25, 125, 125, 125])), [0, 0, 0, 0, 1]);
@@ -140,7 +140,7 @@ test("an update of Node within its major version keeps the baseline, and is name
   assert.ok(results[2]?.headline.includes(`; Node changed too, from ${node} to ${process.version}`));
 });
 
-test("an open regression persists across a change of host until it is accepted", async (t) => {
+test("an unresolved regression persists across a change of host until it is accepted", async (t) => {
   const fake = fakeSuiteRunner(t);
   await runEach(fake, FAILING, [...GOOD, 25, 25, 25]);
   moveHost(fake, { cpu: "a retired CPU" });
@@ -272,7 +272,10 @@ test("a probable step warns, and stays out of the baseline, until it is accepted
   assert.match(warningOf(last)?.summary ?? "", /^A probable step, .*5\.00 ms to 6\.85 ms \(\+37 %\) since 2026-01-06/);
   assert.match(terminalText(suiteRunResult(last, fake.reports)), / 6\.80 ms +5\.00 ms +\+36 %/);
   const page = readFileSync(join(fake.reports, "index.html"), "utf8");
-  assert.match(page, /No open regression, but .*cannot detect a change of 20 %.*pair the build/);
+  assert.match(
+    page,
+    /No unresolved regression, but .*cannot detect a change of 20 %.*name the previous build with --against/,
+  );
   const entry = /\{.*\}/.exec(warningOf(last)?.details?.[0] ?? "")?.[0];
   assert.deepEqual((await runEach(fake, `${FAILING}accepted: [${entry}]\n`, [6.9])).map(warningOf), [undefined]);
 });
@@ -326,7 +329,7 @@ test("an edited plan starts a new series and says so once, and a revert continue
   assert.deepEqual(exitCodes(reverted), [0, 0, 1]);
 });
 
-test("an edit does not hide an open regression, which ends when it is accepted or shown to be fixed", async (t) => {
+test("an edit does not hide an unresolved regression, which ends when it is accepted or shown to be fixed", async (t) => {
   const fake = fakeSuiteRunner(t);
   await runEach(fake, await atRate(100, FAILING), [...GOOD, 25, 25, 25]);
   const [edited] = (await runEach(fake, await atRate(900, FAILING), [5])) as [DecidedSuiteRun];
@@ -457,7 +460,7 @@ test("a job that builds into a new folder each night finds a regression, and kee
   assert.match(terminalText(suiteRunResult(confirmed, "")), /etcd=b\/9 continues the series of etcd=b\/8,/);
   assert.deepEqual(confirmed.outcome.notes.filter(isActionable), []);
   const dashboard = readFileSync(join(fake.reports, "index.html"), "utf8");
-  assert.match(dashboard, /1 open regression<.*steady on etcd=b\/9<div class="soft">and 8 earlier builds/s);
+  assert.match(dashboard, /1 unresolved regression<.*steady on etcd=b\/9<div class="soft">and 8 earlier builds/s);
   const [trend] = trendsOf(readSuiteHistory(fake.reports).suiteRuns);
   assert.deepEqual(
     trend?.lines.map(({ target, points }) => [target, points.length]),
@@ -503,7 +506,7 @@ test("a regression in rotating folders outlasts a missing build and a repeat of 
   assert.equal(missing.exitCode, 1);
   assert.match(missing.headline, /^steady on \S+missing\S+ was not measured \(no such program\), .*builds\/2\//);
   assert.doesNotMatch(terminalText(suiteRunResult(missing, "")), /1 more|continues the series/);
-  assert.match(dashboard(), /was not measured, so an earlier regression stays open/);
+  assert.match(dashboard(), /was not measured, so an earlier regression remains unresolved/);
 
   const next = suiteRunResult(await night(8, 25), "");
   for (const verbose of [false, true])

@@ -102,7 +102,7 @@ for (const [title, nights, statuses] of [
   ["a limit that is raised too little does not", [BAD, { ...UNDECIDED, limits: [`${CPU} +8%`] }], "FAIL FAIL"],
   ["a factor that passes does not close a percentage", [BAD, { ...UNDECIDED, limits: [`${CPU} 3x`] }], "FAIL FAIL"],
   [
-    "an optional limit may be undecided only while it has no open regression",
+    "an optional limit may be undecided only while it has no unresolved regression",
     [SLOW_TAIL, UNDECIDED_TAIL, GOOD, UNDECIDED_TAIL],
     "FAIL FAIL PASS PASS",
   ],
@@ -149,7 +149,7 @@ for (const night of [BAD, { metric: CAPACITY, ratio: 0.5 }, { metric: PUT_P50, r
     assert.equal((await runNights(t, [night, { ...night, limits }])).statuses, "FAIL PASS");
   });
 
-test("a merge keeps the changes, and an open regression fails it although its shard was only undecided", async (t) => {
+test("a merge keeps the changes, and an unresolved regression fails it although its shard was only undecided", async (t) => {
   const { history, statuses } = await runNights(t, [BAD, { ...UNDECIDED, shard: { index: 1, of: 2 } }]);
   assert.equal(statuses, "FAIL INCONCLUSIVE");
   const first = history[1];
@@ -169,7 +169,7 @@ test("a merge keeps the changes, and an open regression fails it although its sh
 test("a regression that has grown by more than its limit is bisected for that growth", async (t) => {
   const stepAfter = async (ratio: number) => (await runNights(t, [{ ratio: 1.06 }, { ratio }])).result.next[0];
   const grown = await stepAfter(1.6);
-  assert.match(grown.text, /Find the commit that made it grow:$/);
+  assert.match(grown.text, /Find the commit that made the regression larger:$/);
   assert.match(grown.command, /--bad 'ts@git:\.#c2' .*cpu \+30%'$/);
   assert.match((await stepAfter(1.09)).command, /--bad 'ts@git:\.#c1' /);
 });

@@ -34,7 +34,7 @@ async function night(
   }));
 }
 
-/** A history in which the entries have had an open regression since 2026-01-05. */
+/** A history in which the entries have had an unresolved regression since 2026-01-05. */
 async function regressed(t: TestContext, entries: readonly string[] = ["old"]): Promise<FakeSuiteRunner> {
   const fake = fakeSuiteRunner(t);
   for (const ms of [...GOOD, SLOW, SLOW]) await night(fake, entries, ms);
@@ -59,7 +59,7 @@ test("a regression follows each rename until it is fixed, in the verdict and on 
   assert.deepEqual([renamed.exitCode, subjectsOf(renamed)], [1, ["put.steady.p99 of new on ts"]]);
   assert.match(terminalText(suiteRunResult(renamed, fake.reports)), /new continues the series of old/);
   const page = pageOf(fake);
-  assert.match(page, /1 open regression</);
+  assert.match(page, /1 unresolved regression</);
   assert.deepEqual([...new Set(page.match(/put\.steady\.p99 of \w+(?=\. Latest)/g))], ["put.steady.p99 of new"]);
   assert.deepEqual(page.match(/(?<=<th scope="row">)\w+ on ts.*?(?=<\/th>)/g), [
     'new on ts<div class="soft">formerly old</div>',
@@ -80,7 +80,7 @@ test("a regression is accepted under either name, and a name that no entry has h
   const fake = await regressed(t);
   for (const name of ["old", "old", "new"])
     assert.equal((await night(fake, ["new"], SLOW, accepting(name))).exitCode, 0);
-  assert.doesNotMatch(pageOf(fake), /\d open regression/);
+  assert.doesNotMatch(pageOf(fake), /\d unresolved regression/);
   await assert.rejects(night(fake, ["new"], SLOW, accepting("olden")), /"olden" is not a plan/);
   await assert.rejects(
     night(fake, [OTHER_PLAN.replace("new", "other")], SLOW, accepting("old")),
@@ -135,7 +135,7 @@ test("a regression that cannot be followed ends with a warning, and its series n
     assert.equal(result.exitCode, 0);
     assert.match(
       terminalText(suiteRunResult(result, fake.reports)).replaceAll(/\s+/g, " "),
-      /old is no longer in the suite, so the open regression in put\.steady\.p99 of old on ts is no longer checked/,
+      /old is no longer in the suite, so the unresolved regression in put\.steady\.p99 of old on ts is no longer checked/,
     );
     const [head = "", rest = ""] = pageOf(fake).split('<h2 id="metrics">');
     const charted = (text: string) => text.match(/(?<=put\.steady\.p99 of )\w+(?=\. Latest)/g) ?? [];

@@ -201,7 +201,11 @@ test("noisy CPU does not hide a doubled latency", async (t) => {
 test("every output says what else looks worse, and which rows a pass needs", async (t) => {
   const { pages, ofSuite } = await sharedAnswer(t, pairsOf({ [CPU]: 1.047, [P50]: 1.19 }, 0.025, 9));
   for (const output of [...pages, terminalText(ofSuite)])
-    for (const text of ["also looks worse: median latency (+19.0 %)", "a pass needs only CPU", "no worse than +"])
+    for (const text of [
+      "also looks worse: median latency (+19.0 %)",
+      "Of the undecided metrics, only CPU",
+      "no worse than +",
+    ])
       assert.ok(output.includes(text), text);
 });
 
