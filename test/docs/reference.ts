@@ -12,9 +12,11 @@ import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
 import { samplesNeeded } from "../../src/harness/metrics/percentiles.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { formatMetric } from "../../src/harness/model/format.ts";
+import type { WaiverName } from "../../src/harness/model/outcome.ts";
 import { planJsonSchema } from "../../src/harness/plan/plan.ts";
 import { ETCD_DEVIATIONS } from "../../src/harness/policy/etcd-deviations.ts";
-import { WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
+import { WAIVER_RULES } from "../../src/harness/policy/waiver-rules.ts";
+import { WAIVER_NAMES, WAIVERS, type Waiver } from "../../src/harness/policy/waivers.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { LISTS, suiteJsonSchema } from "../../src/harness/suite/file/schema.ts";
 import { targetJsonSchema } from "../../src/harness/targets/file/schema.ts";
@@ -37,12 +39,28 @@ const FAILPOINT_TRIGGERS: Readonly<Record<FailpointTrigger, string>> = {
   replay: "A restart",
 };
 
-const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], string>> = {
-  run: "Within one run",
-  known: "For failures that a suite lists",
-  series: "Among several runs",
-  conformance: "In conformance tests",
-  metrics: "For metrics",
+const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], readonly [title: string, intro: string]>> = {
+  run: ["Within one run", "These waivers apply to the checks and thresholds of a single run."],
+  known: [
+    "For failures that a suite lists",
+    "These waivers keep a failure that is already known, and whatever it left untested, from blocking a suite or a hunt.",
+  ],
+  series: [
+    "Among several runs",
+    "These waivers apply when a command combines several runs into one verdict, as `suite`, `hunt` and `compare` do.",
+  ],
+  conformance: [
+    "In conformance tests",
+    "These waivers apply to the results of `conformance`. A **row** is its test of one call or guarantee of etcd.",
+  ],
+  metrics: ["For metrics", "These waivers apply when faultline compares a metric with a baseline or with a limit."],
+};
+
+/** What a waiver can turn evidence into, other than a doubt. */
+const WAIVER_RESULTS: Readonly<Partial<Record<Waiver["becomes"], string>>> = {
+  pass: "a pass",
+  known: "a known failure, which allows a pass",
+  warning: "a warning, which allows a pass",
 };
 
 type FaultFilter = (kind: FaultKind) => boolean;
@@ -221,9 +239,9 @@ function failpointRow([trigger, work]: [string, string]): string[] {
 
 function waiverSections(): string {
   return Object.entries(WAIVER_SCOPES)
-    .map(([scope, title]) => {
-      const waivers = Object.entries(WAIVERS).filter(([, waiver]) => waiver.scope === scope);
-      return [`### ${title}`, ...waivers.map(waiverSection)].join("\n\n");
+    .map(([scope, [title, intro]]) => {
+      const waivers = WAIVER_NAMES.filter((name) => WAIVERS[name].scope === scope);
+      return [`### ${title}`, intro, ...waivers.map(waiverSection)].join("\n\n");
     })
     .join("\n\n");
 }
@@ -268,13 +286,21 @@ function measureRow([name, { subjects, byPlace, definition, only, better, unit }
   ];
 }
 
-function waiverSection([name, { shown, covers, becomes, needs, limit }]: [string, Waiver]): string {
-  const result = ["pass", "known", "warning"].includes(becomes) ? becomes : `INCONCLUSIVE (\`${becomes}\`)`;
+function waiverSection(name: WaiverName): string {
+  const { shown, covers, becomes } = WAIVERS[name];
+  const { condition, cases, limits } = WAIVER_RULES[name];
+  const result = WAIVER_RESULTS[becomes] ?? `INCONCLUSIVE, with the cause \`${becomes}\``;
   return [
     `#### ${name}`,
-    `"${shown}". Covers ${codeList(covers)}. Result: ${result}.`,
-    `${needs} **Limit:** ${limit}`,
+    `**Condition:** ${condition}`,
+    ...(cases === undefined ? [] : [bullets(cases)]),
+    ...(limits.length === 1 ? [`**Limit:** ${limits[0]}`] : ["**Limits:**", bullets(limits)]),
+    `**Effect:** The waiver turns ${covers.length === 1 ? "" : "any of "}${codeList(covers)} into ${result}. Outputs call it "${shown}".`,
   ].join("\n\n");
+}
+
+function bullets(items: readonly string[]): string {
+  return items.map((item) => `- ${item}`).join("\n");
 }
 
 if (process.argv[1] === import.meta.filename) for (const { file, wanted } of pages()) writeFileSync(file, wanted);

@@ -45,11 +45,16 @@ export interface Doubt {
   readonly details?: readonly string[];
 }
 
-/** What each cause means and what the user can do about it, as Markdown for the guide to verdicts. */
+/**
+ * What each cause means and what the user can do about it, as Markdown for results and for docs/reference/causes.md.
+ * Some of these texts are also written to JSON, where they must keep their words (see wording.ts): the advice of
+ * `previous-failed`, `NO_METRICS_ADVICE`, and the meaning of a cause that `Findings.result` gets beside a violation.
+ */
 export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; readonly advice: string }>> = {
   "check-threw": {
     meaning: "A check threw an error or returned an invalid result, so it may have missed a violation.",
-    advice: "Fix the plugin, or report the bug in faultline. Then run `faultline check reports/RUN`.",
+    advice:
+      "If the check comes from a plugin, fix the plugin. Otherwise, report the bug in faultline. Then run `faultline check reports/RUN`.",
   },
   "nothing-to-check": {
     meaning: "The run recorded nothing of the kind that a check examines.",
@@ -57,75 +62,80 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "missing-data": {
     meaning: "A check lacked part of its input, such as a member's hash or the final read of a key.",
-    advice: "The summary names what is missing. If a member did not respond, read its log.",
+    advice: "The summary names the missing data. If a member did not respond, read that member's log.",
   },
   "log-unchecked": {
     meaning:
-      "The members' logs were not searched in full: one could not be read or grew faster than it was searched, a pattern was too slow, or there were too many different failures.",
+      "faultline could not search the members' logs in full. A log was unreadable or grew too fast, a pattern was too slow, or the logs had too many different failures.",
     advice:
-      "The summary says which. Simplify a pattern of `failOnLog`, or make it match only the part of a line that stays the same. If a sanitizer has too many reports, fix or suppress some.",
+      "The summary names the reason. Simplify a slow pattern in `failOnLog`. If a pattern finds too many different failures, make it match only the constant part of the line. If a sanitizer prints too many reports, fix or suppress some of them.",
   },
   "watch-refused": {
-    meaning: "A member refused or cancelled a watch until the end, so the last events could not be checked.",
-    advice: "The summary quotes the member's reason. Look at the user's permissions and the store's limits on watches.",
+    meaning:
+      "A member kept refusing or cancelling a watch until the run ended, so the last events could not be checked.",
+    advice: "The summary quotes the member's reason. Check the user's permissions and the store's limits on watches.",
   },
   "checker-budget": {
     meaning: "The search for a valid order of the operations ended with neither an order nor a counterexample.",
-    advice: "Use more keys or fewer clients, so that fewer writes of unknown outcome overlap.",
+    advice: "Use more keys or fewer clients. The search is faster if fewer writes with an unknown outcome overlap.",
   },
   "history-released": {
     meaning: "A run that was checked in epochs had released the records that would decide a later response.",
-    advice: "Add watchers, or repeat the run at a length that is checked whole.",
+    advice:
+      "A long run is checked in parts (epochs), and frees old records to save memory. Add watchers to the plan, or make the run short enough to be checked in one piece.",
   },
   "other-clients": {
     meaning:
-      "Requests that the history does not contain, from other clients or from before it began, may explain what the store returned.",
+      "Requests that are missing from the history may explain what the store returned. They may come from other clients, or from before the history began.",
     advice:
-      "If the store was not empty, begin your history with a read of all its keys. If it has other clients, use keys that they do not write, or record their requests too.",
+      "If the store was not empty, begin your history with a read of all its keys. If the store has other clients, use keys that they do not write, or record their requests too.",
   },
   "store-failed": {
-    meaning: "An application broke its rules in a run in which the store failed too.",
-    advice: "Run the same plan on a store that passes it.",
+    meaning: "An application failed one of its checks, but the store failed in the same run and may be the cause.",
+    advice: "Run the same plan on a store that passes the plan's checks.",
   },
   "fault-unverified": {
-    meaning: "A fault was not injected or had no visible effect, so surviving it proves nothing.",
+    meaning: "A fault was not injected or had no visible effect, so the run does not show that the store survives it.",
     advice:
-      "If the fault never began, make the load longer or check its trigger. If its site was not reached, add the load or fault that leads there. Otherwise make the fault longer, or move it away from other faults.",
+      "If the fault never began, make the load longer or check the fault's trigger. If the fault waits at a place in the server's code, add the load or fault that reaches that place. Otherwise, make the fault longer, or schedule it apart from other faults.",
   },
   "no-failover": {
     meaning:
-      "A target file promises to survive a loss, but a suite's entry `failover` checked too few requests after one. The run alone passes, and says how much it checked.",
+      "The target file promises that the store survives the loss of a process, but the suite's entry `failover` checked too few requests after such a loss. The run itself passes, and reports how much it checked.",
     advice:
-      "Look at the entry's `duration` and `set`. A fault must take the leader or a process that the store may lose away for longer than the recovery time, under a load whose errors count.",
+      "Check the entry's `duration` and `set`. A fault must keep the leader, or a process that the store may lose, unavailable for longer than the recovery time. The plan must not allow errors in the load during that time.",
   },
   "harness-failed": {
-    meaning: "faultline, its runtime or a plugin failed during the run, or the run was killed.",
-    advice: "Remove the cause that the summary names, and run again.",
+    meaning: "faultline, the runtime of the members or a plugin failed during the run, or the run was killed.",
+    advice: "Fix the problem that the summary names, and run again.",
   },
   "ended-early": {
-    meaning: "The run ended before its plan did, at a limit of its history or because of `stopEarly`.",
-    advice: "The summary names the limit. Add `epochs: {}` and regular compaction to the plan, or lower the load.",
+    meaning:
+      "The run ended before the end of its plan, because the recorded history reached a limit or because of `stopEarly`.",
+    advice:
+      "The summary names the limit. For a long run, add `epochs: {}` and regular compaction to the plan, or lower the load.",
   },
   "near-quota": {
-    meaning: "The load was ended, because it could have filled the quota of an external cluster.",
-    advice: "Use smaller values, a lower rate or a shorter run, or make room in the cluster as the summary says.",
+    meaning: "faultline stopped the load, because it could have filled the storage quota of an external cluster.",
+    advice: "Use smaller values, a lower rate or a shorter run, or free space in the cluster as the summary describes.",
   },
   "missing-right": {
-    meaning: "The user of an external cluster lacks a right that one of the plan's checks needs.",
-    advice: "Pass a `--user` who has that right, or remove the check from the plan's `checks`.",
+    meaning: "The user of an external cluster lacks a permission that one of the plan's checks needs.",
+    advice: "Pass a `--user` who has that permission, or remove the check from the plan's `checks`.",
   },
   "missing-call": {
     meaning: "The store does not implement a call that one of the plan's checks needs.",
     advice:
-      "In etcd and etcd-ts, that is a defect. For another store, list the call under `lacks` in its target file, and remove the check from the plan's `checks`.",
+      "In Go etcd and etcd-ts, a missing call is a defect. For another store, list the call under `lacks` in its target file, and remove the check from the plan's `checks`.",
   },
   "host-stall": {
     meaning: "The store or an application was late while the host stalled.",
     advice:
-      "Run again. If it recurs, try a lower rate and a longer run, or a runner with dedicated cores and a faster disk.",
+      "Run again. If the host stalls again, try a lower rate and a longer run, or a host with dedicated cores and a faster disk.",
   },
   "unknown-timing": {
-    meaning: "A running cluster took longer to replace its leader than etcd's default election timeout allows.",
+    meaning:
+      "An external cluster took longer to replace its leader than etcd's default election timeout allows, and its actual timeout is unknown.",
     advice: "State the cluster's election timeout as `availability.electionTimeout` in its target file, and run again.",
   },
   "generator-behind": {
@@ -133,61 +143,63 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     advice: "Lower the rate, or give faultline more cores.",
   },
   unresponsive: {
-    meaning: "Most requests failed, but the errors do not prove a liveness failure.",
-    advice: "Suspect the store: read its errors in the report, and run for longer without faults.",
+    meaning: "Most requests failed, but the errors are not enough to prove a liveness failure.",
+    advice: "The store may be at fault. Read its errors in the report, and run for longer without faults.",
   },
   "preload-failed": {
-    meaning: "The data set could not be written to every member, so no phase ran.",
-    advice: "The summary has the last error. If the store is full, raise its quota or preload less.",
+    meaning: "faultline could not write the plan's initial data to every member, so no phase ran.",
+    advice: "The summary quotes the last error. If the store is full, raise its quota or preload less data.",
   },
   unsettled: {
     meaning: "The run ended while a fault was still active or members were still catching up.",
     advice: "Heal the faults earlier, or lower the load.",
   },
   "too-few-samples": {
-    meaning: "A metric was not measured, or not precisely enough to compare it with its limit.",
+    meaning: "A metric was not measured, or was not measured precisely enough to compare it with its limit.",
     advice:
-      "Collect more samples, with a longer run, a higher rate or, for a series, more `--budget`. If the metric is a percentile, a lower one needs fewer.",
+      "Collect more samples with a longer run or a higher rate. For a series of runs, raise `--budget`. A lower percentile, such as p95 instead of p99, needs fewer samples.",
   },
   "lower-bound": {
     meaning:
-      "A metric may be worse than measured: a side's outage lasted until the heal, watch events never arrived, or the slowest list, keepalive or handover was cut short.",
+      "A metric may be worse than measured, because the measurement was cut short. An outage lasted until the fault was healed, watch events never arrived, or the slowest list, keepalive or lock handover did not finish.",
     advice:
-      "For an outage, hold the fault for longer than the limit. For a watch latency, leave out what cancels watches, such as compactions. Otherwise, lengthen the phase.",
+      "For an outage, make the fault last longer than the threshold's limit. For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, make the phase longer.",
   },
   "too-few-runs": {
-    meaning: "A series has too few conclusive runs for its conclusion.",
-    advice: "Deal with the causes of any inconclusive runs. If there were none, raise the budget.",
+    meaning: "A series of runs has too few conclusive runs for a verdict.",
+    advice: "If some runs were inconclusive, fix their causes. Otherwise, raise the time budget.",
   },
   "not-comparable": {
-    meaning: "There is no baseline, or the results to combine come from different builds, plans, loads or hosts.",
+    meaning: "There is no baseline to compare with, or the results come from different builds, plans, loads or hosts.",
     advice:
-      "If a suite had no baseline yet, keep its reports folder and run it again. If its previous build cannot run a plan, remove `comparePrevious` from that entry. Otherwise, repeat the runs under the same conditions.",
+      "If a suite has no baseline yet, keep its reports folder and run the suite again. If the previous build cannot run a plan, remove `comparePrevious` from that entry. Otherwise, repeat the runs under the same conditions.",
   },
   "previous-failed": {
     meaning:
-      "The previous build failed on its own, so a suite could neither compare its target with it nor upgrade from it.",
+      "The previous build itself failed, so the suite could not compare the target with it or test an upgrade from it.",
     advice: "Pass another build to `--against`, or give the entry a plan that the previous build passes.",
   },
   "bug-undetected": {
-    meaning: "A build that is known to be broken did not show the expected failure, so a pass would prove nothing.",
+    meaning:
+      "A build that is known to have a bug did not show the expected failure, so a pass of another build would prove nothing.",
     advice: "Allow more runs, or use a plan that provokes the bug more often.",
   },
   "no-result": {
-    meaning: "A planned check, run, row or shard gave no result.",
-    advice: "Look for an earlier error or an exhausted budget, and run the missing part.",
+    meaning: "A planned check, run, conformance row or shard produced no result.",
+    advice: "Look for an earlier error or an exhausted time budget, and run the missing part.",
   },
   "partial-suite": {
-    meaning: "Only chosen entries of a suite were run.",
-    advice: "Run the suite without `--only` for its verdict.",
+    meaning: "Only the entries that `--only` selects were run, so the suite as a whole has no verdict.",
+    advice: "To get a verdict, run the suite without `--only`.",
   },
   "mostly-skipped": {
-    meaning: "Most entries of a suite test what the target does not have, so they were skipped.",
-    advice: "Write a suite of plans that suit the store. `--list` shows which entries do.",
+    meaning: "The suite skipped most of its entries, because they test features that the target does not have.",
+    advice: "Write a suite with plans that the store can run. `--list` shows which entries would run.",
   },
   unrecorded: {
-    meaning: "The result was stored by an earlier release, and its text does not tell the cause.",
-    advice: "Run `faultline check reports/RUN`, or run again.",
+    meaning:
+      "An earlier release of faultline stored this result without a cause, and its text does not reveal the cause.",
+    advice: "Run `faultline check reports/RUN`, or repeat the run.",
   },
 };
 
