@@ -128,13 +128,13 @@ const size = z.string().transform((text, context) => {
 
 const entry = z
   .strictObject({
-    plan: z.string().min(1).describe("A plan file, or the name of a shipped plan."),
+    plan: z.string().min(1).describe("A plan file, or the name of a built-in plan."),
     name: z
       .string()
       .min(1)
       .max(60)
       .describe(
-        "Names the entry in outputs and in `known`. Needed if a plan is listed twice. Default: `PLAN`, or `compare PLAN`.",
+        "The entry's name in outputs and in `known`. Required if the suite lists a plan twice. Default: `PLAN`, or `compare PLAN`.",
       )
       .optional(),
     rate: z
@@ -155,21 +155,25 @@ const entry = z
     targets: targets.describe("Overrides the suite's targets.").optional(),
     optional: z
       .boolean()
-      .describe("Runs after the other entries, and is skipped with a warning if it does not fit. Default: false.")
+      .describe(
+        "Runs the entry after the required entries, and skips it with a warning if too little of the budget remains. Default: false.",
+      )
       .optional(),
-    thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's."),
-    metrics: metrics.describe("Metrics of this plan that the history tracks, in addition to the suite's."),
+    thresholds: thresholds.describe("Thresholds for this plan, in addition to the suite's thresholds."),
+    metrics: metrics.describe("Metrics of this plan to track across suite runs, in addition to the suite's `metrics`."),
     figures: aliasOf("metrics", metrics),
   })
   .superRefine(oneSpelling("metrics", "figures"));
 const planned = entry.safeExtend({
   comparePrevious: z
     .boolean()
-    .describe("Fails if outages, errors, elections or latencies are grossly worse than on `against`. Default: false.")
+    .describe(
+      "Also runs the plan on the previous build, and fails if outages, errors, elections or latencies are grossly worse on the target. Default: false.",
+    )
     .optional(),
   skipIfUnsupported: z
     .boolean()
-    .describe("Skips the plan with a warning on a build that cannot take one of its faults. Default: false.")
+    .describe("Skips the entry with a warning if the build does not support one of the plan's faults. Default: false.")
     .optional(),
   optionalSettings: z
     .array(
@@ -180,7 +184,7 @@ const planned = entry.safeExtend({
     )
     .max(OPTIONAL_SETTINGS_MAX)
     .describe(
-      "Paths of the plan's settings that are left out, with a warning, where `skipIfUnsupported` or a target file would skip the entry.",
+      "Settings that the plan can run without, as paths such as `faults.1.defragment.interrupt`. If `skipIfUnsupported` or a target file would make the suite skip the entry, the suite omits these settings instead, and warns.",
     )
     .optional(),
 });
@@ -193,20 +197,28 @@ const compared = z.strictObject({
   budget: z
     .string()
     .refine((text) => parseDurationMs(text) !== null, { error: ({ input }) => durationError(String(input)) })
-    .describe("The time for the comparison on each target, from 8m to 24h, or from 1m for a plan with `costs`.")
+    .describe(
+      "The time limit for the comparison on each target, from 8m to 24h. For a plan with `costs`, the minimum is 1m.",
+    )
     .default("15m"),
   limits: z
     .array(z.string().max(200))
     .max(THRESHOLDS_MAX)
-    .describe("How much worse the target may be, as a list such as `[put.steady.p50 +10%, put.steady.p99 3x]`.")
+    .describe(
+      "How much worse than the previous build the target may be, as a list such as `[put.steady.p50 +10%, put.steady.p99 3x]`.",
+    )
     .default([]),
   keepFaults: z
     .boolean()
-    .describe("Measures under the plan's delays that cover its measured phase. Default: false.")
+    .describe(
+      "Keeps the plan's `latency` and `packet-loss` faults that last for the whole measured phase, instead of measuring without faults. Default: false.",
+    )
     .optional(),
   skipWithoutAgainst: z
     .boolean()
-    .describe("Runs only on the targets of the same store as `against`, and on none without it. Default: false.")
+    .describe(
+      "Runs the comparison only on targets that are the same store as the previous build. Without a previous build, the suite skips the comparison. Default: false.",
+    )
     .optional(),
 });
 
@@ -214,13 +226,17 @@ const hunted = z
   .strictObject({
     plan: z
       .string()
-      .describe("A plan whose cluster, workloads and applications the hunt keeps. Default: none.")
+      .describe(
+        "A plan that supplies the cluster, workloads and applications. The hunt then generates only the phases and faults. Default: none.",
+      )
       .default(""),
     name: z
       .string()
       .min(1)
       .max(60)
-      .describe("The `plan` of its `known` entries. Default: `hunt`, or `hunt PLAN`.")
+      .describe(
+        "The hunt's name. To list a finding of this hunt under `known`, use this name as `plan`. Default: `hunt`, or `hunt PLAN`.",
+      )
       .optional(),
     set: entry.shape.set,
     targets: entry.shape.targets,
@@ -228,11 +244,13 @@ const hunted = z
     budget: z
       .string()
       .refine((text) => (duration.safeParse(text).data ?? 0) >= HUNT_MIN_MS, "must be a duration from 10s to 168h")
-      .describe("The time for the hunt on each target, including shrinking.")
+      .describe("The time limit for the hunt on each target, including shrinking.")
       .default("15m"),
     includeKnownBugs: z
       .boolean()
-      .describe("Triggers the target's known bugs often, and fails for them. Default: false.")
+      .describe(
+        "Often generates plans that trigger the target's known bugs, and lets those bugs fail the hunt. Default: false.",
+      )
       .optional(),
   })
   .refine(({ plan, set = {} }) => plan !== "" || Object.keys(set).length === 0, {
@@ -249,44 +267,50 @@ function listOf<Entry extends z.ZodType<EntrySettings>>(one: Entry): z.ZodType<r
 
 const known = z.strictObject({
   target: target.describe(
-    "A target of the suite, or `etcd@*` for every build of Go etcd. With `--target`, entries for other targets are ignored.",
+    "A target of the suite, or `etcd@*` for every build of Go etcd. If you pass `--target`, the suite ignores the known failures of other targets.",
   ),
   plan: z.string().describe("The name of the suite's entry that fails."),
   check: z
     .string()
-    .describe("The check that reports the violation, or `liveness`. For `conformance`: `row` or `differential`.")
+    .describe(
+      "The check that reports the violation, or `liveness`. For a failure of the conformance test, use `row` or `differential`.",
+    )
     .nullable()
     .default(null),
   rule: z
     .union([z.string().transform((rule) => [rule]), z.array(z.string()).max(RULES_MAX)])
     .describe(
-      "The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`. For `conformance`: the rows or differences.",
+      "The violated rules of the check `watch`, `lease` or `lock`, such as `[Ordered, Unique]`. For the conformance test, list the failing rows or the differences here.",
     )
     .default([]),
   class: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
     .describe(
-      "The classes of anomaly, such as `stale read`. For a row: `wrong`, `unsupported` or `hang`. For a difference, or a mismatch after a restart: as the suite prints it. Default: all.",
+      "The classes of anomaly, such as `stale read`. For a conformance row, the class is `wrong`, `unsupported` or `hang`. For a difference between builds, or a mismatch after a restart, copy the class that the suite prints. Default: all.",
     )
     .optional(),
   stuck: z
     .union([z.string().transform((name) => [name]), z.array(z.string()).min(1).max(RULES_MAX)])
     .describe(
-      "For `liveness`: what is stuck, such as `put` or `MemberPromote`. Required for a plan; for a hunt, default: all.",
+      "With `check: liveness`, the requests that are stuck, such as `put` or `MemberPromote`. Required for the failure of a plan. For a hunt, omit it to match every liveness failure.",
     )
     .optional(),
   crash: z
     .string()
     .trim()
     .min(1)
-    .describe("A substring of the signature of a crash or a logged failure. Use either this or `check`.")
+    .describe(
+      "Part of the signature (the fatal log message) of a crash, or of a failure that a member logged. Use either `crash` or `check`.",
+    )
     .nullable()
     .default(null),
   limit: z
     .string()
     .trim()
     .max(200)
-    .describe("Instead of `check` or `crash`: the limit up to which a cost is accepted, such as `cost.put.cpu 3x`.")
+    .describe(
+      "Accepts a regression in one cost up to this limit, such as `cost.put.cpu 3x`. Use it instead of `check` or `crash`.",
+    )
     .optional(),
   issue: z
     .union([z.string(), z.number()])
@@ -298,7 +322,7 @@ const known = z.strictObject({
     .string()
     .overwrite((text) => text.trim().replaceAll(/\s+/g, " "))
     .max(500)
-    .describe("Why it is accepted, which is shown with the failure.")
+    .describe("Why you accept the failure. Outputs show this text with the failure.")
     .optional(),
 });
 
@@ -310,9 +334,14 @@ const accepted = z.strictObject({
     .refine(isDateOrTime, {
       error: ({ input }) => `"${input}" is not a time; expected, for example, 2026-12-18 or 2026-12-18T02:00:00Z`,
     })
-    .describe("Suite runs from this date (UTC) or time on form the new baseline."),
-  plan: z.string().describe("The entry that regressed, by its name or an earlier one. Default: every plan.").optional(),
-  target: target.describe("The target, spelled as the suite runs it. Default: every target.").optional(),
+    .describe("The date (in UTC) or time at which the new baseline starts. Earlier suite runs are not part of it."),
+  plan: z
+    .string()
+    .describe("The name of the entry that regressed. A former name of the entry also works. Default: every plan.")
+    .optional(),
+  target: target
+    .describe("The target that regressed, written exactly as the suite runs it. Default: every target.")
+    .optional(),
   metric: z.string().describe("The metric that regressed. Default: every metric.").optional(),
   reason: z.string().max(500).describe("A note for readers of the suite file.").optional(),
 });
@@ -331,23 +360,27 @@ const mustFail = z.strictObject({
     .min(1)
     .describe("The plan that must detect the bug. `promises` is the older name of `safety`.")
     .default("promises"),
-  target: target.describe("The server with the bug.").default("mutant:read-locally"),
+  target: target.describe("The server with the deliberate bug.").default("mutant:read-locally"),
 });
 
 const conformance = z.strictObject({
   duration: duration
     .refine((ms) => ms <= 60_000, "must be at most 1m")
-    .describe("The time under load for each guarantee. Default: 3s.")
+    .describe("How long to test each guarantee under load. Default: 3s.")
     .optional(),
-  gateway: z.boolean().describe("Also sends the rows through the JSON gateway.").default(false),
+  gateway: z.boolean().describe("Also tests the conformance rows through etcd's JSON gateway.").default(false),
   differential: z
     .boolean()
-    .describe("With `against`, also sends the same random requests to both builds, and compares the responses.")
+    .describe(
+      "Also sends the same random requests to the target and the previous build, and compares the responses. Needs a previous build.",
+    )
     .default(false),
   // A default value would change the digest of every suite, so that the runs of 0.6.0 could not be resumed.
   drawnSeed: z
     .boolean()
-    .describe("With `differential`, repeats that test with other requests in each suite run. Default: `false`.")
+    .describe(
+      "With `differential`, repeats that comparison with a new seed in each suite run, so that it sends other requests. Default: `false`.",
+    )
     .optional(),
 });
 
@@ -377,14 +410,16 @@ const suiteSchema = z
     name: z
       .string()
       .regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be at most 40 lower-case letters, digits and dashes")
-      .describe("Names the suite in outputs and in the history."),
+      .describe("The suite's name in outputs and in its history."),
     description: z.string().max(500).describe("One sentence on what the suite is for.").default(""),
     budget: duration.describe("The time limit for the whole suite run, including its self-checks."),
     targets: targets
-      .describe("The stores on which each entry runs. `--target` overrides them, and those of the entries.")
+      .describe("The stores on which each entry runs. `--target` overrides this list, and the `targets` of each entry.")
       .default(["ts"]),
     against: target
-      .describe("The previous build, for `upgrades`, `compare` and `comparePrevious`. `--against` overrides it.")
+      .describe(
+        "The previous build, such as your last release. `upgrades` start from this build, and `compare` and `comparePrevious` compare each target with it. `--against` overrides this key.",
+      )
       .optional(),
     reference: target
       .refine(
@@ -392,55 +427,71 @@ const suiteSchema = z
         `expected a pinned build: etcd@${NEWEST_ETCD}, etcd=BINARY or ts=DIR`,
       )
       .describe(
-        "A pinned build that runs first and last. A change in its CPU per request shows that the host's speed changed. A release is downloaded only if it has `+official`.",
+        "A build that never changes, which the suite runs first and last to measure the host's speed. If this build's CPU per request changes, the host's speed has changed. faultline downloads a release for this key only if it has the suffix `+official`.",
       )
       .optional(),
     mustFail: mustFail
       .nullable()
-      .describe("A self-check on a server with a deliberate bug, which must be detected. `null` disables it.")
+      .describe(
+        "A self-check: the suite runs a plan on a server with a deliberate bug, and the checks must detect that bug. `null` disables the self-check.",
+      )
       .default(mustFail.parse({})),
     conformance: z
       .union([z.boolean(), conformance])
-      .describe("Runs `faultline conformance` on each target. With `against`, a row fails only if it has become worse.")
+      .describe(
+        "Runs `faultline conformance` on each target. If there is a previous build, a conformance row fails only if its result is worse than on that build.",
+      )
       .default(false),
     fitSettings: z
       .boolean()
-      .describe("Leaves out, with a warning, each key of an entry's `set` that a build or the runtime rules out.")
+      .describe(
+        "If a build or the runtime does not support a setting in an entry's `set`, the suite omits that setting and warns.",
+      )
       .default(false),
-    upgrades: listOf(entry).describe("Plans with the fault `upgrade`, from the previous build to each target."),
+    upgrades: listOf(entry).describe(
+      "Plans with the fault `upgrade`, which upgrade a cluster from the previous build to each target.",
+    ),
     plans: listOf(planned).describe(
       "Plans that run once on each target. Their metrics are compared with earlier suite runs.",
     ),
     compare: listOf(compared).describe("Performance comparisons of each target with the previous build."),
-    hunts: listOf(hunted).describe("Hunts with random plans. Each finding fails the suite until `known` names it."),
+    hunts: listOf(hunted).describe(
+      "Hunts with random plans. Each finding fails the suite until you list it under `known`.",
+    ),
     search: listOf(entry).describe("Plans that are repeated with new seeds until the budget is spent."),
     bugs: z
       .array(z.string())
       .max(PLANS_MAX)
       .describe(
-        "Plans of Go etcd's bugs, such as `etcd-18667`, that take turns with `search` if they fit the target and the previous build lacks the bug.",
+        "Plans that reproduce old bugs of Go etcd, such as `etcd-18667`. They alternate with the runs of `search`. A plan runs only if the target supports all of it, and the previous build does not have the bug.",
       )
       .default([]),
     core: z
       .array(z.string())
       .max(PLANS_MAX)
       .describe(
-        "The names of entries that run first and always. With a smaller `--budget`, the others may then be left out.",
+        "The names of the core entries, which always run, and run first. If `--budget` is smaller than the suite's `budget`, the suite may skip entries that are not listed here.",
       )
       .default([]),
     thresholds: thresholds.describe(
-      "Thresholds for each entry of `upgrades`, `plans` and `search` that has the metric.",
+      "Thresholds for the entries of `upgrades`, `plans` and `search`. Each threshold applies to the entries that measure its metric.",
     ),
-    metrics: metrics.describe("Metrics that the history tracks for every plan that has them; at most 30 in total."),
+    metrics: metrics.describe(
+      "Metrics to track across suite runs, for every plan that measures them. A suite can track at most 30 metrics in total.",
+    ),
     figures: aliasOf("metrics", metrics),
     known: z.array(known).max(KNOWN_MAX).describe("Violations and crashes that do not fail the suite.").default([]),
     regressions: z
       .enum(["warn", "fail"])
       .describe(
-        "`fail`: a confirmed regression fails the suite until it is fixed or accepted, even while a comparison is undecided.",
+        "With `fail`, a confirmed regression fails every suite run until you fix or accept it, even if a later comparison is inconclusive. With `warn`, a regression of a tracked metric is only a warning.",
       )
       .default("warn"),
-    accepted: z.array(accepted).max(ACCEPTED_MAX).describe("Regressions that become the new baseline.").default([]),
+    accepted: z
+      .array(accepted)
+      .max(ACCEPTED_MAX)
+      .describe("Regressions that you accept. The metric's new level becomes its baseline.")
+      .default([]),
     keep: keep.describe("Retention limits for run folders. The history itself is never pruned.").prefault({}),
   })
   .superRefine(oneSpelling("metrics", "figures"));
