@@ -29,29 +29,42 @@ import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const OPTIONS = {
-  plan: argument("<plan>", "the folder of a failed run, a plan that fails, or with --limit the plan of the load"),
+  plan: argument(
+    "<plan>",
+    "the folder of a failed run, or a plan that fails. With --limit, the plan that supplies the load",
+  ),
   good: option(
     "<target>",
     "a release or commit without the problem: etcd@VERSION, etcd@git:DIR#REVISION or ts@git:DIR#REVISION",
   ).required(),
-  bad: option("<target>", "one with the problem; if it is the older one, the search is for the fix").required(),
+  bad: option(
+    "<target>",
+    "a release or commit with the problem. If it is older than --good, bisect searches for the fix",
+  ).required(),
   check: option(
     "<name>",
-    "the failure to follow, if there are several: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
+    "the failure to search for, if the plan causes several. Examples: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
   ),
-  limit: option("<limit>", "follow a metric instead, in which the bad end exceeds this: 'request.steady.cpu +5%'"),
+  limit: option(
+    "<limit>",
+    "search for a regression instead of a failure. Name the metric and a limit by which --bad is worse than --good, such as 'request.steady.cpu +5%'",
+  ),
   duration: option(
     "<time>",
-    "with --limit, the length of each run's measured phase (default: 20s)",
+    "with --limit: the length of each run's measured phase (default: 20s)",
     timeBetween(1000, 60_000, "must be between 1s and 1m"),
   ),
-  keepFaults: toggle("with --limit, measure under the plan's delays that cover its measured phase"),
+  keepFaults: toggle(
+    "with --limit: keep the plan's latency and packet-loss faults that last for the whole measured phase",
+  ),
   runtime: RUNTIME,
   set: SET,
-  budget: longBudgetOption("time limit; the remaining range is then printed").default("2h"),
-  resume: option("<dir>", "continue the bisection in this folder, with a new budget"),
-  seed: seedOption("the seed of the first run (default: the plan's)"),
-  out: outOption("directory for the folder of the bisection"),
+  budget: longBudgetOption("time limit. If the time runs out, bisect prints the range of builds that remains").default(
+    "2h",
+  ),
+  resume: option("<dir>", "continue the bisection that is saved in this folder, with a new time budget"),
+  seed: seedOption("random seed of the first run (default: the plan's seed)"),
+  out: outOption("directory in which to create the bisection's folder"),
   ...outputOptions("print the result as JSON"),
   open: OPEN,
   ...PLUGIN_OPTIONS,

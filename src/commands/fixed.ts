@@ -28,16 +28,16 @@ import { enterPrivateNetwork } from "./shared/private-network.ts";
 import { withSeriesContext } from "./shared/series-context.ts";
 
 const OPTIONS = {
-  plan: argument("<plan>", "a plan that fails on the old build, or the folder of such a run"),
+  plan: argument("<plan>", "a plan that fails on the old build, or the folder of a run that failed on it"),
   old: option("<target>", `the build that has the bug: ${TARGET_FORMS}`),
-  new: option("<target>", "the build that should fix it"),
+  new: option("<target>", "the build that should fix the bug"),
   newSet: repeatable(
     "<path=value>",
-    "a setting that should fix it, such as an application's command; --old and --new then default to the plan's target",
+    "a change to the plan that should fix the bug, such as another command for an application. --old and --new then default to the plan's target",
   ),
   oldRate: option(
     "<k/n>",
-    "the old build failed in k of n earlier runs, so one failure here is enough",
+    "the failure rate that you have already measured on the old build: k failures in n runs. The old build then has to fail only once more",
     parseRate,
   ).with({ formerly: "was" }),
   runtime: RUNTIME,

@@ -43,19 +43,32 @@ const PLANS_MAX = 1_000_000;
 const LABEL_WIDTH = 9;
 
 const OPTIONS = {
-  target: option("<target>", `${TARGET_FORMS} (default: that of --plan, or ts)`),
-  plan: option("<plan>", "keep this plan's cluster, workloads and applications, and draw its phases and faults"),
+  target: option("<target>", `the store to test (default: the target of --plan, or ts): ${TARGET_FORMS}`),
+  plan: option(
+    "<plan>",
+    "use this plan's cluster, workloads and applications, and generate only the phases and faults at random",
+  ),
   set: SET,
   budget: longBudgetOption(
-    "total time including shrinking, such as 30m or 3h; checked only between runs, so the last one may exceed it",
+    "total time including shrinking, such as 30m or 3h. faultline checks the time only between runs, so the last run may end later",
   ).default("1h"),
-  plans: option("<n>", "maximum number of plans", countUpTo(PLANS_MAX, "plans")),
-  seed: seedOption("seed of the first plan; each further plan uses the next one (default: random)"),
-  upgradeTo: option("<target>", "a second build, to which some plans upgrade, so that they run mixed versions"),
-  includeKnownBugs: toggle("trigger the target's known bugs often, and fail for them"),
-  blackholes: toggle("let half of the partitions drop packets (`as: blackhole`); default if --plan has such a fault"),
-  findings: option("<file>", "continue the hunts that this file records, and add this one to it"),
-  skipShrinking: toggle("spend the whole budget on random plans"),
+  plans: option("<n>", "maximum number of random plans to run", countUpTo(PLANS_MAX, "plans")),
+  seed: seedOption("seed of the first plan. Each further plan adds 1 to the seed (default: random)"),
+  upgradeTo: option(
+    "<target>",
+    "a second build. Some plans upgrade members to this build, to test a cluster with mixed versions",
+  ),
+  includeKnownBugs: toggle(
+    "often generate plans that trigger the target's known bugs, and let those bugs fail the hunt",
+  ),
+  blackholes: toggle(
+    "make half of the partitions silently drop packets (`as: blackhole`); on by default if --plan has such a fault",
+  ),
+  findings: option(
+    "<file>",
+    "a file that keeps findings between hunts. The hunt continues from the file, does not shrink old findings again, and adds its results",
+  ),
+  skipShrinking: toggle("do not shrink failing plans; spend the whole budget on new random plans"),
   jobs: JOBS,
   out: outOption("directory for the results"),
   ...outputOptions("print the findings as JSON"),

@@ -25,13 +25,19 @@ const { cacert, cert, key, insecureSkipTlsVerify } = ACCESS_OPTIONS;
 const TLS_OPTIONS = { cacert, cert, key, insecureSkipTlsVerify };
 
 const OPTIONS = {
-  file: argument("[file]", "the plan to create, or - for standard output (default: plan.yaml)"),
+  file: argument("[file]", "the plan file to create, or - for standard output (default: plan.yaml)"),
   ...section("Take the load from a cluster's metrics:", {
-    from: repeatable("<urls>", "the members whose /metrics to read twice, comma-separated or repeated"),
-    scrapes: repeatable("<before,after>", "two saved scrapes of /federate, or of one member (repeat it for each)"),
+    from: repeatable(
+      "<urls>",
+      "the URLs of the cluster's members, comma-separated or repeated. faultline reads each member's /metrics twice to measure the load",
+    ),
+    scrapes: repeatable(
+      "<before,after>",
+      "two files with metrics that were saved at different times, from Prometheus's /federate or from one member's /metrics. For members' files, repeat the option for each member",
+    ),
     interval: option(
       "<time>",
-      "the time between the scrapes (default: 30s, or that between the files)",
+      "the time between the two readings of the metrics (default: 30s; with --scrapes, the time between the two files)",
       timeBetween(1000, 24 * 3_600_000, "expected 1s to 24h"),
     ),
     ...TLS_OPTIONS,
@@ -42,7 +48,7 @@ const EXAMPLES = `
 Examples:
   # imitate the load of a running cluster
   faultline init --from http://10.0.0.1:2379,http://10.0.0.2:2379,http://10.0.0.3:2379
-  # the same from two scrapes that were saved a minute apart
+  # imitate the load from two scrapes that were saved a minute apart
   faultline init --scrapes before.txt,after.txt --interval 1m`;
 
 export const INIT: Command = defineCommand({

@@ -15,10 +15,10 @@ import { printable } from "./shared/printable.ts";
 export const PACK: Command = defineCommand({
   name: "pack",
   options: {
-    folder: argument("[run]", "a run folder (default: the latest in reports/)"),
+    folder: argument("[run]", "a run folder (default: the latest run in reports/)"),
     out: option("<file>", "output file (default: standard output)"),
-    original: toggle("pack the run itself, even if it has been shrunk"),
-    trust: toggle("include the files that the commands of the plan's applications name"),
+    original: toggle("export the original run, even if shrink has found a smaller plan for it"),
+    trust: toggle("also include the files that the plan's applications name in their commands, such as scripts"),
   },
   async run({ out, original, trust, folder = latestRun(FINISHED_RUN, trust) }) {
     await concludeIfKilled(folder);

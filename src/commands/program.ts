@@ -29,12 +29,12 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
   "Test a store:": [
     {
       usage: "run [options] [plan]",
-      description: "run a plan: launch a cluster, apply load and faults, check the history and write a report",
+      description: "run a plan: launch a cluster, apply load and faults, check the responses and write a report",
       load: async () => (await import("./run/run.ts")).RUN,
     },
     {
       usage: "conformance [options]",
-      description: "test which calls and guarantees of etcd a store supports, and whether it is safe under Kubernetes",
+      description: "test which calls and guarantees of etcd a store supports, and whether it is safe for Kubernetes",
       load: async () => (await import("./conformance/conformance.ts")).CONFORMANCE,
     },
     {
@@ -49,7 +49,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "fetch [options] <namespace>",
-      description: "fetch the results that a run has left in a Kubernetes cluster, and delete its namespace",
+      description: "download the results that a run left in a Kubernetes cluster, and delete its namespace",
       load: async () => (await import("./run/fetch.ts")).FETCH,
     },
   ],
@@ -68,17 +68,17 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
   "Find and reproduce bugs:": [
     {
       usage: "hunt [options]",
-      description: "fuzz a target with random plans; group the failures and shrink one of each kind",
+      description: "search for bugs with random plans, group the failures and shrink one plan per group",
       load: async () => (await import("./hunt.ts")).HUNT,
     },
     {
       usage: "shrink [options] [run]",
-      description: "reduce a failing run's plan to a minimal one that still fails",
+      description: "reduce the plan of a failed run to a minimal plan that still fails",
       load: async () => (await import("./shrink.ts")).SHRINK,
     },
     {
       usage: "fixed [options] <plan>",
-      description: "verify a fix: check that a plan fails on an old build and passes on a new one",
+      description: "verify a fix: check that a plan fails on the old build and passes on the new build",
       load: async () => (await import("./fixed.ts")).FIXED,
     },
     {
@@ -95,7 +95,8 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
   "Examine results:": [
     {
       usage: "check [options] <path>",
-      description: "rerun the checks on a run folder, or check a history from faultline, Jepsen, Porcupine or etcd",
+      description:
+        "check a saved run again, or check a history recorded by faultline, Jepsen, Porcupine or etcd's tests",
       load: async () => (await import("./check.ts")).CHECK,
     },
     {
@@ -107,12 +108,12 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
   "Write plans:": [
     {
       usage: "init [options] [file]",
-      description: "write a commented starter plan, or one with the load that a running cluster's metrics show",
+      description: "write a starter plan with comments, or a plan that imitates the load of a running cluster",
       load: async () => (await import("./init.ts")).INIT,
     },
     {
       usage: "plans [options]",
-      description: "list the built-in plans by use",
+      description: "list the built-in plans, grouped by purpose",
       load: async () => (await import("./plans.ts")).PLANS,
     },
     {
@@ -122,7 +123,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "validate [options] <file>",
-      description: "validate a plan, suite, target or --known file, and list its metrics",
+      description: "validate a plan, a suite, a target file or a file of known failures, and list its metrics",
       load: async () => (await import("./validate.ts")).VALIDATE,
     },
     {
@@ -131,7 +132,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
       load: async () => (await import("./schema.ts")).SCHEMA,
     },
   ],
-  "Work with etcd-ts and this machine:": [
+  "Work with etcd-ts and this host:": [
     {
       usage: "up [options]",
       description: "launch a local cluster and keep it running until Ctrl-C",
@@ -139,7 +140,8 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "sim [options]",
-      description: "run deterministic simulations of a cluster under faults, checking invariants and responses",
+      description:
+        "simulate an etcd-ts cluster under faults, deterministically, and check its invariants and responses",
       load: async () => (await import("./sim/sim.ts")).SIM,
     },
     {
@@ -149,7 +151,7 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
     },
     {
       usage: "doctor [options]",
-      description: "check this machine's requirements and optional tools; exits with 0 if the quickstart can run",
+      description: "check that this host can run the quickstart (exit code 0), and which optional tools it has",
       load: async () => (await import("./doctor/doctor.ts")).DOCTOR,
     },
     {
@@ -163,11 +165,11 @@ const COMMANDS: Readonly<Record<string, readonly CommandEntry[]>> = {
 
 const EXAMPLES = `
 Examples:
-  # partition the leader under load, check the history and write a report
+  # partition the leader under load, check the responses and write a report
   faultline run quickstart
   # run the same plan against a release of Go etcd
   faultline run quickstart --target etcd@${NEWEST_ETCD}
-  # try random plans for ten minutes, and shrink those that fail
+  # try random plans for ten minutes, and shrink the plans that fail
   faultline hunt --budget 10m`;
 
 /** Returns the `redact` that knows this program's secrets. The bundle and the compiled modules each have their own. */

@@ -17,9 +17,12 @@ import { argument, toggle } from "./shared/option.ts";
 export const REPORT: Command = defineCommand({
   name: "report",
   options: {
-    folder: argument("[folder]", "a run folder, or a reports folder to index (default: the latest run in reports/)"),
+    folder: argument(
+      "[folder]",
+      "a run folder, or a folder of many runs for which to write an index (default: the latest run in reports/)",
+    ),
     second: argument("[run]", "a second run folder, to compare the two runs side by side"),
-    csv: toggle("instead of a page, write one run's metrics and time series into its folder as CSV"),
+    csv: toggle("instead of an HTML report, write the run's metrics and time series into its folder as CSV"),
     open: OPEN,
   },
   async run({ folder = latestRun(FINISHED_RUN), second, csv, open }) {

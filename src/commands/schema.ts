@@ -19,7 +19,7 @@ const KNOWN = [...SCHEMAS.keys()].join(", ");
 
 export const SCHEMA: Command = defineCommand({
   name: "schema",
-  options: { what: argument("<what>", KNOWN), plugin: PLUGIN_OPTIONS.plugin },
+  options: { what: argument("<what>", `the kind of file: ${KNOWN}`), plugin: PLUGIN_OPTIONS.plugin },
   async run(options) {
     const schema = SCHEMAS.get(options.what);
     if (schema === undefined)

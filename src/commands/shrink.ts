@@ -36,23 +36,28 @@ const RUNS_MAX = 10_000;
 const OPTIONS = {
   run: argument(
     "[run]",
-    "the folder of a run with a violation, a crash or a liveness failure, or a plan that causes one (default: the latest such run in reports/)",
+    "the folder of a run that failed with a violation, a crash or a liveness failure, or a plan that fails in one of these ways (default: the latest such run in reports/)",
   ),
-  target: option("<target>", `${TARGET_FORMS}: overrides the plan's target`),
+  target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
   runtime: RUNTIME,
   set: SET,
   check: option(
     "<name>",
-    "the failure to preserve, if there are several: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
+    "the failure that the smaller plan must still cause, if the run has several. Examples: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
   ).with({ formerly: "promise" }),
-  budget: longBudgetOption("time limit, such as 10m; the best plan so far is then printed (default: none)"),
+  budget: longBudgetOption(
+    "time limit, such as 10m. If the time runs out, shrink prints the smallest failing plan so far (default: none)",
+  ),
   runs: option(
     "<n>",
     `maximum number of runs (default: ${RUNS_DEFAULT}, unless --budget is given)`,
     countUpTo(RUNS_MAX, "runs"),
   ),
   jobs: JOBS,
-  out: option("<dir>", "directory for the folder of its runs (default: beside the run, or reports)"),
+  out: option(
+    "<dir>",
+    "directory in which to create the folder for the trial runs (default: beside the original run, or reports)",
+  ),
   json: jsonOption("print the plan and its failure rates as JSON"),
   quiet: toggle("print no progress"),
   open: OPEN,

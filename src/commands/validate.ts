@@ -85,14 +85,17 @@ const COSTS_HINT = "cost.CASE.MEASURE; `faultline validate costs` lists them";
 export const VALIDATE: Command = defineCommand({
   name: "validate",
   options: {
-    file: argument("<file>", "a plan, suite, target or --known file: a file, - for standard input, or a built-in name"),
+    file: argument(
+      "<file>",
+      "the plan, suite, target file or file of known failures to validate: a path, a built-in name, or - for standard input",
+    ),
     target: option("<target>", `the store to test (overrides the file): ${TARGET_FORMS}`),
-    runtime: runtimeOption("means what it does for run or suite"),
+    runtime: runtimeOption("faultline validates the file for a run in pods"),
     set: SET,
     rate: RATE,
     duration: DURATION,
     thresholds: option("<file>", "also validate the thresholds in this file against the available metrics"),
-    known: repeatable("<file>", "also validate these known failures against the suite; repeatable"),
+    known: repeatable("<file>", "also validate the known failures in this file against the suite; repeatable"),
     json: jsonOption("print the result as JSON"),
     ...PLUGIN_OPTIONS,
   },

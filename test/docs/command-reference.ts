@@ -79,7 +79,8 @@ export function commandSections(): string {
       ...command.registeredArguments.map((argument) => argumentCells(command, argument)),
       ...options.filter((cells) => !shared.has(`${cells}`)),
     ];
-    const intro = `### ${name}\n\n\`${name} ${command.usage()}\`: ${asMarkdown(command.description())}.`;
+    const description = asMarkdown(command.description()).replace(/^./, (letter) => letter.toUpperCase());
+    const intro = `### ${name}\n\n${description}.\n\nUsage: \`${name} ${command.usage()}\``;
     return rows.length === 0 ? intro : `${intro}\n\n${markdownTable(["argument or option", "meaning"], rows)}`;
   });
   return sections.join("\n\n");
@@ -91,9 +92,7 @@ export function sharedOptionSections(): string {
     const byCommands = new Map<string, OptionUse[]>();
     for (const use of USES.filter((one) => isShared(one) && one.group === title))
       getOrAdd(byCommands, commandList(use.commands), () => []).push(use);
-    const rows = [...byCommands].flatMap(([commands, uses]) =>
-      uses.map(({ cells }, i) => [...cells, i === 0 ? commands : "the same"]),
-    );
+    const rows = [...byCommands].flatMap(([commands, uses]) => uses.map(({ cells }) => [...cells, commands]));
     return `### ${title}\n\n${markdownTable(["option", "meaning", "commands"], rows)}`;
   });
   return sections.join("\n\n");
@@ -101,5 +100,5 @@ export function sharedOptionSections(): string {
 
 function commandList(names: readonly string[]): string {
   const others = [...COMMANDS.keys()].filter((name) => !names.includes(name));
-  return 2 * others.length < names.length ? `all but ${codeList(others)}` : codeList(names);
+  return 2 * others.length < names.length ? `all commands except ${codeList(others)}` : codeList(names);
 }

@@ -35,25 +35,40 @@ import { downloadReleases, namingTargets, withSeriesContext } from "../shared/se
 import { budgetOption, targetsOf, targetsOption } from "./options.ts";
 
 const OPTIONS = {
-  plan: argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan").default("steady"),
-  targets: targetsOption("the plan's"),
-  threshold: repeatable("<text>", "what must hold (default: 'request.run.p99 < 50ms'); repeatable"),
+  plan: argument("[plan]", "a plan file, a run folder, the name of a built-in plan, or - for standard input").default(
+    "steady",
+  ),
+  targets: targetsOption("the plan's target"),
+  threshold: repeatable(
+    "<text>",
+    "a threshold that the store must meet at each rate (default: 'request.run.p99 < 50ms'); repeatable",
+  ),
   thresholds: option("<file>", "add the thresholds listed in a YAML file"),
   set: SET,
-  vary: varyOption(`search a grid over a path as for --set, or over ${PARAMETER_NAMES.join(", ")}`, addParameter),
-  phase: option("<name>", "the open-loop phase whose mix is sent (default: the one that the thresholds name)"),
-  budget: budgetOption("time for all searches together (default: 5m, or more for a large grid)"),
+  vary: varyOption(
+    `find the capacity for each value of a setting, such as value-bytes=64,1024. The setting is a path as for --set, or one of ${PARAMETER_NAMES.join(", ")}`,
+    addParameter,
+  ),
+  phase: option(
+    "<name>",
+    "the open-loop phase of the plan whose operation mix is sent (default: the phase that the thresholds name)",
+  ),
+  budget: budgetOption("total time for all searches (default: 5m, or more if --vary has many combinations)"),
   step: option(
     "<time>",
-    "measured time at each rate (default: chosen to fit the budget)",
+    "how long to measure at each rate (default: chosen to fit the budget)",
     timeBetween(1000, 600_000, "expected 1s to 10m"),
   ),
-  maxRate: option("<n>", "never test more requests per second", countUpTo(RATE_MAX, "requests per second")),
+  maxRate: option(
+    "<n>",
+    "the highest rate to test, in requests per second",
+    countUpTo(RATE_MAX, "requests per second"),
+  ),
   members: membersOption("cluster size (overrides the plan)"),
   workers: WORKERS,
   runtime: RUNTIME,
   proxy: PROXY,
-  seed: seedOption("random seed of the first step (overrides the plan)"),
+  seed: seedOption("random seed for the first rate that is tested (overrides the plan)"),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the result as JSON instead of the table"),
   open: OPEN,
@@ -64,7 +79,7 @@ type Options = Values<typeof OPTIONS>;
 
 export const CAPACITY: Command = defineCommand({
   name: "capacity",
-  description: "find the highest request rate at which thresholds hold, and the likely bottleneck",
+  description: "find the highest request rate at which a store meets the thresholds, and the likely bottleneck",
   options: OPTIONS,
   run: capacity,
 });

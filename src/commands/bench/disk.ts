@@ -15,7 +15,10 @@ import { withSeriesContext } from "../shared/series-context.ts";
 const COLUMNS = ["test", "operations", "p50", "p90", "p99", "max", "p99 limit"];
 
 const OPTIONS = {
-  directory: argument("<dir>", "a directory on the disk; at most 102 MB are written to temporary files in it"),
+  directory: argument(
+    "<dir>",
+    "a directory on the disk to test. faultline writes at most 102 MB of temporary files there",
+  ),
   budget: option("<time>", "stop after this time", timeBetween(1000, 3_600_000, "expected 1s to 1h")).default("1m"),
   ...outputOptions("print the measurements as JSON instead of the table"),
 };
@@ -23,7 +26,8 @@ type Options = Values<typeof OPTIONS>;
 
 export const DISK: Command = defineCommand({
   name: "disk",
-  description: "check whether a disk is fast enough for etcd: the p99 of WAL syncs and backend commits",
+  description:
+    "check whether a disk is fast enough for etcd, by measuring the p99 latency of WAL syncs and backend commits",
   options: OPTIONS,
   run: disk,
 });

@@ -38,19 +38,19 @@ const OPTIONS = {
   members: membersOption("cluster size (default: 3)"),
   runtime: RUNTIME,
   clientTls: CLIENT_TLS,
-  connections: option("<n>", "connections in total", countUpTo(CONNECTIONS_MAX, "connections"))
+  connections: option("<n>", "total number of HTTP connections", countUpTo(CONNECTIONS_MAX, "connections"))
     .default("50")
     .with({ isPinned: true }),
-  valueBytes: option("<n>", "size of the value", countUpTo(VALUE_MAX_BYTES, "bytes"))
+  valueBytes: option("<n>", "size of the value that is read, in bytes", countUpTo(VALUE_MAX_BYTES, "bytes"))
     .default("256")
     .with({ isPinned: true }),
   duration: option(
     "<time>",
-    "measured time for each read mode and target",
+    "how long to measure each read mode on each target",
     timeBetween(100, 3_600_000, "expected 100ms to 1h"),
   ).default("10s"),
   prefix: option("<key>", "the prefix of the key that is read", parsePrefix).default("faultline/"),
-  out: outOption("directory for the members' data while they run"),
+  out: outOption("directory for the members' data during the benchmark"),
   ...outputOptions("print the measurements as JSON instead of the table"),
   ...ACCESS_OPTIONS,
   plugin: PLUGIN_OPTIONS.plugin,

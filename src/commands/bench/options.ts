@@ -17,7 +17,7 @@ export function budgetOption(help: string): Option<number | undefined> {
 /** A plan's `clientTls`, for the commands that take no plan. */
 export const CLIENT_TLS: Option<"false" | "true" | "mutual" | undefined> = choice(
   "<mode>",
-  "launch the members with TLS for their clients",
+  "whether the members use TLS for client connections. mutual also requires client certificates",
   ["false", "true", "mutual"],
 );
 

@@ -35,21 +35,31 @@ const INTEGER = /^\d+$/;
 const DECIMAL = /^\d+(\.\d{1,3})?$/;
 
 const OPTIONS = {
-  planArgument: argument("[plan]", "a plan whose cluster, sites, keys and request rate are used"),
-  plan: repeatable("<plan>", "the same as the argument"),
-  targets: targetsOption(`the plan's, or ${DEFAULT_TARGETS.join(",")}`, "any that faultline launches"),
-  members: option("<list>", `cluster sizes (default: the plan's, or ${DEFAULT_MEMBERS.join(",")})`, readSizes),
-  delays: option("<list>", "one-way delays between members in milliseconds, such as 0,0.6,5,20", readDelays)
+  planArgument: argument("[plan]", "a plan from which to take the cluster, the sites, the keys and the request rate"),
+  plan: repeatable("<plan>", "another way to pass the plan argument"),
+  targets: targetsOption(`the plan's target, or ${DEFAULT_TARGETS.join(",")}`, "any target except an external cluster"),
+  members: option(
+    "<list>",
+    `the cluster sizes to test, comma-separated (default: the plan's size, or ${DEFAULT_MEMBERS.join(",")})`,
+    readSizes,
+  ),
+  delays: option(
+    "<list>",
+    "the one-way network delays between members to test, in milliseconds, such as 0,0.6,5,20",
+    readDelays,
+  )
     .default("0,5")
     .with({ isPinned: true }),
   rate: option(
     "<n>",
-    `requests per second, without a probe (default: the plan's, or what a probe finds that this host carries, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
+    `requests per second (default: the plan's rate; otherwise a short probe finds a rate that this host can sustain, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
     readRate,
   ),
   runtime: RUNTIME,
   set: SET,
-  budget: budgetOption("fit the probe and the measurements to this time, such as 20m (the defaults take 10m to 13m)"),
+  budget: budgetOption(
+    "total time, such as 20m. faultline fits the rate probe and the measurements into this time. With the default options, the benchmark takes 10m to 13m",
+  ),
   out: outOption("directory for the report, the JSON result and the runs' folders"),
   ...outputOptions("print the metrics as JSON instead of the table"),
   open: OPEN,

@@ -46,36 +46,42 @@ const COMPARE_MS = 15 * 60_000;
 const CALIBRATE_MS = 48 * 60_000;
 
 const OPTIONS = {
-  a: argument("[a]", `the baseline: ${TARGET_FORMS}`),
-  b: argument("[b]", "the build under test"),
-  plan: option("<plan>", "the plan that supplies the load; costs measures each kind of request alone").default(
-    "steady",
-  ),
+  a: argument("[a]", `the baseline, which the second build is compared with: ${TARGET_FORMS}`),
+  b: argument("[b]", "the build under test, in the same form as the baseline"),
+  plan: option(
+    "<plan>",
+    "the plan that supplies the load. The built-in plan `costs` measures each kind of request separately",
+  ).default("steady"),
   runtime: RUNTIME,
   set: SET,
-  keepFaults: toggle("measure under the plan's delays that cover its measured phase (default: no faults)"),
-  safetyPlan: option("<plan>", "the plan with faults and checks that each build must pass first").default(
+  keepFaults: toggle(
+    "keep the plan's latency and packet-loss faults that last for the whole measured phase (default: measure without faults)",
+  ),
+  safetyPlan: option("<plan>", "a plan with faults and checks that each build must pass before it is measured").default(
     DEFAULT_SAFETY_PLAN,
   ),
   duration: option(
     "<time>",
-    "length of each run's measured phase; shorter is noisier (default: 20s)",
+    "length of each run's measured phase. A shorter phase gives noisier results (default: 20s)",
     timeBetween(1000, 60_000, "must be between 1s and 1m"),
   ),
   budget: option(
     "<time>",
-    "time for the verdict: 15m allows 20 pairs of runs, 30m allows 40 (default: 15m)",
+    "time limit for the comparison. 15m allows 20 pairs of runs (one run of each build), and 30m allows 40 pairs (default: 15m)",
     timeBetween(COST_BUDGET_MIN_MS, BUDGET_MAX_MS, "must be between 8m and 24h, or from 1m for costs"),
   ),
-  limit: repeatable("<limit>", "how much worse B may be: 'put.steady.p99 +10%' or 'put.steady.p99 3x'; repeatable"),
-  thresholds: option("<file>", "a file of thresholds for B's metrics"),
+  limit: repeatable(
+    "<limit>",
+    "how much worse than the baseline a metric may be, such as 'put.steady.p99 +10%' or 'put.steady.p99 3x'; repeatable",
+  ),
+  thresholds: option("<file>", "a file of thresholds that the build under test must meet"),
   label: LABEL,
   calibrate: toggle("instead of comparing, measure how small a regression this host can detect"),
   out: outOption("directory for the results"),
   ...outputOptions("print the comparison as JSON instead of the table"),
   open: OPEN,
   ...PLUGIN_OPTIONS,
-  seed: seedOption("seeds the launch order, keys and arrival times (default: random)"),
+  seed: seedOption("random seed for the order of the launches, the keys and the timing of requests (default: random)"),
 };
 type Options = Values<typeof OPTIONS>;
 type Line = CommandLine<typeof OPTIONS>;

@@ -24,7 +24,7 @@ const COLOURS = { ok: "green", poor: "yellow", missing: "yellow", needed: "red" 
 export const DOCTOR: Command = defineCommand({
   name: "doctor",
   options: {
-    out: outOption("the report directory whose disk to check"),
+    out: outOption("the directory that you will use for reports; doctor checks its disk"),
     json: jsonOption("print the findings as JSON"),
   },
   async run({ out }) {

@@ -54,11 +54,17 @@ import { exportedOfRun, resultOf } from "./result.ts";
 const REPEAT_MAX = 1000;
 
 const OPTIONS = {
-  plan: argument("[plan]", "a plan file, a run folder, - for standard input, or a built-in plan such as quickstart"),
+  plan: argument(
+    "[plan]",
+    "a plan file, a run folder, the name of a built-in plan such as quickstart, or - for standard input",
+  ),
   ...section("Choose the store:", {
     target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
-    upgradeTo: option("<target>", "the build that the plan's upgrade fault upgrades to (overrides the plan)"),
-    runtime: runtimeOption("runs them as pods"),
+    upgradeTo: option(
+      "<target>",
+      "the build to which the plan's `upgrade` fault upgrades the members (overrides the plan)",
+    ),
+    runtime: runtimeOption("they run as pods"),
     proxy: PROXY,
   }),
   ...section("Change the plan:", {
@@ -72,14 +78,22 @@ const OPTIONS = {
     seed: seedOption("random seed, to reproduce a run (overrides the plan)"),
     repeat: option(
       "<n>",
-      "run n times with different seeds and report the failure rate and the metrics",
+      "run the plan n times with different seeds, and report the failure rate and the metrics",
       countUpTo(REPEAT_MAX, "runs"),
     ),
   }),
   ...section("Compare settings:", {
-    vary: varyOption("run every combination of values in turns, such as members=3,5; paths as for --set", addVaried),
-    budget: longBudgetOption("time for all runs of --vary (default: 10m, unless --repeat gives the rounds)"),
-    metric: repeatable("<name>", "a metric for --vary or --repeat to show instead of the main ones; repeatable"),
+    vary: varyOption(
+      "run the plan with each value of a setting, such as members=3,5, and compare the metrics. With several settings, every combination runs. Paths are as for --set",
+      addVaried,
+    ),
+    budget: longBudgetOption(
+      "with --vary: total time for all runs (default: 10m, unless --repeat sets how often each combination runs)",
+    ),
+    metric: repeatable(
+      "<name>",
+      "with --vary or --repeat: a metric to show instead of the default metrics; repeatable",
+    ),
   }),
   ...section("Gate on performance:", {
     threshold: repeatable("<text>", "add a threshold, such as 'put.steady.p99 < 50ms'; repeatable"),
@@ -89,11 +103,11 @@ const OPTIONS = {
     label: LABEL,
     out: outOption("directory in which to create the run folder"),
     keep: toggle("keep the members' data directories even if the run passes"),
-    profile: toggle("keep the members' CPU profiles, and list their top functions in the report"),
+    profile: toggle("record the members' CPU profiles, and list their top functions in the report"),
     csv: toggle("also write the metrics and time series into the run folder as CSV").notRepeated(),
     metricsListen: option(
       "<[host:]port>",
-      "serve the load's rates, latencies and faults to Prometheus (default host: 127.0.0.1)",
+      "serve the run's request rates, latencies and faults at this address, for Prometheus to scrape (default host: 127.0.0.1)",
       readListenAddress,
     ).notRepeated(),
   }),

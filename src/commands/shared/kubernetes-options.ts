@@ -26,23 +26,42 @@ const NODE_LABEL = /^([a-zA-Z0-9][\w./-]*)=([\w.-]*)$/;
 const parseTimeout = timeBetween(1000, 3_600_000, "the timeout must be from 1s to 1h");
 
 export const KUBE_OPTIONS: Declared<KubeOptions> = section("Kubernetes:", {
-  kubeContext: option("<name>", `the kubeconfig context to run in; required, or set ${CONTEXT_VARIABLE}`),
-  kubeImage: option("<image>", `the image of this build of faultline; required, or set ${IMAGE_VARIABLE}`),
-  kubeconfig: option("<file>", "the kubeconfig (default: KUBECONFIG, or ~/.kube/config)"),
-  kubePullSecret: option("<file>", "a Docker config.json with the credentials to pull images with"),
+  kubeContext: option("<name>", `the kubeconfig context to use; required unless ${CONTEXT_VARIABLE} is set`),
+  kubeImage: option(
+    "<image>",
+    `the container image that holds this build of faultline; required unless ${IMAGE_VARIABLE} is set`,
+  ),
+  kubeconfig: option("<file>", "the kubeconfig file (default: KUBECONFIG, or ~/.kube/config)"),
+  kubePullSecret: option("<file>", "a Docker config.json with the credentials for pulling images"),
   kubeNodeSelector: repeatable("<label=value>", "use only nodes with this label; repeatable", addNodeLabel),
   kubeStartTimeout: option("<duration>", "how long a pod may stay pending (default: 5m)", parseTimeout),
-  kubeRetryTimeout: option("<duration>", "how long to retry after a transient error (default: 1m)", parseTimeout),
-  kubeLimits: option("<limits>", "limits for containers without their own, such as cpu=2,memory=4Gi", parseLimits),
-  kubeUser: option("<id>", "the pods' user and group ID (default: the platform's, or 1000)", (text) => {
-    if (/^[1-9]\d*$/.test(text) && Number(text) < 2 ** 31) return Number(text);
-    throw new InvalidArgumentError("a user ID is a number from 1 to 2147483647.");
-  }),
-  kubeStorageClass: option("<name>", "give each member a volume of this class (default: the node's disk)"),
-  kubeVolumeSize: option("<size>", "the size of each such volume (default: 4Gi)", (text) => {
-    if (/^[1-9]\d{0,4}Gi$/.test(text)) return Number.parseInt(text, 10);
-    throw new InvalidArgumentError("a size is a whole number of GiB, such as 20Gi.");
-  }),
+  kubeRetryTimeout: option(
+    "<duration>",
+    "how long to retry a Kubernetes request after a transient error (default: 1m)",
+    parseTimeout,
+  ),
+  kubeLimits: option(
+    "<limits>",
+    "resource limits for containers that have no other limits, such as cpu=2,memory=4Gi",
+    parseLimits,
+  ),
+  kubeUser: option(
+    "<id>",
+    "the user and group ID that the pods run as (default: the ID that the platform assigns, or 1000)",
+    (text) => {
+      if (/^[1-9]\d*$/.test(text) && Number(text) < 2 ** 31) return Number(text);
+      throw new InvalidArgumentError("a user ID is a number from 1 to 2147483647.");
+    },
+  ),
+  kubeStorageClass: option("<name>", "give each member a volume of this storage class (default: use the node's disk)"),
+  kubeVolumeSize: option(
+    "<size>",
+    "with --kube-storage-class: the size of each member's volume (default: 4Gi)",
+    (text) => {
+      if (/^[1-9]\d{0,4}Gi$/.test(text)) return Number.parseInt(text, 10);
+      throw new InvalidArgumentError("a size is a whole number of GiB, such as 20Gi.");
+    },
+  ),
 });
 
 /** The options as the harness takes them. Throws `CommandError` if one is given that has no effect. */

@@ -11,7 +11,9 @@ import { printable } from "./printable.ts";
 /** An opener that fails does so at once. One that is still running after this long is the browser itself. */
 const OPENER_WAIT_MS = 2000;
 
-export const OPEN: Option<true | undefined> = toggle("at the end, show the report or the dashboard in the browser")
+export const OPEN: Option<true | undefined> = toggle(
+  "open the report or the dashboard in a browser when the command ends",
+)
   .with({ heading: "Output:" })
   .notRepeated();
 

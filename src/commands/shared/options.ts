@@ -15,21 +15,30 @@ export const ACCESS_OPTIONS: Declared<Omit<AccessOptions, "runtime" | "proxy">> 
   cacert: option("<file>", "CA bundle for verifying https endpoints"),
   cert: option("<file>", "client certificate for https endpoints"),
   key: option("<file>", "private key of the client certificate"),
-  insecureSkipTlsVerify: toggle("accept any certificate from https endpoints, even an impostor's"),
+  insecureSkipTlsVerify: toggle("do not verify the certificates of https endpoints (insecure)"),
   // Repeat commands omit the password, because reports get shared.
-  user: option("<name[:password]>", "user for endpoints with auth enabled (default password: $ETCDCTL_PASSWORD)").with({
+  user: option(
+    "<name[:password]>",
+    "user to log in as, if the cluster has authentication enabled (default password: $ETCDCTL_PASSWORD)",
+  ).with({
     repeatAs: (text) => text.split(":")[0] as string,
   }),
-  quota: option("<size>", "backend quota to stay below, such as 8GiB or none (default: as reported, else 2GiB)"),
-  disposable: option("<name>", "confirm that faults may stop and destroy the running cluster of this target file"),
-  yes: toggle("confirm sending load to endpoints on other machines"),
+  quota: option(
+    "<size>",
+    "the cluster's storage quota, such as 8GiB or none. faultline keeps its load below this quota (default: the quota that the cluster reports, or 2GiB)",
+  ),
+  disposable: option(
+    "<name>",
+    "confirm that faults may stop and destroy the external cluster. Pass the name that its target file declares",
+  ),
+  yes: toggle("confirm that faultline may send load to endpoints on other machines"),
 });
 
 /** `--runtime` of every command that launches a cluster. `inPods` adds `kubernetes`, and says what that does. */
 export function runtimeOption(inPods?: string): Option<Runtime | undefined> {
   const help = "run the members as processes or as containers";
   if (inPods === undefined) return choice("<runtime>", help, ["process", "docker"]);
-  return choice("<runtime>", `${help}; kubernetes ${inPods}`, ["process", "docker", "kubernetes"]);
+  return choice("<runtime>", `${help}. With kubernetes, ${inPods}`, ["process", "docker", "kubernetes"]);
 }
 
 export const RUNTIME: Option<Runtime | undefined> = runtimeOption();
@@ -44,20 +53,20 @@ export function imposedRuntime({ runtime }: { readonly runtime?: Runtime }): "do
 
 export const PROXY: Option<ProxyChoice | undefined> = choice(
   "<proxy>",
-  "proxy on every link; auto is the embedded one, or none if the run needs none",
+  "the proxy that injects network faults on each link. auto uses the embedded proxy, or no proxy if the run does not need one",
   ["auto", "toxiproxy", "embedded"],
 );
 
 export const WORKERS: Option<number | undefined> = option(
   "<n>",
-  "threads that send the load (overrides the plan)",
+  "number of threads that send the load (overrides the plan)",
   countUpTo(WORKERS_MAX, "workers"),
 );
 
 /** `--jobs` of the commands that run trials. */
 export const JOBS: Option<number> = option(
   "<n>",
-  "the most runs at a time; fewer unless cores are free",
+  "maximum number of parallel runs. faultline starts fewer runs if the host has no idle cores",
   countUpTo(JOBS_MAX, "jobs"),
 ).default(`${TRIAL_LANES_MAX}`);
 export const SET: Option<readonly string[] | undefined> = repeatable(
@@ -79,7 +88,7 @@ export function varyOption(
 
 export const LABEL: Option<string | undefined> = option(
   "<text>",
-  "a name for the build under test, such as a branch or a tag; recorded and shown with its commit",
+  "a name for the build under test, such as a branch or a tag. Results show this name beside the build's commit",
   (text) => {
     if (text.trim() !== "" && text.length <= LABEL_MAX_CHARACTERS && !/\p{Cc}/u.test(text)) return text;
     throw new InvalidArgumentError(`a label must be one line of 1 to ${LABEL_MAX_CHARACTERS} characters.`);

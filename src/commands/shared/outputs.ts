@@ -38,7 +38,7 @@ interface DetailOptions {
 /** How much of a result the terminal shows. `outputOptions` includes them. */
 export const DETAIL_OPTIONS: Declared<DetailOptions> = {
   verbose: toggle("also print every check, note and table").notRepeated(),
-  quiet: toggle("print only the closing block, without progress or tables").notRepeated(),
+  quiet: toggle("print only the final block with the verdict, without progress or tables").notRepeated(),
 };
 
 interface TrackerOptions {
@@ -48,8 +48,8 @@ interface TrackerOptions {
 
 /** Further outputs, for a command whose result has `exported` metrics. */
 export const TRACKER_OPTIONS: Declared<TrackerOptions> = section("Output:", {
-  bencher: option("<file>", "write the metrics in Bencher's JSON format").notRepeated(),
-  perfdash: option("<file>", "write the metrics in perfdash's JSON format").notRepeated(),
+  bencher: option("<file>", "write the metrics to this file in Bencher's JSON format").notRepeated(),
+  perfdash: option("<file>", "write the metrics to this file in perfdash's JSON format").notRepeated(),
 });
 
 /** The options that select where and how a result is published. */
@@ -67,9 +67,12 @@ export function outputOptions(jsonHelp: string): Declared<OutcomeOptions> {
   return section("Output:", {
     ...DETAIL_OPTIONS,
     json: jsonOption(jsonHelp),
-    junit: option("<file>", "write the outcome as JUnit XML").notRepeated(),
-    markdown: option("<file>", "write the outcome as Markdown, for a pull request").notRepeated(),
-    github: toggle("print annotations and write a job summary; on by default in GitHub Actions").notRepeated(),
+    junit: option("<file>", "write the result to this file as JUnit XML").notRepeated(),
+    markdown: option(
+      "<file>",
+      "write the result to this file as Markdown, for example for a comment on a pull request",
+    ).notRepeated(),
+    github: toggle("print GitHub annotations and write a job summary; on by default in GitHub Actions").notRepeated(),
   });
 }
 

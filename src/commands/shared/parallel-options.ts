@@ -22,7 +22,7 @@ const PODS_MAX = 500;
 
 const POD_OPTIONS = {
   parallel: option("<n>", "with --runtime kubernetes: the number of pods (default: 1)", countUpTo(PODS_MAX, "pods")),
-  podCpus: option("<n>", "the CPUs that each pod requests (default: 1)", parseCpus),
+  podCpus: option("<n>", "the number of CPUs that each pod requests (default: 1)", parseCpus),
   podMemory: option("<size>", "each pod's memory limit, such as 4Gi (default: none)", parseMemory),
 };
 
@@ -30,7 +30,7 @@ const POD_OPTIONS = {
 const { kubeStorageClass: _class, kubeVolumeSize: _size, ...PLACEMENT_OPTIONS } = KUBE_OPTIONS;
 
 export const PARALLEL_OPTIONS: Declared<ParallelOptions> = {
-  runtime: runtimeOption("spreads the work over the pods of a Job"),
+  runtime: runtimeOption("faultline distributes the runs over the pods of a Job"),
   ...section("Kubernetes:", { ...POD_OPTIONS, ...PLACEMENT_OPTIONS }),
 };
 

@@ -10,8 +10,10 @@ export interface PluginOptions {
 }
 
 export const PLUGIN_OPTIONS: Declared<PluginOptions> = section("Plugins:", {
-  plugin: repeatable("<file>", "load a module with more faults, workloads, checks or targets; repeatable"),
-  trust: toggle("allow a plan's plugins, target file, apps, env and file flags"),
+  plugin: repeatable("<file>", "load a plugin: a module that adds faults, workloads, checks or targets; repeatable"),
+  trust: toggle(
+    "allow the plan to run code with your permissions: through its plugins, target, apps and env, and through flags that name a file. Read the plan first",
+  ),
 });
 
 /** Returns a registry of the built-in kinds plus those of every `--plugin`. Rejects with `PluginError`. */

@@ -8,13 +8,13 @@ import { timeBetween } from "./options.ts";
 
 export const RATE: Option<number | undefined> = option(
   "<n>",
-  "requests per second in the busiest open-loop phase; other phases scale in proportion",
+  "requests per second in the busiest open-loop (fixed-rate) phase. The rates of the other phases are scaled in proportion",
   readRate,
 );
 
 export const DURATION: Option<string | undefined> = option(
   "<time>",
-  "total duration of the open-loop phases, such as 90s or 10m; fault timing scales too",
+  "total duration of the open-loop (fixed-rate) phases, such as 90s or 10m. The timing of the faults is scaled in proportion",
   checkDuration,
 );
 

@@ -38,9 +38,13 @@ const SEEDS_MAX = 10_000_000;
 const OPTIONS = {
   seeds: option("<n>", "number of seeds to simulate, in parallel on all usable cores", parseCount),
   base: seedOption("with --seeds: the first seed (default: 1)"),
-  shard: option("<i/n>", "with --seeds: run shard i of n (default: from the CI environment)", shardOf),
-  seed: seedOption("simulate one seed"),
-  schedule: option("<text>", "with --seed: replay a schedule that --shrink printed", parseSchedule),
+  shard: option(
+    "<i/n>",
+    "with --seeds: split the seeds into n shards, and run only shard i (default: read from the CI service's environment variables)",
+    shardOf,
+  ),
+  seed: seedOption("simulate only this seed"),
+  schedule: option("<text>", "with --seed: replay the minimal schedule that --shrink printed", parseSchedule),
   trace: toggle("with --seed: print every event"),
   shrink: toggle("with --seed: search for a minimal schedule with the same failure"),
   mutant: option("<name>", "simulate a server with this deliberate bug, to test the checkers", parseMutant),
@@ -49,7 +53,10 @@ const OPTIONS = {
   ...PARALLEL_OPTIONS,
   // A simulation has no members to put into containers.
   ...section("Kubernetes:", {
-    runtime: choice("<runtime>", "work on this machine (default), or in the pods of a Job", ["process", "kubernetes"]),
+    runtime: choice("<runtime>", "run the simulations on this host (the default), or in the pods of a Kubernetes Job", [
+      "process",
+      "kubernetes",
+    ]),
   }),
 };
 type Options = Values<typeof OPTIONS>;

@@ -16,12 +16,12 @@ const MAX_AGE_MAX_MS = 8760 * 3_600_000;
 export const MERGE: Command = defineCommand({
   name: "merge",
   options: {
-    folders: argument("<reports...>", "folders that `suite --shard i/n` wrote, one for each shard"),
-    out: outOption("directory for the merged folder and the history"),
+    folders: argument("<reports...>", "the reports folders that `suite --shard i/n` wrote, one for each shard"),
+    out: outOption("directory for the merged suite run and the suite's history"),
     // The default is well under a day, so that yesterday's result cannot stand in for a shard that failed to report.
     maxAge: option(
       "<time>",
-      "treat shards that ended longer ago as stale",
+      "the maximum age of a shard's result. An older result makes the suite run INCONCLUSIVE",
       timeBetween(1000, MAX_AGE_MAX_MS, "must be between 1s and 8760h"),
     ).default("12h"),
     ...outputOptions("print the merged suite run as JSON instead of the table"),

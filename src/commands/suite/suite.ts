@@ -37,18 +37,28 @@ import { isInteractiveTerminal, warningsAtStart } from "./start.ts";
 const SHARDS_MAX = 1000;
 
 const OPTIONS = {
-  file: argument("[suite]", "a suite file, or the name of a shipped suite: nightly, pull-request, release"),
-  target: repeatable("<target>", `${TARGET_FORMS}: overrides the suite's targets; repeatable`),
-  against: option("<target>", "the previous build, which upgrades start from and comparisons use as baseline"),
+  file: argument("[suite]", "a suite file, or the name of a built-in suite: nightly, pull-request, release"),
+  target: repeatable("<target>", `a store to test (overrides the suite's targets; repeatable): ${TARGET_FORMS}`),
+  against: option(
+    "<target>",
+    "the previous build, such as your last release. The suite compares each target with this build, and tests upgrades from it",
+  ),
   list: toggle("list the entries that would run, and run nothing"),
-  only: repeatable("<entry>", "run only this entry; such a partial run is INCONCLUSIVE at best; repeatable"),
+  only: repeatable(
+    "<entry>",
+    "run only this entry of the suite. The suite run can then fail, but cannot pass; repeatable",
+  ),
   budget: longBudgetOption("total time limit, such as 30m or 8h; overrides the suite's budget"),
   seed: seedOption("the seed from which the seeds of all runs are derived (default: random)"),
-  shard: option("<i/n>", "run as shard i of n: all shards run `search`, and shard 1 also runs the rest", readShard),
-  thresholds: option("<file>", "a file of thresholds, in addition to the suite's"),
-  known: repeatable("<file>", "a file of known failures, in addition to the suite's; repeatable"),
+  shard: option(
+    "<i/n>",
+    "run shard i of a suite that is split into n shards. Every shard runs the entries under `search`, and shard 1 also runs all other entries",
+    readShard,
+  ),
+  thresholds: option("<file>", "add the thresholds in this file to the suite's thresholds"),
+  known: repeatable("<file>", "add the known failures in this file to the suite's known failures; repeatable"),
   label: LABEL,
-  out: outOption("directory for the suite run's folder and the history"),
+  out: outOption("directory for the suite run's folder and the suite's history"),
   new: toggle("start over instead of resuming an interrupted suite run"),
   ...outputOptions("print the suite run as JSON instead of the table"),
   open: OPEN,
@@ -56,7 +66,9 @@ const OPTIONS = {
   ...SUITE_ACCESS_OPTIONS,
   ...PLUGIN_OPTIONS,
   ...PARALLEL_OPTIONS,
-  sharedNodes: toggle("with --runtime kubernetes: do not reserve nodes; timings then do not gate").with({
+  sharedNodes: toggle(
+    "with --runtime kubernetes: share nodes with other work instead of reserving them. Bad timings then cause warnings instead of failures",
+  ).with({
     heading: "Kubernetes:",
   }),
 };

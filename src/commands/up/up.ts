@@ -35,34 +35,43 @@ const DELAY_MAX_MS = 24 * 3_600_000;
 const PORT_MAX = 65_500;
 
 const OPTIONS = {
-  members: membersOption("cluster size (default: the plan's, or 3)"),
+  members: membersOption("cluster size (default: the plan's size, or 3)"),
   target: option(
     "<target>",
-    `the store to launch: ${targetForms(BUILT_IN.targets.filter(({ name }) => name !== "endpoints"))} (default: the plan's, or ts)`,
+    `the store to launch: ${targetForms(BUILT_IN.targets.filter(({ name }) => name !== "endpoints"))} (default: the plan's target, or ts)`,
   ),
   runtime: RUNTIME,
   proxy: PROXY,
-  port: option("<n>", "the client port of n1; the other members get the next ones (default: free ports)", readPort),
+  port: option(
+    "<n>",
+    "the client port of the first member, n1. The other members use the ports that follow it (default: free ports)",
+    readPort,
+  ),
   plan: option("<plan>", "launch this plan's cluster and inject its faults; your application supplies the load"),
   set: SET,
   delay: option(
     "<time>",
-    "with --plan: time to start your application before the first phase (default: 10s)",
+    "with --plan: how long to wait before the first phase, so that you can start your application (default: 10s)",
     timeBetween(0, DELAY_MAX_MS, "the delay must be at most 24h"),
   ),
-  loop: toggle("with --plan: repeat its phases until Ctrl-C"),
+  loop: toggle("with --plan: repeat the plan's phases until Ctrl-C"),
   timeout: option(
     "<time>",
-    "with a command: how long it may go on after the last phase (default: 10m)",
+    "with a command: how long the command may keep running after the plan's last phase (default: 10m)",
     timeBetween(1, DELAY_MAX_MS, "the timeout must be above 0 and at most 24h"),
   ),
-  seed: seedOption("with --plan: overrides the plan's seed"),
-  out: outOption("parent directory of the cluster's folder"),
+  seed: seedOption("with --plan: random seed (overrides the plan)"),
+  out: outOption("directory in which to create the cluster's folder"),
   keep: toggle("keep the members' data and logs after stopping"),
-  ...outputOptions("print the endpoints as one line of JSON; with a command, the result of the run"),
+  ...outputOptions(
+    "print the endpoints as one line of JSON. With a command, print the result of the run as JSON instead",
+  ),
   open: OPEN,
   ...PLUGIN_OPTIONS,
-  command: argument("[command...]", "after --, with --plan: run this against $ETCD_ENDPOINTS, and end with an outcome"),
+  command: argument(
+    "[command...]",
+    "with --plan: a command to run during the faults, written after --. The command finds the cluster in $ETCD_ENDPOINTS, and up then ends with a verdict",
+  ),
 };
 type Options = Values<typeof OPTIONS>;
 
