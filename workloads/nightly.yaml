@@ -6,7 +6,7 @@ description: Benchmarks, watches, leases and faults on etcd-ts and two releases 
 budget: 30m
 # The release stays the same, because another one would start new baselines.
 targets: [ts, etcd, etcd@3.7.3]
-# A pinned build that runs first and last. A change in its CPU cost shows that the host's speed changed.
+# A fixed build that runs first and last. A change in its CPU cost shows that the host's speed changed.
 reference: etcd@3.7.3
 
 # Each plan runs once on each target, and its metrics are compared with those of earlier suite runs.

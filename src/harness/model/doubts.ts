@@ -76,13 +76,14 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     advice: "The summary quotes the member's reason. Check the user's permissions and the store's limits on watches.",
   },
   "checker-budget": {
-    meaning: "The search for a valid order of the operations ended with neither an order nor a counterexample.",
+    meaning:
+      "The checker's search for a valid order of the operations reached its limit before it found an order or a counterexample.",
     advice: "Use more keys or fewer clients. The search is faster if fewer writes with an unknown outcome overlap.",
   },
   "history-released": {
-    meaning: "A run that was checked in epochs had released the records that would decide a later response.",
-    advice:
-      "A long run is checked in parts (epochs), and frees old records to save memory. Add watchers to the plan, or make the run short enough to be checked in one piece.",
+    meaning:
+      "A long run is checked in parts (epochs), and frees old records to save memory. A later response could not be checked without those records.",
+    advice: "Add watchers to the plan, or make the run short enough to be checked in one piece.",
   },
   "other-clients": {
     meaning:
@@ -129,7 +130,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "In Go etcd and etcd-ts, a missing call is a defect. For another store, list the call under `lacks` in its target file, and remove the check from the plan's `checks`.",
   },
   "host-stall": {
-    meaning: "The store or an application was late while the host stalled.",
+    meaning: "The store or an application responded too late, but the host stalled at that time and may be the cause.",
     advice:
       "Run again. If the host stalls again, try a lower rate and a longer run, or a host with dedicated cores and a faster disk.",
   },
