@@ -39,28 +39,62 @@ const FAILPOINT_TRIGGERS: Readonly<Record<FailpointTrigger, string>> = {
   replay: "A restart",
 };
 
-const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], readonly [title: string, intro: string]>> = {
-  run: ["Within one run", "These waivers apply to the checks and thresholds of a single run."],
+/** `verdictOf` says whose verdict the waivers of the scope change, unless a waiver's rule is more specific. */
+const WAIVER_SCOPES: Readonly<Record<Waiver["scope"], readonly [title: string, intro: string, verdictOf: string]>> = {
+  run: ["Within one run", "These waivers apply to the checks and thresholds of a single run.", "the run"],
   known: [
     "For failures that a suite lists",
-    "These waivers keep a failure that is already known, and whatever it left untested, from blocking a suite or a hunt.",
+    "These waivers let a suite or a hunt pass in spite of a failure that is already known. They also cover the checks that could not finish because of that failure.",
+    "the suite or the hunt",
   ],
   series: [
     "Among several runs",
-    "These waivers apply when a command combines several runs into one verdict, as `suite`, `hunt` and `compare` do.",
+    "These waivers apply when a command combines several runs into one verdict, as `suite`, `hunt` and `compare` do. For example, the whole command can pass although one of its runs was inconclusive.",
+    "the whole command",
   ],
   conformance: [
     "In conformance tests",
-    "These waivers apply to the results of `conformance`. A **row** is its test of one call or guarantee of etcd.",
+    "These waivers apply to the results of the command `conformance`. That command's test of one call or guarantee of etcd is called a **row**.",
+    "the conformance test",
   ],
-  metrics: ["For metrics", "These waivers apply when faultline compares a metric with a baseline or with a limit."],
+  metrics: [
+    "For metrics",
+    "These waivers apply when faultline compares a metric with a baseline or with a limit.",
+    "the whole command",
+  ],
 };
 
-/** What a waiver can turn evidence into, other than a doubt. */
-const WAIVER_RESULTS: Readonly<Partial<Record<Waiver["becomes"], string>>> = {
-  pass: "a pass",
-  known: "a known failure, which allows a pass",
-  warning: "a warning, which allows a pass",
+type Covered = Waiver["covers"][number];
+
+/** What a waiver covers, in words. */
+const COVERED: Readonly<Partial<Record<Covered, string>>> = {
+  violation: "a violation of a guarantee",
+  crash: "a crash",
+  liveness: "a liveness failure",
+  threshold: "a missed threshold",
+  regression: "a regression",
+  "checker-budget": "a check that reached its search limit",
+  "ended-early": "the early end of a run",
+  "fault-unverified": "a fault that was not injected or had no visible effect",
+  "generator-behind": "a load generator that fell behind",
+  "host-stall": "a result that a stall of the host left undecided",
+  "missing-call": "a check that needs an unimplemented call",
+  "missing-data": "a check that lacked part of its input",
+  "missing-right": "a check that lacked a permission",
+  "no-result": "a missing result",
+  "nothing-to-check": "a check that had nothing to examine",
+  "too-few-runs": "a result with too few conclusive runs",
+  "too-few-samples": "a metric with too few samples",
+  unresponsive: "a run in which most requests failed",
+  unsettled: "a run that ended before the cluster had settled",
+};
+
+/** What those names mean in a conformance test. */
+const COVERED_IN_CONFORMANCE: typeof COVERED = {
+  violation: "a wrong or different response",
+  liveness: "a row that hangs",
+  threshold: "an unsupported row",
+  "no-result": "an untested row",
 };
 
 type FaultFilter = (kind: FaultKind) => boolean;
@@ -287,16 +321,50 @@ function measureRow([name, { subjects, byPlace, definition, only, better, unit }
 }
 
 function waiverSection(name: WaiverName): string {
-  const { shown, covers, becomes } = WAIVERS[name];
   const { condition, cases, limits } = WAIVER_RULES[name];
-  const result = WAIVER_RESULTS[becomes] ?? `INCONCLUSIVE, with the cause \`${becomes}\``;
   return [
     `#### ${name}`,
     `**Condition:** ${condition}`,
     ...(cases === undefined ? [] : [bullets(cases)]),
     ...(limits.length === 1 ? [`**Limit:** ${limits[0]}`] : ["**Limits:**", bullets(limits)]),
-    `**Effect:** The waiver turns ${covers.length === 1 ? "" : "any of "}${codeList(covers)} into ${result}. Outputs call it "${shown}".`,
+    `**Effect:** ${effectText(name)}`,
+    `**Output:** ${outputText(WAIVERS[name])}`,
   ].join("\n\n");
+}
+
+function effectText(name: WaiverName): string {
+  const { scope, becomes } = WAIVERS[name];
+  const whose = WAIVER_RULES[name].verdictOf ?? WAIVER_SCOPES[scope][2];
+  if (becomes === "pass") return `The failed requests do not count against liveness, so ${whose} can still pass.`;
+  const result = becomes === "known" ? "a known failure" : "a warning";
+  const outcome =
+    becomes === "known" || becomes === "warning"
+      ? `${result}, which does not keep ${whose} from passing`
+      : `a doubt with the cause \`${becomes}\`, which makes ${whose} INCONCLUSIVE unless something else fails`;
+  const problems = coveredTexts(WAIVERS[name]);
+  return problems.length <= 2
+    ? `The waiver turns ${problems.join(" or ")} into ${outcome}.`
+    : `The waiver turns a problem into ${outcome}. The problem can be:\n\n${bullets(problems)}`;
+}
+
+/** A waiver that covers most causes of doubt is described by the causes that it does not cover. */
+function coveredTexts({ scope, covers }: Waiver): readonly string[] {
+  const text = (covered: Covered): string => {
+    const words = (scope === "conformance" ? COVERED_IN_CONFORMANCE[covered] : undefined) ?? COVERED[covered];
+    if (words === undefined) throw new Error(`COVERED lacks ${covered}`);
+    return `${words} (\`${covered}\`)`;
+  };
+  const uncovered = Object.keys(DOUBTS).filter((cause) => !covers.some((covered) => covered === cause));
+  if (uncovered.length > covers.length) return covers.map(text);
+  const failures = covers.filter((covered) => !Object.hasOwn(DOUBTS, covered));
+  return [...failures.map(text), `a doubt with any cause except ${codeList(uncovered)}`];
+}
+
+function outputText({ shown, becomes }: Waiver): string {
+  if (becomes === "pass")
+    return 'This waiver has no `Waived` line. Instead, the line "Availability was checked…" lists the situations in which requests had to succeed.';
+  const label = Object.hasOwn(DOUBTS, becomes) ? "Undecided" : "Waived";
+  return `faultline reports this waiver in a line that begins with "${label}: ${shown}".`;
 }
 
 function bullets(items: readonly string[]): string {

@@ -52,7 +52,7 @@ const OPTIONS = {
     .with({ isPinned: true }),
   rate: option(
     "<n>",
-    `requests per second (default: the plan's rate; otherwise a short probe finds a rate that this host can sustain, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
+    `requests per second. This option skips the probe (default: the plan's rate; otherwise a short probe finds a rate that this host can sustain, up to ${DEFAULT_WORKLOAD.ratePerSecond})`,
     readRate,
   ),
   runtime: RUNTIME,

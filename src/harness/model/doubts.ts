@@ -77,7 +77,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "checker-budget": {
     meaning:
-      "The checker's search for a valid order of the operations reached its limit before it found an order or a counterexample.",
+      "The checker's search for a valid order of the operations ended without finding either an order or a counterexample.",
     advice: "Use more keys or fewer clients. The search is faster if fewer writes with an unknown outcome overlap.",
   },
   "history-released": {
@@ -92,7 +92,8 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
       "If the store was not empty, begin your history with a read of all its keys. If the store has other clients, use keys that they do not write, or record their requests too.",
   },
   "store-failed": {
-    meaning: "An application failed one of its checks, but the store failed in the same run and may be the cause.",
+    meaning:
+      "An application failed one of its checks, but the store had a violation, a crash or a liveness failure in the same run, which may be the cause.",
     advice: "Run the same plan on a store that passes the plan's checks.",
   },
   "fault-unverified": {

@@ -15,47 +15,51 @@ interface WaiverRule {
   readonly cases?: readonly string[];
   /** Where the waiver stops. Each item states one rule. */
   readonly limits: readonly string[];
+  /** Whose verdict the waiver changes, such as "the suite". Default: that of the waiver's scope. */
+  readonly verdictOf?: string;
 }
 
 const { recovery, inconclusiveRuns } = WAIVER_LIMITS;
 
 function percent(share: number): string {
-  return `${share * 100} %`;
+  return `${Math.round(share * 100)} %`;
 }
 
 function inconclusiveShare({ oneIn }: { readonly oneIn: number }): string {
-  return `At most 1 run in ${oneIn} may be inconclusive, for example 4 runs of ${4 * oneIn}. If more runs are inconclusive, the waiver applies to none of them.`;
+  return `At most 1 run in ${oneIn} may be inconclusive, for example 4 of ${4 * oneIn} runs. If more runs are inconclusive, the waiver applies to none of them.`;
 }
 
 export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   deviation: {
     condition:
-      "The violation is one of the [named deviations of Go etcd](checks.md#deviations-of-go-etcd), which are common defects that faultline tolerates. The store is Go etcd, or faultline could not identify the store.",
+      "A check found a violation that is one of the [named deviations of Go etcd](checks.md#deviations-of-go-etcd), which are common defects that faultline tolerates. The store is Go etcd, or faultline could not identify the store.",
     limits: [
-      "The same behaviour fails the run on any other store.",
-      "Each deviation also has a limit, which the table of deviations states.",
+      "If faultline has identified the store as something other than Go etcd, the same behaviour fails the run.",
+      "For each deviation, the [table of deviations](checks.md#deviations-of-go-etcd) names similar behaviour that still fails the run.",
     ],
   },
   "declared-deviation": {
     condition:
-      "The target [declares a deviation](target-files.md#deviations): a rule of etcd that the store does not follow. faultline then does not check that rule, and counts the waiver once in every run.",
+      "The target [declares a deviation](target-files.md#deviations): a rule of etcd that the store does not follow. faultline then does not check that rule, and reports the waiver once in every run, whether or not the store broke the rule.",
     limits: ["faultline still checks every rule that the target has not declared as a deviation."],
   },
   "failed-store": {
     condition:
       "An [application](../guide/applications.md) failed one of its checks, but the store had a violation, a crash or a liveness failure in the same run. The store's failure may have caused the application's failure.",
-    limits: ["The waiver applies only to the checks of an application. The store's failure still counts."],
+    limits: [
+      "The waiver applies only to the checks of an application. The store's violation, crash or liveness failure is not waived.",
+    ],
   },
   "step-down": {
     condition:
       "An instance of an application kept acting as the holder of a lock after another instance took over, or acted with an outdated fencing token. The waiver applies in any of these cases:",
     cases: [
-      "The instance had lost its lease or its key, and may not have noticed yet.",
+      "The instance had lost its lease or the key of its lock, and may not have noticed yet.",
       "A fault had affected the instance or the store.",
-      "The plan sets `leads.stepDown`, which allows time to step down without any further reason.",
+      "The plan sets `leads.stepDown`, which gives the instance time to step down even without such a loss or fault.",
     ],
     limits: [
-      `By default, the instance must step down within ${STEP_DOWN_MS / 1000} s. If its lease was revoked, the instance has one TTL from the revocation.`,
+      `By default, the instance must step down (stop acting as the holder) within ${STEP_DOWN_MS / 1000} s. If its lease was revoked, the instance may take until one TTL after the revocation, if that is later.`,
       "If the plan sets `leads.stepDown`, the instance must step down within that time instead.",
     ],
   },
@@ -63,64 +67,66 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     condition:
       "Requests failed during a [stall of the host](../guide/verdicts.md#stalls-of-the-host): a measured period in which the host withheld the CPU or the disk. Neither the store's own work nor the plan caused the stall.",
     limits: [
-      `If the host froze or the processes were stopped, the waiver ends one recovery time (${recovery.elections} election timeouts) after the stall.`,
-      `After any other stall, the waiver lasts for ${WAIVER_LIMITS.stallBacklogFactor} times the length of the stall, but at most for the recovery time. For example, it ends ${WAIVER_LIMITS.stallBacklogFactor} s after a stall of 1 s.`,
-      "An error that a delay cannot cause still fails the run.",
-      `A host that was only slow does not explain why one kind of request hangs while another kind is fast. The run still fails if at least ${percent(WAIVER_LIMITS.hangingShare)} of the requests of one [shape](checks.md#error-rate) fail, while the same members serve another shape, mostly within ${percent(WAIVER_LIMITS.promptShare)} of the request deadline.`,
-      `On a host that was only slow, even a brief hang of single-key requests in the operation mix still counts, if their member served all other writes within ${percent(WAIVER_LIMITS.promptShare)} of the request deadline at that time.`,
+      `If the host froze, or something outside faultline suspended the processes, the waiver also covers errors for one recovery time (${recovery.elections} election timeouts) after the stall.`,
+      `If the host was only slow, the waiver continues after the stall for ${WAIVER_LIMITS.stallBacklogFactor} times the length of the stall, but at most for the recovery time. For example, the waiver ends ${WAIVER_LIMITS.stallBacklogFactor} s after a stall of 1 s.`,
+      "The waiver does not cover errors that a delay cannot cause, such as a request that the store rejects.",
+      `A host that was only slow does not explain why one kind of request hangs while another kind is fast. The run still fails if at least ${percent(WAIVER_LIMITS.hangingShare)} of the requests of one kind ([shape](checks.md#error-rate)) fail, while the same members answer most requests of another kind quickly. Quickly means within ${percent(WAIVER_LIMITS.promptShare)} of the request deadline.`,
+      "If the host was only slow, the waiver does not cover even a brief hang of the single-key requests in a phase's `mix`, if the same member answered all other writes quickly at that time.",
     ],
   },
   "assumed-timing": {
     condition:
-      "A fault made the leader of an external cluster unavailable, and the cluster did not elect a new leader in the time that etcd's default election timeout allows. The target file does not state `availability.electionTimeout`, so the cluster may be configured to fail over slowly.",
+      "A fault made the leader of an external cluster unavailable, and the cluster did not elect a new leader in the time that etcd's default election timeout allows. The target file does not state `availability.electionTimeout`, so faultline cannot tell whether the cluster is simply configured with a longer timeout.",
     limits: [
-      `The waiver ends one recovery time (${recovery.elections} election timeouts) after the election.`,
-      "An error that a delay cannot cause still fails the run.",
+      `The waiver ends one recovery time (${recovery.elections} of etcd's default election timeouts) after the new leader is elected.`,
+      "The waiver does not cover errors that a delay cannot cause, such as a request that the store rejects.",
       "The requests with which faultline probes the cluster after the load must still succeed.",
     ],
   },
   "explained-by-fault": {
     condition:
-      'A fault that faultline injected [explains](checks.md#what-a-fault-explains) why a request failed, or why its member was down. This waiver has no `Waived` line. Instead, the line "Availability was checked…" lists the situations in which requests had to succeed.',
+      "A request failed, and a fault that faultline injected [explains the error](checks.md#what-a-fault-explains). For example, the request went to a member that the fault had killed.",
     limits: [
-      `After each change, such as the loss of a member, the cluster has a recovery time of ${recovery.elections} election timeouts. After that time, a connected quorum must serve requests, even if the fault is still active.`,
-      `While a member is down or unreachable, the recovery time is at least ${recovery.whileAway.seconds} s plus ${recovery.whileAway.elections} election timeouts. For example, with an election timeout of 500 ms, it is ${recovery.whileAway.seconds + recovery.whileAway.elections / 2} s instead of ${recovery.elections / 2} s.`,
-      `A member may take up to ${WAIVER_LIMITS.restart.seconds} s to restart, even if the election timeout is short.`,
+      `After each change to the cluster, such as the loss of a member, the cluster has a recovery time of ${recovery.elections} election timeouts. After that time, a connected quorum must serve requests, even if the fault is still active.`,
+      `While a member is down or unreachable, the recovery time is at least ${recovery.whileAway.seconds} s plus ${recovery.whileAway.elections} election timeouts. For example, with an election timeout of 500 ms, the recovery time is ${recovery.whileAway.seconds + recovery.whileAway.elections / 2} s instead of ${recovery.elections / 2} s.`,
+      `A restarted member may take up to ${WAIVER_LIMITS.restart.seconds} s to catch up, even if the recovery time is shorter.`,
       "Even if a fault can explain every single error, a majority whose members can reach each other must still commit some write. This rule is called [the floor](checks.md#the-floor).",
     ],
   },
   "planned-errors": {
-    condition: "The plan provokes or allows errors in one of these ways:",
+    condition:
+      "Requests failed with errors that [the plan provokes or allows](checks.md#errors-that-the-plan-provokes), in one of these cases:",
     cases: [
-      "The plan sets a storage quota. A run that ended at the quota of an external cluster is treated the same way.",
-      "The plan has a threshold on `errors`.",
-      "The plan sets `clients.mayOverload`, which is the default for a target with the suffix `+race`.",
-      "The plan deliberately overloads the store, and the store still responds.",
+      'The plan sets a storage quota (`quota-backend-bytes`), and writes failed with "database space exceeded".',
+      'Writes to an external cluster failed with "database space exceeded", and faultline stopped the load because that cluster was close to its quota.',
+      "The plan has a threshold on `errors`, such as `put.steady.errors < 30%`, and the errors stayed within that threshold.",
+      'The plan sets `clients.mayOverload`, and requests failed with errors of overload, such as timeouts or "too many requests". This setting is on by default for a target with the suffix `+race`.',
+      'A phase seeks the highest rate of the store, with a closed loop or a rising rate, and requests timed out or failed with "too many requests". The store must have answered other requests in the meantime.',
     ],
     limits: [
-      "The waiver covers the errors that a full or overloaded store returns. It covers other errors only up to the plan's threshold on `errors`.",
-      "If faultline measures that the store is far below its quota, the store does not count as full.",
+      "Errors that come from neither a full nor an overloaded store are waived only under a threshold on `errors`, and only up to that threshold.",
+      '"Database space exceeded" is not waived if the database stayed far below the plan\'s quota. That is so if twice its largest measured size, plus 64 MiB, is less than the quota.',
     ],
   },
   "default-check": {
     condition:
-      "A check that runs by default needs a request that an external cluster refused before the load began. Either the cluster denied the user permission, or every member reported that it does not implement the call. faultline skips that check.",
+      "Before the load began, an external cluster refused a request that one of the default checks needs, so faultline skipped that check. Either the user lacks the permission for the request, or every member reported that it does not implement the call.",
     limits: [
-      "If the plan lists the check under `checks`, the check stays INCONCLUSIVE.",
-      "If the store is Go etcd or etcd-ts and should implement the call, the check also stays INCONCLUSIVE.",
+      "The waiver does not apply if the plan lists the check under `checks`. The run is then INCONCLUSIVE.",
+      "Nor does the waiver apply if the store is Go etcd or etcd-ts, and should implement the missing call.",
     ],
   },
   "damaged-member": {
     condition:
-      "A fault damaged a member's data, and the member then refused to start, or started and exited later. A later exit also produces a warning.",
+      "A fault damaged a member's data, and the member then refused to start, or started and exited later. If the member exited later, faultline also prints a warning about the exit.",
     limits: ["The remaining members must keep serving requests if they form a quorum."],
   },
   "explained-health": {
     condition:
-      "After the load, faultline compares each member's health endpoint with a read from that member. The waiver applies in either of these cases:",
+      "After the load, faultline checks that each member's health endpoint succeeds if, and only if, the member serves a linearizable read. The waiver applies in either of these cases:",
     cases: [
-      "The health endpoint fails while the member lists an alarm.",
-      "The member refuses the login that the read needs.",
+      "The health endpoint fails while the member reports an active alarm, such as NOSPACE.",
+      "The member refuses the login for the read, so faultline cannot check the health endpoint.",
     ],
     limits: [
       "An alarm explains only an HTTP status of 500 or above. It does not explain a timeout, a refused connection or a missing endpoint.",
@@ -131,26 +137,30 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "A threshold was missed or could not be decided, and faultline measured a [stall of the host](../guide/verdicts.md#stalls-of-the-host). The waiver applies to these thresholds:",
     cases: [
       "A threshold on a latency, on `degradation` or on `elections-without-fault`.",
-      "A lower limit on `throughput`, but only if the stall was throttling by the host's CPU quota.",
+      "A threshold that sets a minimum for `throughput`, but only if the stall was throttling by the host's CPU quota.",
     ],
     limits: [
-      "A latency threshold still fails if the requests outside the stalls, and outside the backlog that follows a stall, also exceed the limit.",
-      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the store served that part too slowly as well. Time in which the members themselves used up the CPU quota counts as time without throttling.`,
-      "A throughput threshold still fails if an open-loop phase schedules too few requests to reach the limit.",
-      "A throughput threshold still fails if the store rejects too many requests for a reason other than overload.",
+      "A latency threshold still fails if it is also missed without the requests that ran during a stall or in the backlog after a stall.",
+      `A throughput threshold still fails if at least ${percent(UNTHROTTLED_SHARE_MIN)} of the load ran without throttling, and the throughput of that part was below the minimum too. Time in which the members themselves used up the CPU quota counts as time without throttling.`,
+      "A throughput threshold still fails if an open-loop phase schedules too few requests to reach the minimum.",
+      "A throughput threshold still fails if the store rejects so many requests, for a reason other than overload, that it cannot reach the minimum.",
       "A throughput threshold still fails if the plan itself limits the CPU with `resources.cpus`.",
-      "Elections still count if they happen outside the stall and the recovery time that follows it. Degradation still counts if it lasts beyond that recovery time.",
-      "`degradation` compares the period before the first fault with the period after the load. If it could not be measured, the waiver applies only if the stall took up one of those two periods.",
+      "A threshold on `elections-without-fault` still fails if it is also missed without the elections during a stall or in the recovery time after a stall.",
+      "A threshold on `degradation` still fails if the store stays slow beyond the recovery time after the stall.",
+      "`degradation` compares the latency before the first fault with the latency after the load. If `degradation` could not be measured, the waiver applies only if stalls took up most of one of those two periods, or the host froze in the second half of that period.",
     ],
   },
   "race-detector": {
     condition:
-      "The target has the suffix `+race`, so Go's race detector slows it down. The missed threshold is on a metric that slowness makes worse, such as a latency.",
-    limits: ["Thresholds on sizes and on stale reads still count.", "Errors that slowness cannot cause still count."],
+      "The target has the suffix `+race`, so Go's race detector slows the store down. The run missed a threshold on a metric that slowness makes worse, such as a latency.",
+    limits: [
+      "A missed threshold still fails the run if its metric does not depend on speed, such as a size.",
+      "A threshold on `errors` still fails if it is also missed without the timeouts and the backpressure errors.",
+    ],
   },
   "unsettled-cluster": {
     condition:
-      "The cluster did not serve requests after the load had ended, but a fault had not been healed, or the members were still catching up (their revisions were still advancing).",
+      "The cluster did not serve requests after the load had ended, but it had not settled yet. Either a fault had not been healed, or the members were still catching up (their revisions were still advancing).",
     limits: [
       "The waiver applies only to the requests with which faultline probes the cluster after the load, and not to the load itself.",
     ],
@@ -158,194 +168,220 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
 
   "known-failure": {
     condition:
-      "An entry under the suite's key [`known`](suite-files.md#known-failures) matches the plan, the target and the failure.",
+      "A run of a suite failed, and an entry under the suite's key [`known`](suite-files.md#known-failures) matches the plan, the target and the failure.",
     limits: [
-      "Every other failure of the same run still counts.",
+      "A failure of the same run that no `known` entry matches is not waived.",
       "To match a liveness failure of a plan, the `known` entry must name the stuck requests in `stuck`.",
-      "A `known` entry cannot match a missed threshold of a plan. The only failure of the kind `threshold` that it can match is an unsupported row of `conformance`.",
-      "The only regression that a `known` entry can match is an increase of one cost, up to the entry's `limit`.",
+      "A `known` entry cannot match a missed threshold of a plan. It can match a conformance row that the store does not support, which JSON also reports with the kind `threshold`.",
+      "The only regression that a `known` entry can match is an increase of one [cost](../guide/benchmarks.md#the-cost-of-each-request), such as the CPU time of a put, up to the entry's `limit`.",
     ],
+    verdictOf: "the suite",
   },
   "known-bug": {
-    condition: "The failure matches a bug in faultline's catalogue of Go etcd's bugs, in one of these cases:",
+    condition:
+      "A failure matches a bug in faultline's [catalogue of Go etcd's bugs](../results/bugs.md), in one of these cases:",
     cases: [
-      "A run of a hunt shows the trigger and a symptom of one of Go etcd's frequent bugs, and the release under test has that bug.",
-      "A plan under a suite's key `bugs` shows the trigger and a symptom of any catalogued bug, and both the target and the previous build have that bug.",
+      "A run of a hunt shows the trigger and a symptom of one of the few bugs that are [frequent enough to fail most hunts](../guide/reproduce.md#known-bugs), and the release under test has that bug.",
+      "A plan under a suite's key `bugs` shows the trigger and a symptom of any catalogued bug, and both the target and the previous build (`--against`) have that bug.",
     ],
     limits: [
-      "The waiver covers only the symptoms that the catalogue lists for the bug.",
-      "In a hunt, if the bug made the members' data diverge and raised a CORRUPT alarm, the waiver also covers each kind of request whose first outage that alarm explains.",
-      "If the liveness failure is named `all writes`, faultline examines only the error that is most frequent across all members.",
+      "The waiver covers only the symptoms that the catalogue lists for the bug, and the effects of a CORRUPT alarm as described next.",
+      "In a hunt, if the bug made the members' data diverge and raised a CORRUPT alarm, the waiver also covers the requests that the alarm blocked. For each kind of request, the alarm must explain the first outage in the run.",
+      "A CORRUPT alarm does not explain a kind of request that, after the load, mostly failed with another error on any member.",
+      "If the whole cluster committed nothing (the liveness failure `all writes`), it is enough that CORRUPT is the most frequent error across all members. A member that hangs at the same time may therefore go unnoticed.",
       "In a hunt, the waiver does not apply to a build from source, or if you pass `--include-known-bugs`.",
     ],
   },
   "after-known-crash": {
     condition:
-      "A member crashed with a known failure. faultline could therefore neither inject faults into that member nor check it.",
+      "A member crashed, and the crash is a known failure. faultline could therefore neither inject further faults into that member nor check the member's data.",
     limits: [
       "Every crash in the run must be a known failure.",
       "A fault that was already unverified before the first crash still makes the run INCONCLUSIVE.",
       "A check that had nothing to examine still makes the run INCONCLUSIVE if the load had ended before the first crash.",
-      "Data that is missing from another member still makes the run INCONCLUSIVE if the cluster had a quorum.",
+      "If a member that did not crash fails to respond after the load, although the running members have a quorum, its missing data still makes the run INCONCLUSIVE.",
     ],
+    verdictOf: "the suite",
   },
   "after-known-failure": {
     condition:
       "A known failure ended the run or one of its faults early. A warning names the parts of the plan that did not run. The waiver applies in either of these cases:",
     cases: [
-      "`stopEarly` ended the run at a known failure.",
-      "A fault ended early after it had itself detected a known failure. That failure is a request that the store did not serve, or a wrong alarm or authentication status that lasted until the end of the run.",
+      "The plan's `stopEarly` ended the run as soon as the known failure occurred.",
+      "A fault gave up because it ran into the known failure. Either the store did not serve one of the fault's own requests, or a member had a wrong alarm or authentication status that lasted until the end of the run.",
     ],
     limits: [
-      "If the run ended early, the waiver does not cover an unverified fault.",
-      "If a fault ended early, the waiver covers only the doubts about that fault.",
-      "A member that does not come back after a restart still counts.",
+      "If `stopEarly` ended the run, the waiver does not cover an unverified fault.",
+      "If a fault gave up, the waiver covers only the doubts about that fault.",
+      "The waiver does not apply if a fault gave up because a member did not come back after a restart.",
     ],
+    verdictOf: "the suite",
   },
   "drawn-seed": {
     condition:
-      "The differential test sends the same random requests to two builds: first with a fixed seed, and then, with `drawnSeed`, with a new seed in each suite run. The new seed found a difference in a call and field that `known` already lists, or that the fixed seed also reports.",
-    limits: ["A crash still counts.", "Every difference that the fixed seed finds still counts."],
+      "A suite's [differential test](conformance.md#the-differential-test) sends the same random requests to two builds, and compares the responses. It uses a fixed seed and, if the suite sets `drawnSeed`, also a new seed in each suite run. The waiver applies if the new seed finds a difference in a response field that is already known to differ for that call: the suite lists the field under `known`, or the fixed seed also finds a difference in it.",
+    limits: [
+      "The waiver does not cover a crash.",
+      "The waiver does not cover any difference that the fixed seed finds.",
+    ],
+    verdictOf: "the suite",
   },
   "after-known-row": {
     condition:
-      "A conformance row could not be tested, because its setup failed in the same way as another row: in the same call, and with the same error or the same wrong field.",
+      "A conformance row (the test of one call or guarantee) could not run, because a request that prepares the row failed. Another row, which is a known failure, fails in the same way: in the same call, and with the same error or the same wrong field.",
     limits: [
-      "`known` must list every row that fails in that way.",
+      "If several rows fail in the same way as the preparing request, the suite's key `known` must list all of them.",
       "A row that was not tested for any other reason still makes the result INCONCLUSIVE.",
     ],
+    verdictOf: "the suite",
   },
 
   "unlucky-seeds": {
     condition:
-      "A run was inconclusive, but the same plan was conclusive with other seeds. The waiver applies where faultline chooses the number of runs: in a suite's `search`, in `fixed`, and for the thresholds of `compare`. It does not apply to `run --repeat` or `run --vary`, where every run that you ask for must be conclusive.",
+      "A run was inconclusive, but the same plan was conclusive with other seeds. The waiver applies where faultline chooses the number of runs: for the plans under a suite's key `search`, in the command `fixed`, and for the thresholds of the command `compare`. It does not apply to `run --repeat` or `run --vary`, where every run that you ask for must be conclusive.",
     limits: [inconclusiveShare(inconclusiveRuns["unlucky-seeds"])],
   },
   "generated-plans": {
     condition:
-      "The plan of the inconclusive run was generated by `hunt` or `shrink`. Generated plans run in parallel and are not tuned, so they may overload the host, or leave the store no time to serve requests between faults.",
-    limits: [inconclusiveShare(inconclusiveRuns["generated-plans"])],
+      "A run was inconclusive, and `hunt` or `shrink` had generated its plan. Generated plans run in parallel and are not tuned, so they may overload the host, or leave the store no time to serve requests between faults.",
+    limits: [
+      inconclusiveShare(inconclusiveRuns["generated-plans"]),
+      "Runs that a known bug has cut short or masked do not count towards the total number of runs.",
+    ],
   },
   "partial-run": {
-    condition: "A run left a fault unverified, or gave a check nothing to examine, in one of these cases:",
+    condition:
+      "In a run, a fault was unverified (it was not injected or had no visible effect), or a check had nothing to examine. The waiver applies in these cases:",
     cases: [
-      "The run used a random plan of a hunt, and the store served the load. The faults of a random plan overlap, and its load may not exercise every check.",
+      "The run used a random plan of a hunt, and the store answered the load's requests. The faults of a random plan overlap, and its load may not exercise every check.",
       "`compare` or `bisect --limit` ran only one phase of a plan, so a check had nothing to examine.",
     ],
     limits: [
       `In a hunt, at most ${percent(WAIVER_LIMITS.partialShare)} of a run's faults may be unverified.`,
       `In a hunt, a check may have nothing to examine in at most ${percent(WAIVER_LIMITS.partialShare)} of the runs that include it. This limit does not apply to a check that only one run included.`,
       "In a hunt, at least one run must pass without this waiver.",
-      "In `compare` and `bisect --limit`, every fault must be verified, and the store must have served the load.",
+      "In `compare` and `bisect --limit`, the waiver does not cover an unverified fault, and the store must have answered the load's requests.",
     ],
   },
   "failed-control": {
     condition:
-      "An application's `verify` command failed on a plan that `hunt` or `shrink` generated. faultline ran the same plan without faults, and `verify` did not pass then either. The generated plan, and not a fault, may therefore be the cause.",
+      "An application's `verify` command failed on a plan that `hunt` or `shrink` generated. faultline ran the same plan without faults, and `verify` did not pass then either. The cause may therefore be the generated plan's load or settings, and not a fault.",
     limits: [
       "The waiver covers only the failure of `verify`.",
-      "If `verify` also fails on your original plan without faults, the failure counts.",
+      "If `verify` also fails on your original plan without faults, the waiver does not apply.",
     ],
+    verdictOf: "the run",
   },
   "ended-early": {
     condition:
-      "`hunt`, `shrink` or `fixed` ended a run at a crash or a signal. The run therefore skipped the reads and probes that follow the load, and some checks could not finish.",
-    limits: ["The crash or the signal still counts, and so does every failure that happened before it."],
+      "`hunt`, `shrink` or `fixed` stopped a run early, because a member crashed or because faultline itself was interrupted, for example by Ctrl-C or SIGTERM. The run therefore skipped the reads and probes that follow the load, and some checks could not finish.",
+    limits: [
+      "The waiver covers only the unfinished checks. The command still reports the crash or the interruption, and every failure that happened earlier in the run.",
+    ],
   },
   "measured-again": {
-    condition: `A run of a suite missed a threshold, so the suite repeated the plan, for ${WAIVER_LIMITS.measurements} runs in all. For an entry of \`search\`, the repeats use the same seed, so that they have the same faults.`,
+    condition: `A run of a suite missed a threshold, so the suite repeated the plan, for ${WAIVER_LIMITS.measurements} runs in all. Most of these runs did not miss the threshold. For a plan under the suite's key \`search\`, the repeats use the same seed, so that they have the same faults.`,
     limits: [`The suite fails if a majority of the ${WAIVER_LIMITS.measurements} runs miss the threshold.`],
+    verdictOf: "the suite",
   },
   "replaced-runs": {
     condition:
-      "`compare` discarded an inconclusive pair of runs (one run of each build), or an inconclusive run of its safety plan. It based its verdict on other runs instead.",
+      "`compare` discarded an inconclusive pair of runs (one run of each build), or an inconclusive safety run (the run that checks a build under faults before the measurement). `compare` based its verdict on other runs instead.",
     limits: [
       `\`compare\` discards at most ${inconclusiveRuns["replaced-runs"].count} pairs, and at most one safety run of each build. Discarding more runs could conceal a build that is slow whenever the host is busy.`,
     ],
+    verdictOf: "the comparison",
   },
   "rate-probe": {
     condition:
-      "`bench capacity` or `compare` used the run only to find the highest request rate that the store can serve. That search overloads the store on purpose, so some of its runs are inconclusive.",
+      "`bench capacity` or `compare` used an inconclusive run only to find the highest request rate that the store can serve. That search overloads the store on purpose, so some of its runs are inconclusive.",
     limits: [
-      "In `bench capacity`, the checks must pass at the highest sustainable rate, and at the rate just above it.",
+      "In `bench capacity`, the consistency checks must still pass in two runs: one at the highest rate that the store sustained, and one just above that rate.",
       "In `compare`, at least one request of the run must succeed.",
     ],
   },
   "unrelated-result": {
     condition:
-      "`bisect` searches for one particular failure, and the result comes from another check, from a threshold, or from a different failure in a member's log. Such a result cannot have masked the failure that `bisect` searches for, so the run can still count as good.",
+      "`bisect` searches for one particular failure, and a run had an unrelated problem: a violation or a doubt in a different check, a missed or undecided threshold, or a different failure in a member's log. Such a problem cannot have masked the failure that `bisect` searches for, so the run can still count as good (free of that failure).",
     limits: [
-      "A run does not count as good if a member crashed. A failure that a member only logged is not a crash here.",
-      "A run does not count as good if it has a liveness failure, if the run as a whole is inconclusive, or if a check threw an error.",
-      "A run does not count as good if the check that `bisect` follows reports any other violation, or is inconclusive.",
+      "A run does not count as good if a member crashed. The waiver covers only a [failure that a member logged](checks.md#logged-failures) without exiting, which JSON also reports with the kind `crash`.",
+      "A run does not count as good if it has a liveness failure, if it has a doubt that concerns the whole run rather than one check or threshold, or if a check threw an error.",
+      "A run does not count as good if the check that detects the bisected failure reports a different violation, or is inconclusive.",
     ],
+    verdictOf: "the bisection",
   },
   "discarded-run": {
     condition:
-      "During `bisect`, a revision failed to build, or a run neither showed nor ruled out the problem that `bisect` searches for. Whatever the reason, that run counts as neither good nor bad.",
+      "During `bisect`, a revision failed to build, or a run neither showed nor ruled out the problem that `bisect` searches for. `bisect` discards such a run, and counts it as neither good nor bad.",
     limits: [
       `\`bisect\` skips a build after ${WAIVER_LIMITS.discardedRuns} discarded runs, plus ${WAIVER_LIMITS.discardedRuns} more for each conclusive run of that build. For example, a build with one conclusive run is skipped after ${2 * WAIVER_LIMITS.discardedRuns} discarded runs.`,
       "The bisection cannot pass if it skips the `--good` build, the `--bad` build, or a build next to the change that it finds.",
     ],
+    verdictOf: "the bisection",
   },
   "retried-run": {
     condition: "A run of a suite was inconclusive with the cause `host-stall`, and the suite ran the plan again.",
     limits: [
       `A suite retries a run at most ${WAIVER_LIMITS.retries} times, and only within the suite's time budget.`,
-      "A suite never retries a run that failed, or that was inconclusive for a cause that this waiver does not cover.",
-      "The waiver does not apply to the last attempt.",
+      "A suite never retries a run that failed, or that also has a doubt other than `host-stall`, `generator-behind` and `too-few-samples`.",
+      "The waiver covers only the attempts that a retry has replaced, and never the last attempt.",
     ],
+    verdictOf: "the suite",
   },
   "optional-entry": {
     condition: "A suite skipped an entry because too little of its time budget remained, in one of these cases:",
     cases: [
       "The entry has `optional: true`.",
-      "The entry is not one of the core entries, which the suite lists under `core`. You passed a `--budget` below the suite's own budget, and the suite announced at the start that it may skip the entry.",
+      "You passed a `--budget` below the suite's own budget, the entry is not listed under the suite's key `core`, and the suite announced at the start that it may skip the entry.",
     ],
     limits: [
       "If the entry does run, its result counts like that of any other entry.",
       "Each target needs at least one entry that is not optional.",
     ],
+    verdictOf: "the suite",
   },
   "bug-plan": {
     condition:
-      "The inconclusive run used a plan under the suite's key `bugs`, which reproduces an old bug of Go etcd. These plans are tuned for another build, and the suite could pass without running them at all.",
+      "A run of a suite was inconclusive, and its plan is listed under the suite's key `bugs`. Each plan there reproduces an old bug of Go etcd, and is tuned for a build that has the bug rather than for your target. A suite does not need these plans in order to pass.",
     limits: [
-      "The run does not count as passed.",
-      "The waiver does not cover a failure, a cluster that failed to launch, or a store that did not serve requests.",
+      "The suite can pass, but its summary does not count this run among the runs that passed.",
+      "The waiver does not apply to a run that failed, to a cluster that could not be launched, or to a store that did not serve requests.",
     ],
+    verdictOf: "the suite",
   },
   "unfit-entry": {
     condition: "A suite skipped an entry because the target cannot run it, in one of these cases:",
     cases: [
       'The suite adapted ("fitted") the plan to a target file, and that removed all of the plan\'s faults, or the workload that the plan tests.',
       "The entry has `skipIfUnsupported`, and the build does not support one of the plan's faults.",
-      "The suite has `fitSettings`, and the entry would upgrade a store that a target file describes and that runs in containers.",
+      "The suite has `fitSettings`, the entry is an upgrade, and the target is a target file whose store runs in containers.",
       "The entry is a plan under the suite's key `bugs`, and faultline refused to run it, for example because a fault needs privileges.",
     ],
     limits: [
-      "A skipped entry never counts as passed.",
+      "The suite can pass, but its summary does not count the skipped entry among the entries that passed.",
       "If the suite skips more than half of a target's entries, the suite run is INCONCLUSIVE (`mostly-skipped`).",
     ],
+    verdictOf: "the suite",
   },
   "previous-build": {
     condition:
-      "During a suite's comparison or upgrade, a cluster failed that had run only the previous build, which you name with `--against`. The failure therefore says nothing about the target.",
+      "In a suite's comparison or upgrade, a run failed while its cluster had only ever run the previous build, which you name with `--against`. The failure therefore says nothing about the target.",
     limits: [
-      "The entry cannot pass, and regressions from earlier suite runs remain unresolved.",
-      "A failure of the target's cluster still counts.",
-      "Once an upgrade has begun, every failure of that run counts.",
+      "The suite's entry cannot pass, and cannot resolve a regression that an earlier suite run found.",
+      "In a comparison, a failure in a run of the target is not waived.",
+      "In an upgrade, no failure of the run is waived if the upgrade of the members has begun.",
     ],
+    verdictOf: "the suite",
   },
 
   "exempt-row": {
-    condition: "A row of `conformance` does not pass, for one of these reasons:",
+    condition: "A row of `conformance` (the test of one call or guarantee) does not pass, for one of these reasons:",
     cases: [
       "The release of etcd under test has a known bug that the row detects.",
       "The target declares a deviation that the row detects.",
       "The row tests a call that the target file lists under `lacks`.",
       "The row tests a call that was added in a later release of etcd.",
-      "The row tests that the store has a JSON gateway, and the store is not etcd.",
+      "The store has no JSON gateway, and is neither Go etcd nor etcd-ts.",
     ],
     limits: [
       "A wrong response or a crash is waived only if it matches the symptom of the known bug or the declared deviation.",
@@ -355,15 +391,15 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "unchanged-row": {
     condition:
-      "With `conformance --against`, a row that the target does not pass is no worse than on the previous build, in one of these cases:",
+      "The target does not pass a row of `conformance`, but does no worse than the previous build, which you name with `--against`. The waiver applies in these cases:",
     cases: [
-      "The row also ran on the previous build, and its result there was at least as harmful.",
-      "The row is not applicable to the previous build. On the target, the row is unsupported, or it is a row that goes through the JSON gateway.",
+      "The previous build does not pass the row either, and its result is the same or worse. A wrong response is worse than a refusal or a timeout.",
+      "The row could not be set up for the previous build, for example because that build has no TLS. In addition, either the target refuses the call as unsupported, or the row uses the JSON gateway.",
     ],
     limits: [
-      "A crash still fails.",
-      "A wrong response still fails if the previous build only refused the call, or only worded its error differently.",
-      "At least one row must pass.",
+      "A row that crashes a member still fails.",
+      "A wrong response of the target still fails if the previous build only refused the call, or only worded an error differently from etcd.",
+      "The target must pass at least one row.",
     ],
   },
   "different-stores": {
@@ -371,26 +407,29 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "`conformance --differential` found different responses, but it compared two different stores, such as etcd-ts and Go etcd, and not two builds of the same store.",
     limits: [
       "Two target files with the same `name` count as the same store, so the waiver does not apply to them.",
-      "Failed conformance rows and crashes still count.",
+      "The waiver does not cover a failed conformance row or a crash.",
     ],
   },
   "outside-profile": {
     condition:
-      "A row of `conformance` is outside the store's [profile](../guide/targets.md#profiles-and-deviations), which is the part of etcd's API that the store offers. With the profile `kubernetes`, the waiver also applies if a response differs only in what Kubernetes does not read.",
-    limits: ["A crash still fails.", "At least one of the rows that ran must be part of the profile."],
+      "A row of `conformance` does not pass, but is outside the store's [profile](../guide/targets.md#profiles-and-deviations), which is the part of etcd's API that the store offers. With the profile `kubernetes`, the waiver also applies if a response differs from etcd's only in parts that Kubernetes does not read.",
+    limits: [
+      "A row that crashes a member still fails.",
+      "At least one of the rows that ran must be part of the profile.",
+    ],
   },
 
   "ungated-metric": {
     condition:
-      "A metric became worse or could not be decided, but you have not made the verdict depend on it. This is so in these cases:",
+      "A metric became worse, or faultline could not decide whether it did, but the verdict does not depend on that metric. The waiver applies in these cases:",
     cases: [
       "A suite tracks the metric, but does not set `regressions: fail`.",
-      "`compare` could not decide one of its optional default limits.",
-      "`run --vary` only displays the metric.",
+      "`compare` could not decide whether a metric is within one of its [default limits](../guide/benchmarks.md#choosing-limits), other than the limit on CPU.",
+      "`run --vary` has too few samples of a metric that it only displays.",
     ],
     limits: [
-      "Thresholds, and limits that you pass with `--limit`, still count.",
-      "A regression that `compare` proves still counts, even against a default limit.",
+      "The waiver does not cover thresholds, or limits that you pass with `--limit`.",
+      "If `compare` proves that a metric exceeds a default limit, the comparison fails.",
       "`run --vary` must measure at least one metric.",
     ],
   },
@@ -398,28 +437,32 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     condition:
       "In a comparison of costs (`compare --plan costs`), a latency or a duration exceeded its limit, and the time budget ran out before further pairs of runs could confirm that. faultline measured a stall of the host in every pair that exceeded the limit.",
     limits: [
-      `The value may be at most ${WAIVER_LIMITS.stalledCostFactor} times that of the baseline.`,
+      `In each pair, the new build's value may be at most ${WAIVER_LIMITS.stalledCostFactor} times the value of the baseline build.`,
       "The waiver does not cover a regression that further pairs have confirmed.",
     ],
+    verdictOf: "the comparison",
   },
   "changed-conditions": {
-    condition: "A suite found a regression, but the store may not be the cause, for one of these reasons:",
+    condition:
+      "A suite with `regressions: fail` found a regression, but the store may not be the cause, for one of these reasons:",
     cases: [
       "faultline measured that the host became slower when the metric became worse.",
-      "The plan, the host or the way in which the metric is measured changed while the regression was unresolved.",
+      "An earlier suite run found the regression, and since then the plan, the host or the way in which the metric is measured has changed.",
     ],
     limits: [
       "The suite keeps reporting the regression until the metric recovers, or until you [accept the regression](suite-files.md#accepted-regressions).",
     ],
+    verdictOf: "the suite",
   },
   "noisy-node": {
     condition:
-      "A run whose timings are measured shared its Kubernetes node with other work, as `suite --shared-nodes` allows. Its timings are therefore unreliable.",
+      "A suite measured a run's timings on a Kubernetes node that also ran other work, which `suite --shared-nodes` allows. Those timings are therefore unreliable.",
     limits: [
-      "A missed threshold still fails if a slow host cannot explain it.",
+      "A missed threshold still fails if a slow host cannot explain it, such as a threshold on a size.",
       "A missed threshold on `degradation` or `elections-without-fault` still fails.",
-      "A stall of the host is waived only where it left a threshold undecided.",
+      "The waiver covers the cause `host-stall` only for a threshold. If requests failed during a stall, the run is still INCONCLUSIVE.",
       "The run's metrics do not become part of any baseline.",
     ],
+    verdictOf: "the suite",
   },
 };

@@ -13,7 +13,7 @@ function shown(texts: readonly string[], more: Pick<Evidence, "waived"> = {}): r
 
 test("a warning of several runs is said once, whatever its measured values", () => {
   assert.deepEqual(shown(["stalled for 900 ms", "stalled for 1.2 s", "stalled for 3 s"]), [
-    "run 1: stalled for 900 ms (and likewise in 2 more runs)",
+    "run 1: stalled for 900 ms (and likewise in 2 more)",
   ]);
 });
 

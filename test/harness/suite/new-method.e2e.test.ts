@@ -57,7 +57,7 @@ test("the first suite run after the upgrade says which baselines start again and
   assert.equal(code, 3, stderr + stdout);
   assert.match(
     output,
-    /may have regressed: median put latency in steady .* it was unresolved when the method of measurement changed/,
+    /may have regressed: median put latency in steady .* it was open when the method of measurement changed/,
   );
   assert.match(output, /p50 of calm.yaml: the plan now runs without proxies, and latencies no longer include/);
   assert.match(output, /cpu of calm.yaml: the plan now runs without proxies, so it starts a new series/);

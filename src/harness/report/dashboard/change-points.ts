@@ -103,6 +103,7 @@ function styleOf({ state, host }: TrendChange): "host" | "worse" | "better" | "s
 /** Why a regression fails nothing, as in " (fixed)". Empty if the suite reports it, and for an improvement. */
 export function stateNote({ state }: TrendChange): string {
   if (state === "open" || state === "improvement") return "";
+  // The state "unresolved" is that within the regression's series. If the suite still reported it, it would be "open".
   return state === "unresolved" ? " (no longer checked)" : ` (${state})`;
 }
 

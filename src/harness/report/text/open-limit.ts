@@ -33,8 +33,7 @@ export function openLimitText({ run, current, firstBad, lastBad }: OpenLimit, wo
     current === null
       ? "did not measure it"
       : `is undecided at ${changeText(current)} (${certaintyText(current, wording)})`;
-  const state = wording === "stored" ? "stays open" : "remains unresolved";
-  return `${found}; it ${state}, because this suite run ${why}`;
+  return `${found}; it stays open, because this suite run ${why}`;
 }
 
 /** The headline for a limit that an earlier suite run has failed, and that the current one has not decided. */

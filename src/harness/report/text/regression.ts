@@ -63,27 +63,22 @@ export function doubtText(
     return `; the host's ${host.probe} probe changed too, ${change}`;
   }
   const foundOn = hostKind(first.suiteRun.machine);
-  const [state, method] = wording === "stored" ? ["open", "one"] : ["unresolved", "method"];
   if (inheritedAcross === "plan")
-    return `; it was ${state} when the plan changed, and the present plan has no baseline from before the regression`;
+    return "; it was open when the plan changed, and the present plan has no baseline from before the regression";
   if (inheritedAcross === "method")
-    return `; it was ${state} when the method of measurement changed, and the present ${method} has no baseline from before the regression`;
-  return `; it is ${state} on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
+    return "; it was open when the method of measurement changed, and the present one has no baseline from before the regression";
+  return `; it is open on another kind of host (${foundOn}), and this host has no baseline from before the regression`;
 }
 
 /** Where an inherited regression was confirmed, if the present series has a baseline from before it. Otherwise "". */
-export function inheritanceText(
-  { first, inheritedAcross, ownBaseline }: Regression,
-  wording: Wording = "shown",
-): string {
+export function inheritanceText({ first, inheritedAcross, ownBaseline }: Regression): string {
   if (ownBaseline === null) return "";
   const where =
     inheritedAcross === "host"
       ? `on another kind of host (${hostKind(first.suiteRun.machine)})`
       : `with another ${inheritedAcross === "plan" ? "version of the plan" : "method of measurement"}`;
   const baseline = formatMetric({ ...first.measured, value: ownBaseline });
-  const series = wording === "stored" ? "this one" : "the present series";
-  return `; it was confirmed ${where}, and ${series} is not back at its own baseline of ${baseline}`;
+  return `; it was confirmed ${where}, and this one is not back at its own baseline of ${baseline}`;
 }
 
 /** Describes the ratio of two times for the same work: "12 % slower", "92 % faster" or "4.00 times slower". */

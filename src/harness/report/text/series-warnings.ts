@@ -1,6 +1,5 @@
 /** Says a warning once, however many runs of a series had it. */
 import { groupBy } from "../../../base/group-by.ts";
-import { plural } from "../../model/format.ts";
 import { type Evidence, isFailure } from "../../model/outcome.ts";
 import { amended } from "../../model/wording.ts";
 import { isActionable } from "./warnings.ts";
@@ -18,7 +17,7 @@ export function distinctWarnings(evidence: readonly Evidence[]): readonly Eviden
     const distinct = [...new Map(alike.map((warning) => [warning.summary, warning])).values()];
     const [first] = distinct;
     if (first === undefined || others === 0 || distinct.length === 1) return distinct;
-    return amended(first, ({ summary }) => ({ summary: `${summary} (and likewise in ${plural(others, "more run")})` }));
+    return amended(first, ({ summary }) => ({ summary: `${summary} (and likewise in ${others} more)` }));
   });
 }
 

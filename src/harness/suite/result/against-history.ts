@@ -261,7 +261,7 @@ function regressionEvidence(
     ...rephrased(
       finding,
       (text, wording) =>
-        `${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression, wording)}${doubtText(regression, wording)}`,
+        `${text} since ${day}, ${onsetText(regression)}${inheritanceText(regression)}${doubtText(regression, wording)}`,
     ),
     details: [
       acceptanceText({ ...series, target: measured.target }, levelStartOf(regression)),

@@ -54,7 +54,7 @@ test("the head is about an exceeded limit, also on an undecided night, and claim
   assert.match(partOf(fake, /id="chart-1".*?<\/figure>/s), />baseline<.*class="curve dashed"[^>]* d="M\d+ 75 \d+ 75"/s);
   for (const [night, headline] of [
     [{ cpu: 1.1 }, /<h1>ts=…\/b9 uses [\d.]+ to [\d.]+ % more CPU per request than ts=…/],
-    [{ pairs: 2 }, /<h1>ts=…\/b11 has not shown that a regression is fixed: CPU per request .* it remains unresolved/s],
+    [{ pairs: 2 }, /<h1>ts=…\/b11 has not shown that a regression is fixed: CPU per request .* it stays open/s],
   ]) {
     await runPaired(fake, [{ ...night, more: UNPAIRED }]);
     const head = partOf(fake, /<header>.*<\/header>/s);
@@ -87,7 +87,7 @@ test("nights without the comparison warn of its open limit, on its target and fo
   assert.match(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   await runPaired(fake, [{ cpu: 1.1 }]);
   for (let night = 1; night < 29; night++) assert.match(await warningOn(), /request\.steady\.cpu .* stays open/);
-  assert.match(partOf(fake, /<header>.*<\/header>/s), /remains unresolved/);
+  assert.match(partOf(fake, /<header>.*<\/header>/s), /stays open/);
   assert.doesNotMatch(partOf(fake, /<header>.*<\/header>/s), /No unresolved regression/);
   assert.equal(await warningOn("ts"), undefined);
   assert.match(await warningOn(), /stays open/);

@@ -34,7 +34,7 @@ test("a passing suite run shows a metric beside a baseline that leaves out its o
   assert.match(text, /^put\.steady\.p99 of steady on ts +8\.00 ms +5\.00 ms +\+60 % +[\d.]+ times$/m);
   assert.match(
     text,
-    /^So far, the suite cannot detect a change of 20 % in the metric that is compared\nwith its history\./m,
+    /^So far, the suite cannot detect a change of 20 % in the metric that is compared\swith its history\./m,
   );
   assert.ok(resultMarkdown(result).includes("| put.steady.p99 of steady on ts | 8.00 ms | 5.00 ms | +60 % |"));
   assert.ok(page.includes("|p99 put latency in steady (steady on ts)|8.00 ms|5.00 ms|+60 %|"), page);
