@@ -73,7 +73,7 @@ const COVERED: Readonly<Partial<Record<Covered, string>>> = {
   liveness: "a liveness failure",
   threshold: "a missed threshold",
   regression: "a regression",
-  "checker-budget": "a check that reached its search limit",
+  "checker-budget": "a check whose search for a valid order of operations gave no answer",
   "ended-early": "the early end of a run",
   "fault-unverified": "a fault that was not injected or had no visible effect",
   "generator-behind": "a load generator that fell behind",
@@ -81,12 +81,12 @@ const COVERED: Readonly<Partial<Record<Covered, string>>> = {
   "missing-call": "a check that needs an unimplemented call",
   "missing-data": "a check that lacked part of its input",
   "missing-right": "a check that lacked a permission",
-  "no-result": "a missing result",
+  "no-result": "a planned check or run that produced no result",
   "nothing-to-check": "a check that had nothing to examine",
   "too-few-runs": "a result with too few conclusive runs",
   "too-few-samples": "a metric with too few samples",
   unresponsive: "a run in which most requests failed",
-  unsettled: "a run that ended before the cluster had settled",
+  unsettled: "a run that ended while a fault was active or members were catching up",
 };
 
 /** What those names mean in a conformance test. */

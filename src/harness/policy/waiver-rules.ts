@@ -160,7 +160,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "unsettled-cluster": {
     condition:
-      "The cluster did not serve requests after the load had ended, but it had not settled yet. Either a fault had not been healed, or the members were still catching up (their revisions were still advancing).",
+      "After the load, faultline sends requests to see whether the cluster has recovered. Those requests failed, but the cluster may only have needed more time: either a fault had not been healed, or the members were still catching up (their revisions were still advancing).",
     limits: [
       "The waiver applies only to the requests with which faultline probes the cluster after the load, and not to the load itself.",
     ],
@@ -230,8 +230,8 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     condition:
       "A conformance row (the test of one call or guarantee) could not run, because a request that prepares the row failed. Another row, which is a known failure, fails in the same way: in the same call, and with the same error or the same wrong field.",
     limits: [
-      "If several rows fail in the same way as the preparing request, the suite's key `known` must list all of them.",
-      "A row that was not tested for any other reason still makes the result INCONCLUSIVE.",
+      "If several conformance rows fail with the error that kept the row from running, the suite's key `known` must list all of those rows.",
+      "If a row could not run, and no known failure is the cause, the result is still INCONCLUSIVE.",
     ],
     verdictOf: "the suite",
   },
