@@ -1,5 +1,5 @@
 /**
- * Simulates bisections with fixed seeds, prints the figures of docs/results/performance.md, and fails if more than 5 %
+ * Simulates bisections with fixed seeds, prints the figures of docs/results/gate.md, and fails if more than 5 %
  * of a scenario's answers are wrong or missing. The argument is the number of bisections for each of the 32 commits.
  */
 import { measure, SCENARIOS } from "../../harness/reproduce/bisect/simulation.ts";
