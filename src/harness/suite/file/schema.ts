@@ -470,7 +470,7 @@ const suiteSchema = z
       .array(z.string())
       .max(PLANS_MAX)
       .describe(
-        "The names of the core entries, which always run, and run first. If `--budget` is smaller than the suite's `budget`, the suite may skip entries that are not listed here.",
+        "The names of the core entries, which are always required, and run first. If `--budget` is smaller than the suite's `budget`, the suite may skip entries that are not listed here.",
       )
       .default([]),
     thresholds: thresholds.describe(
