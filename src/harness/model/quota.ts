@@ -2,7 +2,7 @@
 
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 ** 3;
 /** Sizes are only sampled, so a database may have grown to twice its largest sample, plus this much. */
-const UNSEEN_GROWTH_BYTES = 64 * 1024 ** 2;
+export const UNSEEN_GROWTH_BYTES: number = 64 * 1024 ** 2;
 
 /** The quota for a value of `--quota-backend-bytes`: etcd's default if it is 0 or absent, and infinite if negative. */
 export function quotaBytesOf(flag: number | undefined): number {

@@ -5,6 +5,7 @@
 
 import { STEP_DOWN_MS } from "../apps/model/checks.ts";
 import type { WaiverName } from "../model/outcome.ts";
+import { UNSEEN_GROWTH_BYTES } from "../model/quota.ts";
 import { UNTHROTTLED_SHARE_MIN } from "../model/starvation.ts";
 import { WAIVER_LIMITS } from "./waivers.ts";
 
@@ -105,7 +106,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     ],
     limits: [
       "Errors that come from neither a full nor an overloaded store are waived only under a threshold on `errors`, and only up to that threshold.",
-      '"Database space exceeded" is not waived if the database stayed far below the plan\'s quota. That is so if twice its largest measured size, plus 64 MiB, is less than the quota.',
+      `"Database space exceeded" is not waived if the database stayed far below the plan's quota. That is so if twice its largest measured size, plus ${UNSEEN_GROWTH_BYTES / 1024 ** 2} MiB, is less than the quota.`,
     ],
   },
   "default-check": {
