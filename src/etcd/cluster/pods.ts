@@ -163,3 +163,9 @@ export function decideDeparture({ id, isLeader, members }: RunningPod, replicas:
   const isNeeded = heirs.length > 0 && heirs.length <= voters.length / 2;
   return { kind: "remove", member: isNeeded && first !== undefined ? first.id : id };
 }
+
+/** Whether the change removes another member that is still running, and that may therefore have clients. */
+export function removesRunningPeer({ id, members }: RunningPod, change: PodChange): boolean {
+  if (change.kind !== "remove" || change.member === id) return false;
+  return members.some((member) => member.id === change.member && member.isConnected);
+}

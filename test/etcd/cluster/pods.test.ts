@@ -14,6 +14,7 @@ import {
   needsReplicas,
   type PodMember,
   podsToQuery,
+  removesRunningPeer,
 } from "../../../src/etcd/cluster/pods.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { ordinalOf, peerUrlsOf } from "../../../src/etcd/config/statefulset.ts";
@@ -123,6 +124,13 @@ test("a leaving member first removes the other surplus voters that the quorum wo
   const fourth = { id: id(13), isLeader: false, members: pods(5, { 2: DOWN }) };
   assert.deepEqual(decideDeparture(fourth, 2), { kind: "remove", member: id(12) });
   assert.deepEqual(decideDeparture({ ...fourth, members: pods(5) }, 3), { kind: "remove", member: id(13) });
+});
+
+test("only the removal of another member that is connected can fail clients' requests", () => {
+  const second = { id: id(11), isLeader: false, members: pods(4, { 3: DOWN }) };
+  const removes = (member) => removesRunningPeer(second, { kind: "remove", member: id(member) });
+  assert.deepEqual([11, 12, 13].map(removes), [false, true, false]);
+  assert.equal(removesRunningPeer(second, { kind: "transfer", member: id(10) }), false);
 });
 
 test("a learner promotes itself, and the leader removes only disconnected members whose pods are scaled away", () => {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
+import { PEER_DRAIN_MS } from "../../../src/etcd/server/statefulset/membership.ts";
 import { replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
 import { freePorts } from "../../support/etcd-server.ts";
 import { Pods, temporaryFolder, urlOf } from "./pods.ts";
@@ -30,6 +31,22 @@ test("new pods create a cluster, and a pod leaves it when it is scaled away but 
   await pods.stop(2);
   assert.ok(existsSync(join(pods.volume(2), "member.removed")));
   assert.deepEqual(await pods.settle(2), three.slice(0, 2));
+});
+
+test("on the way to one member, a pod gives the other time to close its clients' connections before removing it", async (t) => {
+  const pods = new Pods(t, await freePorts(t, 10));
+  await Promise.all([0, 1, 2].map((ordinal) => pods.start(ordinal)));
+  const [first] = await pods.settle(3);
+
+  pods.replicas = 1;
+  const startMs = performance.now();
+  const stopped = pods.stop(1, 2);
+  await pods.until(() => pods.log.some((line) => line.includes('"change":"remove"')), "a member is removed");
+  const waitedMs = performance.now() - startMs;
+  await stopped;
+  // A slow machine only lengthens the wait.
+  assert.ok(waitedMs >= PEER_DRAIN_MS, `${waitedMs} ms`);
+  assert.deepEqual(await pods.settle(1), [first]);
 });
 
 test("after a lost quorum, new pods join the one volume that is left", async (t) => {

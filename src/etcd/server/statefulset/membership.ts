@@ -16,6 +16,7 @@ import {
   needsReplicas,
   type PodChange,
   type RunningPod,
+  removesRunningPeer,
 } from "../../cluster/pods.ts";
 import { ordinalOf, peerUrlsOf } from "../../config/statefulset.ts";
 import { isEtcdError } from "../../errors.ts";
@@ -30,6 +31,12 @@ const RETRY_MS = 250;
 const UPKEEP_MS = 3_000;
 /** With the shutdown delay and one last attempt, this fits into Kubernetes' default grace period of 30 s. */
 const LEAVE_TIMEOUT_MS = 12_000;
+/**
+ * How long a leaving member waits before it removes another running member. The pods of one scale-down get their
+ * signals at slightly different times, and a member that is removed before it has closed its clients' connections fails
+ * their requests. The wait is part of `LEAVE_TIMEOUT_MS`.
+ */
+export const PEER_DRAIN_MS = 3_000;
 
 export class PodMembership {
   readonly #context: PodContext;
@@ -99,12 +106,16 @@ export class PodMembership {
 
   /** Leaves the cluster if the pod is scaled away. If that fails, the leader removes the member later. */
   async leave(): Promise<void> {
+    const peersDrainedAtMs = nodeClock.monotonicMs() + PEER_DRAIN_MS;
     const attempt = async (): Promise<boolean> => {
       if (this.#hasLeft()) return true;
       const replicas = await this.#context.readReplicas();
-      const change = decideDeparture(this.#view(), replicas);
-      if (change !== null) await this.#apply(change);
-      return change === null || this.#hasLeft();
+      const view = this.#view();
+      const change = decideDeparture(view, replicas);
+      if (change === null) return true;
+      if (removesRunningPeer(view, change) && nodeClock.monotonicMs() < peersDrainedAtMs) return false;
+      await this.#apply(change);
+      return this.#hasLeft();
     };
     await pollUntil(attempt, { clock: nodeClock, intervalMs: RETRY_MS, timeoutMs: LEAVE_TIMEOUT_MS });
   }
