@@ -164,8 +164,8 @@ export function decideDeparture({ id, isLeader, members }: RunningPod, replicas:
   return { kind: "remove", member: isNeeded && first !== undefined ? first.id : id };
 }
 
-/** Whether the change removes another member that is still running, and that may therefore have clients. */
-export function removesRunningPeer({ id, members }: RunningPod, change: PodChange): boolean {
+/** Whether the change removes another member that is connected, and that may therefore have clients. */
+export function removesConnectedPeer({ id, members }: RunningPod, change: PodChange): boolean {
   if (change.kind !== "remove" || change.member === id) return false;
   return members.some((member) => member.id === change.member && member.isConnected);
 }

@@ -14,7 +14,7 @@ import {
   needsReplicas,
   type PodMember,
   podsToQuery,
-  removesRunningPeer,
+  removesConnectedPeer,
 } from "../../../src/etcd/cluster/pods.ts";
 import { parseConfig } from "../../../src/etcd/config/config.ts";
 import { ordinalOf, peerUrlsOf } from "../../../src/etcd/config/statefulset.ts";
@@ -126,11 +126,11 @@ test("a leaving member first removes the other surplus voters that the quorum wo
   assert.deepEqual(decideDeparture({ ...fourth, members: pods(5) }, 3), { kind: "remove", member: id(13) });
 });
 
-test("only the removal of another member that is connected can fail clients' requests", () => {
+test("the removal of a connected peer is told from a member's own removal, a lost peer's and a transfer", () => {
   const second = { id: id(11), isLeader: false, members: pods(4, { 3: DOWN }) };
-  const removes = (member) => removesRunningPeer(second, { kind: "remove", member: id(member) });
+  const removes = (other) => removesConnectedPeer(second, { kind: "remove", member: id(other) });
   assert.deepEqual([11, 12, 13].map(removes), [false, true, false]);
-  assert.equal(removesRunningPeer(second, { kind: "transfer", member: id(10) }), false);
+  assert.equal(removesConnectedPeer(second, { kind: "transfer", member: id(10) }), false);
 });
 
 test("a learner promotes itself, and the leader removes only disconnected members whose pods are scaled away", () => {

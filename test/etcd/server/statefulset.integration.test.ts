@@ -8,7 +8,6 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
-import { PEER_DRAIN_MS } from "../../../src/etcd/server/statefulset/membership.ts";
 import { replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
 import { freePorts } from "../../support/etcd-server.ts";
 import { Pods, temporaryFolder, urlOf } from "./pods.ts";
@@ -41,11 +40,24 @@ test("on the way to one member, a pod gives the other time to close its clients'
   pods.replicas = 1;
   const startMs = performance.now();
   const stopped = pods.stop(1, 2);
-  await pods.until(() => pods.log.some((line) => line.includes('"change":"remove"')), "a member is removed");
+  await pods.until(() => pods.log.some((line) => /followed .*"remove"/.test(line)), "a member is removed");
   const waitedMs = performance.now() - startMs;
   await stopped;
-  // A slow machine only lengthens the wait.
-  assert.ok(waitedMs >= PEER_DRAIN_MS, `${waitedMs} ms`);
+  // A lower bound does not depend on the machine's speed. test/system/kubernetes checks that no write fails.
+  assert.ok(waitedMs >= 3_000, `${waitedMs} ms`);
+  assert.deepEqual(await pods.settle(1), [first]);
+});
+
+test("a pod that has begun to leave goes on when the Kubernetes API fails", async (t) => {
+  const pods = new Pods(t, await freePorts(t, 10));
+  await Promise.all([0, 1, 2].map((ordinal) => pods.start(ordinal)));
+  const [first] = await pods.settle(3);
+
+  pods.replicas = 1;
+  const stopped = pods.stop(1, 2);
+  await pods.until(() => pods.log.some((line) => line.includes("may still have clients")), "a pod waits");
+  pods.replicas = null;
+  await stopped;
   assert.deepEqual(await pods.settle(1), [first]);
 });
 

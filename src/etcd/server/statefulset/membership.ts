@@ -16,7 +16,7 @@ import {
   needsReplicas,
   type PodChange,
   type RunningPod,
-  removesRunningPeer,
+  removesConnectedPeer,
 } from "../../cluster/pods.ts";
 import { ordinalOf, peerUrlsOf } from "../../config/statefulset.ts";
 import { isEtcdError } from "../../errors.ts";
@@ -32,11 +32,11 @@ const UPKEEP_MS = 3_000;
 /** With the shutdown delay and one last attempt, this fits into Kubernetes' default grace period of 30 s. */
 const LEAVE_TIMEOUT_MS = 12_000;
 /**
- * How long a leaving member waits before it removes another running member. The pods of one scale-down get their
- * signals at slightly different times, and a member that is removed before it has closed its clients' connections fails
- * their requests. The wait is part of `LEAVE_TIMEOUT_MS`.
+ * How long a leaving member waits before it removes another member that is connected. The pods of one scale-down stop
+ * serving at slightly different times, because their signals differ and a leader first hands over. A member that is
+ * removed while it still serves fails its clients' requests. The wait is part of `LEAVE_TIMEOUT_MS`.
  */
-export const PEER_DRAIN_MS = 3_000;
+const PEER_DRAIN_MS = 3_000;
 
 export class PodMembership {
   readonly #context: PodContext;
@@ -107,13 +107,18 @@ export class PodMembership {
   /** Leaves the cluster if the pod is scaled away. If that fails, the leader removes the member later. */
   async leave(): Promise<void> {
     const peersDrainedAtMs = nodeClock.monotonicMs() + PEER_DRAIN_MS;
+    let replicas: number | null = null;
     const attempt = async (): Promise<boolean> => {
       if (this.#hasLeft()) return true;
-      const replicas = await this.#context.readReplicas();
+      // A departure outlasts a failed read. If all leaving pods gave up, the other members could lose their quorum.
+      replicas = (await this.#context.readReplicas()) ?? replicas;
       const view = this.#view();
       const change = decideDeparture(view, replicas);
       if (change === null) return true;
-      if (removesRunningPeer(view, change) && nodeClock.monotonicMs() < peersDrainedAtMs) return false;
+      if (removesConnectedPeer(view, change) && nodeClock.monotonicMs() < peersDrainedAtMs) {
+        this.#logRefusal(change, "the member may still have clients");
+        return false;
+      }
       await this.#apply(change);
       return this.#hasLeft();
     };
@@ -158,15 +163,25 @@ export class PodMembership {
   }
 
   /** Returns why the change failed, or null. */
-  async #apply({ kind, member }: PodChange): Promise<string | null> {
+  async #apply(change: PodChange): Promise<string | null> {
+    const { kind, member } = change;
     const result = await (kind === "transfer" ? this.#member.moveLeader(member) : this.#cluster[kind](member));
     const error = result !== null && isEtcdError(result) ? result.message : null;
-    const fields = { change: kind, member: hex(member) };
-    const line = `${kind} ${member} ${error}`;
     // A member that has removed itself may be stopped before it applies the change.
-    if (error === null || this.#hasLeft()) this.#context.trace.info("followed the StatefulSet", fields);
-    else if (line !== this.#logged) this.#context.trace.info("cannot follow the StatefulSet yet", { ...fields, error });
-    this.#logged = line;
+    if (error === null || this.#hasLeft()) {
+      this.#context.trace.info("followed the StatefulSet", { change: kind, member: hex(member) });
+      this.#logged = "";
+    } else {
+      this.#logRefusal(change, error);
+    }
     return error;
+  }
+
+  /** Logs why a change has to wait, unless the previous attempt logged the same. */
+  #logRefusal({ kind, member }: PodChange, error: string): void {
+    const line = `${kind} ${member} ${error}`;
+    if (line === this.#logged) return;
+    this.#context.trace.info("cannot follow the StatefulSet yet", { change: kind, member: hex(member), error });
+    this.#logged = line;
   }
 }
