@@ -150,7 +150,10 @@ nightlyTest("what a store keeps for each write shows after many writes, without 
     return real.put(request, caller);
   }`,
   );
-  const { comparison } = await start("hoarding", build, "many-writes").ended;
+  // A compacted Raft log keeps the entries since the last commit of the backend. With commits only every 100 ms, their
+  // number would move the heap by up to 2 MB on a fast machine, which is more than the bounds below allow for.
+  const frequentCommits = ["--set", "flags.backend-batch-limit=100"];
+  const { comparison } = await start("hoarding", build, "many-writes", ...frequentCommits).ended;
   const { decision, b } = comparison.judged.find(({ figure }) => figure === "cost.many-writes.heap");
   assert.equal(decision, "fail");
   assert.ok(b > 10_000 * 480 && b < 20_000 * 480, `${b}`);
