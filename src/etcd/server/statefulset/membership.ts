@@ -110,7 +110,7 @@ export class PodMembership {
     let replicas: number | null = null;
     const attempt = async (): Promise<boolean> => {
       if (this.#hasLeft()) return true;
-      // A departure outlasts a failed read. If all leaving pods gave up, the other members could lose their quorum.
+      // Once begun, a departure outlasts a failed read. If all leaving pods gave up, the quorum could be lost.
       replicas = (await this.#context.readReplicas()) ?? replicas;
       const view = this.#view();
       const change = decideDeparture(view, replicas);

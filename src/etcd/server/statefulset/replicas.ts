@@ -2,7 +2,7 @@
  * Reads a StatefulSet's replicas from the Kubernetes API, with the pod's service account.
  *
  * A restart, a drain and a scale-down all look the same to a pod, so it reads the StatefulSet's replicas. If it cannot,
- * no member is removed.
+ * it begins no removal of a member.
  */
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
