@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { issue } from "../../../src/env/node/pki.ts";
 import { SILENT, type Trace } from "../../../src/env/trace.ts";
-import { replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
+import { lastKnownReplicas, replicasReader } from "../../../src/etcd/server/statefulset/replicas.ts";
 import { freePorts } from "../../support/etcd-server.ts";
 import { Pods, temporaryFolder, urlOf } from "./pods.ts";
 
@@ -76,6 +76,15 @@ test("after a lost quorum, new pods join the one volume that is left", async (t)
     (await pods.settle(3)).map((id) => before.includes(id)),
     [false, false, true],
   );
+});
+
+test("a departure follows the replicas until a read fails, and then keeps the last number without asking again", async () => {
+  const readFourTimes = async (responses) => {
+    const read = lastKnownReplicas(async () => responses.shift());
+    return { results: [await read(), await read(), await read(), await read()], unread: responses };
+  };
+  assert.deepEqual(await readFourTimes([1, 3, null, 5]), { results: [1, 3, 3, 3], unread: [5] });
+  assert.deepEqual(await readFourTimes([null, 1]), { results: [null, null, null, null], unread: [1] });
 });
 
 test("the replicas are read with the service account, and are unknown after any failure", async (t) => {

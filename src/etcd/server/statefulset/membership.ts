@@ -24,6 +24,7 @@ import type { Member } from "../../member/member.ts";
 import type { PeerTransport } from "../../peer/transport.ts";
 import type { ClusterService } from "../../service/cluster.ts";
 import type { PodContext } from "./origins.ts";
+import { lastKnownReplicas } from "./replicas.ts";
 
 /** Between attempts at a change that was refused, such as the promotion of a learner that is behind. */
 const RETRY_MS = 250;
@@ -107,11 +108,10 @@ export class PodMembership {
   /** Leaves the cluster if the pod is scaled away. If that fails, the leader removes the member later. */
   async leave(): Promise<void> {
     const peersDrainedAtMs = nodeClock.monotonicMs() + PEER_DRAIN_MS;
-    let replicas: number | null = null;
+    const readReplicas = lastKnownReplicas(this.#context.readReplicas);
     const attempt = async (): Promise<boolean> => {
       if (this.#hasLeft()) return true;
-      // Once begun, a departure outlasts a failed read. If all leaving pods gave up, the quorum could be lost.
-      replicas = (await this.#context.readReplicas()) ?? replicas;
+      const replicas = await readReplicas();
       const view = this.#view();
       const change = decideDeparture(view, replicas);
       if (change === null) return true;

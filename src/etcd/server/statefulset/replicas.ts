@@ -80,3 +80,19 @@ function replicasOf(body: string): number {
   if (Number.isInteger(replicas) && replicas >= 0 && replicas <= REPLICAS_MAX) return replicas;
   throw new Error(`spec.replicas must be between 0 and ${REPLICAS_MAX}`);
 }
+
+/**
+ * Returns a reader for one departure. After a read has failed, it keeps returning the last number that it has read, or
+ * null if there is none. If all leaving pods gave up halfway, the remaining members could lose their quorum. It sends
+ * no further request, because each request to an API that hangs would use up part of the departure's time.
+ */
+export function lastKnownReplicas(read: ReadReplicas): ReadReplicas {
+  let known: number | null = null;
+  let hasFailed = false;
+  return async () => {
+    const replicas = hasFailed ? null : await read();
+    hasFailed = replicas === null;
+    known = replicas ?? known;
+    return known;
+  };
+}
