@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { request } from "node:http";
 import { ToxiproxyRequestError } from "../../src/toxiproxy/client.ts";
-import { conformance } from "./servers.ts";
+import { conformance } from "./conformance.ts";
 import { dial, echo, startServer } from "./support.ts";
 
 interface HttpResponse {

@@ -7,7 +7,8 @@ import { connect, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import { Prng } from "../../src/base/prng.ts";
 import type { ToxicSettings, ToxiproxyClient } from "../../src/toxiproxy/client.ts";
-import { conformance, type Target } from "./servers.ts";
+import { conformance } from "./conformance.ts";
+import type { Target } from "./servers.ts";
 import { dial, echo, eventually, Peer, startServer } from "./support.ts";
 
 const MIB: number = 1024 * 1024;

@@ -6,7 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { conformance, startProcess, type Target } from "./servers.ts";
+import { conformance } from "./conformance.ts";
+import { startProcess, type Target } from "./servers.ts";
 import { dial, echo, eventually, startServer } from "./support.ts";
 
 function run(target: Target, ...flags: string[]): { status: number | null; stdout: string; stderr: string } {

@@ -1,12 +1,12 @@
 /**
- * Runs conformance tests against the embedded server and Shopify's. The latter is `TOXIPROXY_SERVER`, or
+ * Starts the embedded server and Shopify's for tests. The latter is `TOXIPROXY_SERVER`, or
  * `toxiproxy-server` on the PATH, or is built once with the local Go toolchain into the user's cache directory.
  */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
-import { describe, type TestContext, test } from "node:test";
+import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { buildGoProgram } from "../../src/harness/targets/go-etcd-build.ts";
@@ -17,7 +17,6 @@ import { startToxiproxy } from "./support.ts";
 
 const MODULE = "github.com/Shopify/toxiproxy/v2";
 const START_TIMEOUT_MS = 20_000;
-const TEST_TIMEOUT_MS = 120_000;
 const MAIN: string = fileURLToPath(new URL("../../src/toxiproxy/main.js", import.meta.url));
 
 export interface Target {
@@ -128,28 +127,5 @@ async function waitUntilReady(client: ToxiproxyClient, child: ChildProcess, outp
       if (child.exitCode !== null || Date.now() > deadline) throw new Error(`the server does not respond: ${output()}`);
       await sleep(10);
     }
-  }
-}
-
-export type Claim = (t: TestContext, target: Target) => Promise<void>;
-
-/** Registers each claim as a test of both servers. A claim is skipped for versions older than its `sinceMinor`. */
-export async function conformance(
-  name: string,
-  claims: (claim: (title: string, body: Claim, sinceMinor?: number) => void) => void,
-): Promise<void> {
-  const real = await findReal();
-  if (typeof real === "string") console.log(`# the real Toxiproxy is not tested: ${real}`);
-  for (const target of [OURS, real]) {
-    const title = typeof target === "string" ? "real" : `${target.name}, as of 2.${target.minor}`;
-    describe(`${name} (${title})`, { concurrency: 3, skip: typeof target === "string" ? target : false }, () => {
-      claims((what, body, sinceMinor = 0) => {
-        const skip =
-          typeof target === "string"
-            ? target
-            : target.minor < sinceMinor && `2.${target.minor} is older than 2.${sinceMinor}, which introduced this`;
-        test(what, { skip, timeout: TEST_TIMEOUT_MS }, (t) => body(t, target as Target));
-      });
-    });
   }
 }

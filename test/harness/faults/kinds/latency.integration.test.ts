@@ -9,6 +9,7 @@ import { roundTripMs } from "../../../../src/harness/faults/network/round-trips.
 import type { Fault } from "../../../../src/harness/model/plan.ts";
 import { launchCluster } from "../../../../src/harness/runtimes/process/launch.ts";
 import { ToxiproxyClient } from "../../../../src/toxiproxy/client.ts";
+import { nightlyTest } from "../../../support/nightly.ts";
 import { findReal } from "../../../toxiproxy/servers.ts";
 import { ETCD_TS } from "../../cluster/programs.ts";
 import { temporaryDirectory } from "../../cluster/support.ts";
@@ -120,15 +121,14 @@ test("a bandwidth is measured by the mean round trip, and a delay by the minimum
   assert.equal(roundTripMs(samplesMs, 0), 2);
 });
 
-// Look for Shopify's Toxiproxy outside any test, because building it can exceed a test's timeout.
-const real = await findReal();
-test("a latency is also verified through Shopify's Toxiproxy", {
-  timeout,
-  skip: typeof real === "string" && real,
-}, async (t) => {
-  assert.ok(typeof real !== "string");
-  const proxy = proxyProgram("toxiproxy", { TOXIPROXY_SERVER: real.command[0] });
-  await measureAll(await launch(t, 3, proxy));
+nightlyTest("a latency is also verified through Shopify's Toxiproxy", async (t) => {
+  const real = await findReal();
+  if (typeof real === "string") return t.skip(real);
+  // Only the measurement has a timeout, because building Shopify's server can exceed it.
+  await t.test("on every link", { timeout }, async (t) => {
+    const proxy = proxyProgram("toxiproxy", { TOXIPROXY_SERVER: real.command[0] });
+    await measureAll(await launch(t, 3, proxy));
+  });
 });
 
 test("a latency is unproven if a response arrives too early, or none arrives", { timeout }, async (t) => {
