@@ -1,72 +1,12 @@
 /** `faultline compare --plan costs` on a tiny store, against builds whose flaws are known by construction. */
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
-import { after, test } from "node:test";
-import { pathToFileURL } from "node:url";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
 import { countsFlushes } from "../../../src/harness/bench/compare/flushes.ts";
+import { flawedBuild, start, workspace } from "../../commands/compare/tiny-costs.ts";
 import { eventually } from "../../support/etcd-server.ts";
-import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
-
-const workspace = new Workspace();
-after(() => workspace.remove());
-
-const PLAN = join(workspace.folder, "costs.yaml");
-writeFileSync(
-  PLAN,
-  `name: tiny
-members: 1
-clients: { deadline: 30s }
-costs: { keys: 100, versions: 2, valueBytes: 1000, leases: 2, leaseKeys: 100, watches: 2, users: 2 }
-`,
-);
-
-/** A build of etcd-ts with other KV methods. `methods` is source text, in which `real` has the originals. */
-function flawedBuild(name: string, methods: string): string {
-  const folder = join(workspace.folder, name);
-  const url = (path: string) => JSON.stringify(pathToFileURL(resolve("dist/src", path)));
-  mkdirSync(join(folder, "dist/src/etcd"), { recursive: true });
-  writeFileSync(join(folder, "package.json"), JSON.stringify({ name: "faultline", version: "0.0.1", type: "module" }));
-  writeFileSync(
-    join(folder, "dist/src/etcd/main.js"),
-    `import { openSync } from "node:fs";
-    import { GrpcError } from ${url("grpc/status.js")};
-    import { serve } from ${url("etcd/server/process.js")};
-    const names = ["range", "put", "deleteRange", "txn", "compact"];
-    serve(process.argv.slice(2), process.env, {
-      requests: (real) => ({ ...Object.fromEntries(names.map((name) => [name, real[name].bind(real)])), ${methods} }),
-    });`,
-  );
-  return `ts=${folder}`;
-}
-
-function start(name: string, b: string, cases: string, ...options: string[]) {
-  const out = join(workspace.folder, `${name}-out`);
-  const command = new Faultline([
-    "compare",
-    "ts",
-    b,
-    "--plan",
-    PLAN,
-    "--set",
-    `costs.cases=[${cases}]`,
-    "--seed",
-    "7",
-    "--out",
-    out,
-    ...options,
-  ]);
-  const ended = command.ended.then((result) => {
-    assert.ok(existsSync(out), result.stderr);
-    const folder = join(
-      out,
-      readdirSync(out).find((one) => one.includes("compare-tiny")),
-    );
-    return { ...result, folder, comparison: JSON.parse(readFileSync(join(folder, "comparison.json"), "utf8")) };
-  });
-  return { command, ended };
-}
 
 test("a costly request fails for its own case, which alone is profiled and repeated", async () => {
   const { code, stdout, folder, comparison } = await start("cpu", "mutant:costly-keepalive", "put, user-keepalive")
@@ -109,26 +49,11 @@ test("a call that only the new build refuses fails, and the later cases are stil
   assert.ok(walBytes > 1000 && walBytes < 1300 && b["cost.concurrent-put.syncs"] < 1, JSON.stringify(b));
 });
 
-test("a build that saves work with a wrong response has a violation", async () => {
-  const build = flawedBuild("lazy", "range: (request, caller) => real.range({ ...request, sortOrder: 0 }, caller)");
-  const { code, comparison } = await start("lazy", build, "page-descending").ended;
-  assert.equal(code, 2);
-  assert.match(comparison.headline, /lazy: .* got a wrong response: the keys were in the wrong order/);
-});
-
 test("a build that saves time by skipping syncs has a violation, and is not measured", async (t) => {
   if (!countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
   const { code, comparison } = await start("unsynced", "mutant:skip-sync", "put").ended;
   assert.deepEqual([code, comparison.judged], [2, []]);
   assert.match(comparison.headline, /mutant:skip-sync: the store acknowledges puts before they are synced/);
-});
-
-test("a crash fails the comparison, and its logs stay", async () => {
-  const build = flawedBuild("crashing", "compact: () => process.exit(2)");
-  const { code, comparison } = await start("crashing", build, "compaction").ended;
-  const [{ kind, details }] = comparison.outcome.reasons;
-  assert.deepEqual([code, kind, comparison.pairs.length], [1, "crash", 1]);
-  assert.deepEqual(readdirSync(details[0].replace("logs: ", "")), ["n1.log"]);
 });
 
 for (const [mutant, cases, metric] of [
@@ -206,10 +131,4 @@ nightlyTest("an interrupt blames no build, and leaves no data", async () => {
   const { code, folder, comparison } = await ended;
   assert.deepEqual([code, comparison.outcome.status], [130, "INCONCLUSIVE"]);
   assert.deepEqual(readdirSync(folder).sort(), ["comparison.json", "report.html"]);
-});
-
-test("an option of steady loads is refused", async () => {
-  const { code, stderr } = await faultline("compare", "ts", "ts", "--plan", PLAN, "--duration", "5s");
-  assert.equal(code, 64);
-  assert.match(stderr, /--duration needs a plan with phases/);
 });

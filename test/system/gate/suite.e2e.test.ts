@@ -1,12 +1,17 @@
-/** `suite` and `merge` as whole commands: each bad build ends non-zero, with the cause in the first line. */
+/**
+ * `suite`, `merge` and `run` where the verdict rests on timeouts, budgets or rates, which a busy host would excuse or
+ * change. Each bad build ends non-zero, with the cause in the first line.
+ */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
+import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
-import { type CommandResult, Faultline, faultline } from "../../support/faultline.ts";
+import { fakeQuotaOption } from "../../support/fake-quota.ts";
+import { type CommandResult, Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-suite-gate-"));
@@ -19,6 +24,25 @@ after(() => rmSync(root, { recursive: true, force: true }));
 const SEARCH = "budget: 20s\nsearch: [plan.yaml]\n";
 const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
 const DAY_MS = 86_400_000;
+
+const PUTS = `
+name: puts
+members: 1
+clients: { deadline: 900ms }
+phases:
+  - { name: steady, open: { ratePerSecond: 200 }, duration: 2s, mix: { put: 1, get-linearizable: 1 } }
+thresholds: [put.steady.p50 < 1s]
+`;
+
+/** The pause loses most of the throughput at any speed of the machine, and keeps the member from using up a quota. */
+const PAUSED = `
+name: paused
+members: 1
+clients: { deadline: 500ms }
+phases: [{ name: steady, open: { ratePerSecond: 20 }, duration: 3s, mix: { put: 1 } }]
+faults: [{ pause: { member: n1 }, phase: steady }]
+thresholds: [request.run.throughput > 18/s]
+`;
 
 interface SuiteFiles {
   readonly plan: string;
@@ -62,8 +86,27 @@ function daysEarlier(suiteRun: SuiteRun, days: number): SuiteRun {
   return { ...suiteRun, startedAt: moved, endedAt: moved };
 }
 
-// Each test mostly waits, for a budget or for a server that hangs, so three can run at once.
-describe("suite and merge", { concurrency: 3 }, () => {
+// Each test mostly waits, for a budget or for a server that hangs, so four can run at once.
+describe("on a quiet host", { concurrency: 4 }, () => {
+  test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
+    const workspace = new Workspace(PUTS);
+    t.after(() => workspace.remove());
+    const { code, stdout } = await workspace.run("--target", "mutant:hanging-puts", "--seed", "1", "--verbose").ended;
+    const folder = workspace.runs()[0] as string;
+    assert.equal(code, 1, stdout);
+    assert.ok(existsSync(join(folder, "report.html")));
+    assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/m);
+    // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
+    const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");
+    const outsideStalls = puts?.latency.outsideStalls;
+    if (outsideStalls === undefined || outsideStalls.latenciesNs["p50"] === null) {
+      assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
+    } else {
+      const [threshold] = readVerdict(folder).thresholds ?? [];
+      assert.deepEqual([threshold?.verdict, threshold?.onlyInStalls], ["inconclusive", true], stdout);
+    }
+  });
+
   test("a store that hangs fails the suite, and is not run again", async () => {
     const { suite, reports } = writeSuite("mutant:hang", ONCE, { duration: "4s", deadline: "1s" });
     assertEnded(await faultline(...suite), 1, /^FAIL .*plan\.yaml on mutant:hang: Liveness failure/);
@@ -127,6 +170,17 @@ describe("suite and merge", { concurrency: 3 }, () => {
     assert.match(third.stderr, /^::error .*has regressed: CPU per request/m);
     assert.match(readFileSync(markdown, "utf8"), /^### ❌ FAIL: .* has regressed: CPU per request/);
     assertEnded(await faultline(...suite), 1, cause);
+  });
+
+  test("a throughput that is missed while a CPU quota throttles the run is inconclusive, and names the quota", async (t) => {
+    const workspace = new Workspace(PAUSED);
+    t.after(() => workspace.remove());
+    const args = ["run", workspace.plan, "--seed", "1", "--out", workspace.reports];
+    const { code, stdout } = await new Faultline(args, [fakeQuotaOption(1)]).ended;
+    assert.equal(code, 3, stdout);
+    assert.match(stdout, /Caveat: .*the run reached the host's CPU limit of 1 core/);
+    const [threshold] = readVerdict(workspace.runs()[0] as string).thresholds ?? [];
+    assert.deepEqual([threshold?.verdict, threshold?.cpuLimit], ["inconclusive", 1], stdout);
   });
 
   test("Ctrl-C just before a run's first phase is an interruption, not a failure of the cluster", async () => {

@@ -3,9 +3,8 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
-import { fakeQuotaOption } from "../../support/fake-quota.ts";
-import { Faultline, faultline, Workspace } from "../../support/faultline.ts";
+import { readEvents } from "../../../src/harness/stored/run-files.ts";
+import { faultline, Workspace } from "../../support/faultline.ts";
 
 const PUTS = `
 name: puts
@@ -26,16 +25,6 @@ phases:
   - { name: steady, open: { ratePerSecond: 100 }, duration: 3s, mix: { put: 1, get-serializable: 1, get-linearizable: 1 } }
 faults:
   - { corrupt: { member: follower, file: snapshot, damage: truncate }, phase: steady, at: 1s, duration: 1s }
-`;
-
-/** The pause loses most of the throughput at any speed of the machine, and keeps the member from using up a quota. */
-const PAUSED = `
-name: paused
-members: 1
-clients: { deadline: 500ms }
-phases: [{ name: steady, open: { ratePerSecond: 20 }, duration: 3s, mix: { put: 1 } }]
-faults: [{ pause: { member: n1 }, phase: steady }]
-thresholds: [request.run.throughput > 18/s]
 `;
 
 async function run(t: TestContext, plan: string, target: string, seed = "1") {
@@ -92,32 +81,6 @@ test("a store that fails 95 % of puts at once fails every output, however fast t
       assert.equal(JSON.parse(result.stdout).failure, "liveness failure of put");
     }
   });
-});
-
-test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
-  const { code, stdout, folder } = await run(t, PUTS, "mutant:hanging-puts");
-  assert.equal(code, 1, stdout);
-  assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/m);
-  // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
-  const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");
-  const outsideStalls = puts?.latency.outsideStalls;
-  if (outsideStalls === undefined || outsideStalls.latenciesNs["p50"] === null) {
-    assert.match(stdout, /^ {2}FAIL +Threshold missed: put\.steady\.p50 < 1s/m);
-  } else {
-    const [threshold] = readVerdict(folder).thresholds ?? [];
-    assert.deepEqual([threshold?.verdict, threshold?.onlyInStalls], ["inconclusive", true], stdout);
-  }
-});
-
-test("a throughput that is missed while a CPU quota throttles the run is inconclusive, and names the quota", async (t) => {
-  const workspace = new Workspace(PAUSED);
-  t.after(() => workspace.remove());
-  const args = ["run", workspace.plan, "--seed", "1", "--out", workspace.reports];
-  const { code, stdout } = await new Faultline(args, [fakeQuotaOption(1)]).ended;
-  assert.equal(code, 3, stdout);
-  assert.match(stdout, /Caveat: .*the run reached the host's CPU limit of 1 core/);
-  const [threshold] = readVerdict(workspace.runs()[0] as string).thresholds ?? [];
-  assert.deepEqual([threshold?.verdict, threshold?.cpuLimit], ["inconclusive", 1], stdout);
 });
 
 test("a member that refuses to start on a truncated database is not a failure", async (t) => {

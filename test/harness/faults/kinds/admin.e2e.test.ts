@@ -1,9 +1,9 @@
 /** The fault `admin` between the steps of a membership change, in a whole run. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ADMIN_CLIENT } from "../../../src/harness/model/account.ts";
-import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
-import { Workspace } from "../../support/faultline.ts";
+import { ADMIN_CLIENT } from "../../../../src/harness/model/account.ts";
+import { readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
+import { Workspace } from "../../../support/faultline.ts";
 
 /** `admin` lasts until after the learner was added, but its regular requests come too rarely to meet it. */
 const PLAN = `

@@ -1,0 +1,41 @@
+/** `faultline compare` against builds that fail before the first pair is measured, with the cause in the first line. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { faultline } from "../../support/faultline.ts";
+import { brokenBuild, failing, file, PHASES, SAFETY, workspace } from "./broken-builds.ts";
+
+test("a violation that only the compared plan provokes fails the comparison, and its history is kept", async () => {
+  const phases = PHASES.replace("put: 1", "put: 1, update: 2");
+  const swaps = file("swaps.yaml", `name: swaps\nmembers: 1\nkeys: { count: 2 }\n${phases}\n`);
+  const short = [
+    "--plan",
+    swaps,
+    "--safety-plan",
+    SAFETY,
+    "--duration",
+    "1s",
+    "--seed",
+    "7",
+    "--out",
+    workspace.reports,
+  ];
+  const { code, stdout, stderr } = await faultline("compare", "mutant:ignore-compares", "ts", ...short);
+  assert.equal(code, 2, stderr + stdout);
+  assert.match(stdout, /^FAIL {2}capacity run of mutant:ignore-compares: Consistency violation \(linearizable\)/m);
+  const kept = /report: (.*)\/report\.html/.exec(stdout)?.[1] ?? assert.fail(stdout);
+  assert.equal((await faultline("check", kept)).code, 2);
+});
+
+test("compare fails a build that rejects every put", async () => {
+  const b = brokenBuild("rejects", 'return { code: 13, message: "etcdserver: internal error" };');
+  await failing("rejects", b, /capacity run of ts=\S+: Liveness failure: 100 % of put requests failed/);
+});
+
+test("compare fails a build that crashes in its first safety run only", async () => {
+  const b = brokenBuild(
+    "crashes",
+    'if (inSafetyRun && once()) { console.error("panic: out of luck"); process.exit(2); }',
+  );
+  const { pairs } = await failing("crashes", b, /safety run of ts=\S+: n1 crashed \(out of luck\)/);
+  assert.deepEqual(pairs, []);
+});

@@ -1,0 +1,27 @@
+/** `faultline compare --plan costs` where the result does not depend on a measurement. The tier `gate` has the rest. */
+import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { test } from "node:test";
+import { faultline } from "../../support/faultline.ts";
+import { flawedBuild, PLAN, start } from "./tiny-costs.ts";
+
+test("a build that saves work with a wrong response has a violation", async () => {
+  const build = flawedBuild("lazy", "range: (request, caller) => real.range({ ...request, sortOrder: 0 }, caller)");
+  const { code, comparison } = await start("lazy", build, "page-descending").ended;
+  assert.equal(code, 2);
+  assert.match(comparison.headline, /lazy: .* got a wrong response: the keys were in the wrong order/);
+});
+
+test("a crash fails the comparison, and its logs stay", async () => {
+  const build = flawedBuild("crashing", "compact: () => process.exit(2)");
+  const { code, comparison } = await start("crashing", build, "compaction").ended;
+  const [{ kind, details }] = comparison.outcome.reasons;
+  assert.deepEqual([code, kind, comparison.pairs.length], [1, "crash", 1]);
+  assert.deepEqual(readdirSync(details[0].replace("logs: ", "")), ["n1.log"]);
+});
+
+test("an option of steady loads is refused", async () => {
+  const { code, stderr } = await faultline("compare", "ts", "ts", "--plan", PLAN, "--duration", "5s");
+  assert.equal(code, 64);
+  assert.match(stderr, /--duration needs a plan with phases/);
+});
