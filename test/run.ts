@@ -5,19 +5,21 @@
  *
  * `--nightly` selects the files that have nightly cases, and runs those too.
  * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.
- * A run of whole tiers leaves the time of each file in .build/test-times/.
+ * A run of whole tiers leaves the elapsed time and the CPU time of each file in .build/test-times/.
  * Exits with 1 if a test fails or a file exceeds its deadline, and with 64 if an argument selects no test.
  */
 import { setMaxListeners } from "node:events";
-import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename } from "node:path";
 import { exitAfterOutput, exitNow } from "../src/env/node/exit.ts";
 import { deadlineMsOf } from "./support/runner/deadlines.ts";
-import { runGroups } from "./support/runner/processes.ts";
+import type { Launch } from "./support/runner/file-process.ts";
+import { type Limits, runGroups } from "./support/runner/processes.ts";
 import { groupsOf, hasNightlyCases } from "./support/runner/sources.ts";
 import { Summary } from "./support/runner/summary.ts";
 import { TestProcess, waitUntil } from "./support/runner/test-process.ts";
+import { slowestFirst, writeTimes } from "./support/runner/times.ts";
 import { createUnitEnvironment } from "./support/runner/unit-environment.ts";
 import { isInTier, isTier, NONE_SELECTED, selectTests, TIERS, type Tier, tierOf } from "./support/tiers.ts";
 import "./support/no-downloads.ts";
@@ -25,16 +27,29 @@ import "./support/no-downloads.ts";
 /** Concurrency for tiers whose tests mostly wait for sockets and timers: even two cores can run three files at once. */
 const WAITING = Math.max(3, availableParallelism() - 1);
 
-/** How many processes run at once. The other tiers compare measurements or share an engine, and run one at a time. */
-const CONCURRENCY: Partial<Record<Tier, number>> = {
-  unit: availableParallelism(),
-  thorough: availableParallelism(),
-  integration: WAITING,
-  e2e: WAITING,
-};
+/** Tiers whose files share the processes. */
+interface Pool extends Limits {
+  readonly tiers: readonly Tier[];
+}
 
-/** How many may run while they leave the cores idle. A slow or busy machine does not get there. */
-const IDLE_CONCURRENCY: Partial<Record<Tier, number>> = { integration: WAITING + 3, e2e: WAITING + 2 };
+const poolOf = (tiers: readonly Tier[], concurrency: number, idleConcurrency = concurrency): Pool => ({
+  tiers,
+  concurrency,
+  idleConcurrency,
+});
+
+/** The pools, which run one after the other. A slow or busy machine does not reach the idle concurrency. */
+const POOLS: readonly Pool[] = [
+  poolOf(["unit"], availableParallelism()),
+  poolOf(["smoke"], 1),
+  poolOf(["thorough"], availableParallelism()),
+  poolOf(["integration", "e2e"], WAITING, WAITING + 2),
+  // These tiers compare measurements or share an engine, so they run one file at a time.
+  poolOf(["gate"], 1),
+  poolOf(["docker"], 1),
+  poolOf(["package"], 1),
+  poolOf(["kubernetes"], 1),
+];
 
 /**
  * Tiers that download nothing, and so run without NODE_EXTRA_CA_CERTS. With it, every Node process parses all root
@@ -42,15 +57,20 @@ const IDLE_CONCURRENCY: Partial<Record<Tier, number>> = { integration: WAITING +
  */
 const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
-/** Quick tests end before inlined code has repaid the time that V8 takes to compile it. */
+/** Quick unit tests and integration tests end before inlined code has repaid the time that V8 takes to compile it. */
 const QUICK_V8_FLAGS = ["--no-turbo-inlining"];
 
-const TIMES_FOLDER = ".build/test-times";
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
 /** How long the program of the tier `kubernetes` gets to take its cluster down. */
 const CLUSTER_GRACE_MS = 120_000;
 const OWN_OPTION = /^--(nightly|verbose|test-concurrency=[1-9]\d*)$/;
+
+/** The selected files of one tier. */
+interface Batch {
+  readonly tier: Tier;
+  readonly files: readonly string[];
+}
 
 const options = process.argv.slice(2).filter((word) => word.startsWith("-"));
 const nodeOptions = options.filter((option) => !OWN_OPTION.test(option));
@@ -75,20 +95,16 @@ function runsIn(file: string, tier: Tier): boolean {
   return namedTiers.length === 0 ? tierOf(file) === tier : namedTiers.includes(tier) && isInTier(file, tier);
 }
 
-/** Large files tend to take long, and one that started last would leave the other cores idle. */
-function largestFirst(files: readonly string[]): readonly string[] {
-  return files.toSorted((first, second) => statSync(second).size - statSync(first).size);
-}
+const isUnitTier = (tier: Tier): boolean => tier === "unit" || tier === "thorough";
 
-function runTier(tier: Tier, files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
-  const isUnit = tier === "unit" || tier === "thorough";
+function launchOf(tier: Tier, signal: AbortSignal): Launch {
+  const isUnit = isUnitTier(tier);
   const isQuick = tier === "unit" && namedTiers.includes(tier);
-  const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
-  const launch = {
+  return {
     tier,
     nodeOptions: [
       ...(isUnit ? ["--import", UNIT_GUARD] : []),
-      ...(isQuick ? QUICK_V8_FLAGS : []),
+      ...(isQuick || tier === "integration" ? QUICK_V8_FLAGS : []),
       "--enable-source-maps",
       ...nodeOptions,
     ],
@@ -100,17 +116,27 @@ function runTier(tier: Tier, files: readonly string[], summary: Summary, signal:
       // Under another test runner, this would replace the reporter.
       NODE_TEST_CONTEXT: undefined,
     },
-    concurrency: Number(concurrency ?? CONCURRENCY[tier] ?? 1),
-    idleConcurrency: Number(concurrency ?? IDLE_CONCURRENCY[tier] ?? CONCURRENCY[tier] ?? 1),
     signal,
   };
-  return runGroups(isUnit ? groupsOf(files) : largestFirst(files).map((file) => [file]), launch, summary);
+}
+
+function runPool(pool: Pool, batches: readonly Batch[], summary: Summary, signal: AbortSignal): Promise<void> {
+  const launches = new Map<string, Launch>();
+  for (const { tier, files } of batches) {
+    const launch = launchOf(tier, signal);
+    for (const file of files) launches.set(file, launch);
+  }
+  const files = [...launches.keys()];
+  const grouped = pool.tiers.every(isUnitTier) ? groupsOf(files) : slowestFirst(files).map((file) => [file]);
+  const groups = grouped.map((group) => ({ files: group, launch: launches.get(group[0]!)! }));
+  const concurrency = /--test-concurrency=([1-9]\d*)/.exec(options.join(" "))?.[1];
+  return runGroups(groups, concurrency === undefined ? pool : poolOf(pool.tiers, Number(concurrency)), summary);
 }
 
 /** These tests need a cluster, which their own program starts. It lists them itself, and counts as one test here. */
 async function runKubernetes(files: readonly string[], summary: Summary, signal: AbortSignal): Promise<void> {
   const args = ["dist/test/system/kubernetes/main.js", ...nodeOptions, ...files.map((file) => basename(file))];
-  const run = summary.begin(files.join(" "));
+  const run = summary.begin(files.join(" "), "kubernetes");
   const deadlineMs = deadlineMsOf(files[0]!, "kubernetes", process.env, nodeOptions);
   const program = new TestProcess(args, process.env, "inherit");
   await waitUntil(() => program.exit !== null || signal.aborted, deadlineMs);
@@ -132,7 +158,8 @@ async function runKubernetes(files: readonly string[], summary: Summary, signal:
 }
 
 const selected = selectedFiles();
-const batches = TIERS.map((tier) => ({ tier, files: selected.filter((file) => runsIn(file, tier)) }));
+const batchOf = (tier: Tier): Batch => ({ tier, files: selected.filter((file) => runsIn(file, tier)) });
+const batches = TIERS.map(batchOf).filter(({ files }) => files.length > 0);
 const fileCount = batches.flatMap(({ files }) => files).length;
 const summary = new Summary(fileCount, selected.length === 1 || options.includes("--verbose"));
 const interruption = new AbortController();
@@ -140,20 +167,22 @@ setMaxListeners(0, interruption.signal);
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
 
 const progress = setInterval(() => summary.printProgress(), PROGRESS_MS);
-for (const { tier, files } of batches) {
-  if (files.length === 0 || interruption.signal.aborted) continue;
-  console.log(`${tier}: ${files.length} ${files.length === 1 ? "file" : "files"}`);
-  if (tier === "kubernetes") await runKubernetes(files, summary, interruption.signal);
-  else await runTier(tier, files, summary, interruption.signal);
+for (const pool of POOLS) {
+  const pooled = batches.filter(({ tier }) => pool.tiers.includes(tier));
+  const [first] = pooled;
+  if (first === undefined || interruption.signal.aborted) continue;
+  for (const { tier, files } of pooled)
+    console.log(`${tier}: ${files.length} ${files.length === 1 ? "file" : "files"}`);
+  if (first.tier === "kubernetes") await runKubernetes(first.files, summary, interruption.signal);
+  else await runPool(pool, pooled, summary, interruption.signal);
 }
 clearInterval(progress);
 
 if (interruption.signal.aborted) console.log("interrupted: the remaining files did not run");
 summary.printEnd();
-if (words.every(isTier)) {
-  mkdirSync(TIMES_FOLDER, { recursive: true });
-  writeFileSync(`${TIMES_FOLDER}/${words.join("-")}.tsv`, summary.times());
-}
+// The times of any other selection could not be compared with a tier's budget.
+const ranWholeTiers = words.every(isTier) && !isNightly && nodeOptions.length === 0 && !interruption.signal.aborted;
+if (ranWholeTiers) for (const { tier } of batches) writeTimes(tier, summary.timesOf(tier));
 if (summary.count("failed") > 0 || interruption.signal.aborted) process.exitCode = 1;
 else if (summary.count("passed") + summary.count("skipped") === 0) {
   console.error(`"${[...words, ...options].join(" ")}" selects no test`);

@@ -9,7 +9,8 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest]
-        # The steps of `.ci/run --list`. Each job runs the step `build` first.
+        # The steps of `.ci/run --list`. Each job runs the step `build` first. A job has a machine of its own, so
+        # `pool` is divided into its tiers, and `docker` includes `docker-plan`. The night runs `knobs`.
         step:
           - test
           - thorough
@@ -17,7 +18,6 @@ jobs:
           - e2e
           - gate
           - plans
-          - knobs
           - known-bug
           - differential
           - docker

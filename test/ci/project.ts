@@ -13,7 +13,10 @@ import { log } from "./log.js";
 `;
 export const PASSES = 'test("passes", () => {});';
 
-/** Runs a project with a file test/NAME.test.ts for each entry. Files in one process see the same array `log`. */
+/**
+ * Runs a project with a file test/NAME.test.ts for each entry, or test/NAME for a text file. Files in one process see
+ * the same array `log`.
+ */
 export function run(files: Readonly<Record<string, string>>, args = ["unit"], env = {}, nodeOptions: string[] = []) {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-tests-"));
   removeOnExit(cwd);
@@ -23,6 +26,10 @@ export function run(files: Readonly<Record<string, string>>, args = ["unit"], en
   for (const helper of ["effort", "nightly"])
     for (const path of [`test/support/${helper}.ts`, `dist/test/support/${helper}.js`]) cpSync(path, join(cwd, path));
   for (const [name, text] of Object.entries(files)) {
+    if (name.endsWith(".txt")) {
+      writeFileSync(join(cwd, "test", name), text);
+      continue;
+    }
     writeFileSync(join(cwd, `test/${name}.test.ts`), IMPORTS + text);
     writeFileSync(join(cwd, `dist/test/${name}.test.js`), IMPORTS + text.replaceAll('.ts"', '.js"'));
   }
@@ -32,5 +39,5 @@ export function run(files: Readonly<Record<string, string>>, args = ["unit"], en
     encoding: "utf8",
   });
   const failed = [...stdout.matchAll(/^again: .* test\/(.*)\.test\.ts$/gm)].map(([, name]) => name);
-  return { status, stdout, failed, totals: stdout.trimEnd().split("\n").at(-1) };
+  return { cwd, status, stdout, failed, totals: stdout.trimEnd().split("\n").at(-1) };
 }

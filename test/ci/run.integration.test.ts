@@ -105,6 +105,19 @@ test("nightly cases run with --nightly, which selects only their files, and if n
   assert.deepEqual(passed("test"), ["9,more", "wide", "passes"]);
 });
 
+test("integration and e2e are one pool, which starts the listed slow files first and the others by size", () => {
+  const named = (name: string, padding = 0) => `test("${name}", () => {});${" ".repeat(padding)}`;
+  const files = {
+    "a.integration": named("a"),
+    "b.e2e": named("b", 100),
+    "c.integration": named("c"),
+    "d.e2e": named("d"),
+    "slow-files.txt": "test/d.e2e.test.ts\ntest/gone.e2e.test.ts\ntest/c.integration.test.ts\n",
+  };
+  const { stdout } = run(files, ["integration", "e2e", "--verbose", "--test-concurrency=1"]);
+  assert.deepEqual(stdout.match(/(?<=^✔ ).*/gm), ["d", "c", "b", "a"]);
+});
+
 test("a fourth file starts beside three that leave the cores idle", () => {
   const twoIdleCores = `import os from "node:os";
     import { syncBuiltinESMExports } from "node:module";

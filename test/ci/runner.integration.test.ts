@@ -89,6 +89,34 @@ test(".ci/run stops when the step `test` fails, unless it is asked to go on", ()
   assert.deepEqual(simulate(".ci/run", ["--keep-going"], { failing: "build" }).having("PASS"), []);
 });
 
+test("a whole .ci/run leaves out the steps that another step or the night has, and runs each if it is named", () => {
+  const whole = simulate(".ci/run", []).having("PASS");
+  assert.ok(whole.includes("pool"));
+  for (const name of ["integration", "e2e", "docker", "package", "knobs"]) {
+    assert.ok(!whole.includes(name), name);
+    assert.deepEqual(simulate(".ci/run", [name]).having("PASS"), ["build", name]);
+  }
+  assert.ok(nightlyList().searches.includes("knobs"));
+});
+
+test("the step pool has the output of both of its halves, and fails if either does", () => {
+  const step = /^step_pool\(\) \{\n(.*?)^\}/ms.exec(readFileSync(".ci/run", "utf8"))?.[1] ?? assert.fail();
+  for (const broken of ["nothing", "script", "in_containers", "use_docker"]) {
+    const stubs = ["use_test_programs", "use_docker", "script", "in_containers"].map(
+      (name) => `${name}() { echo "${name} ran"; [ ${name} != ${broken} ]; }`,
+    );
+    const { stdout, table } = scriptWith({ "pool 1m": step }, stubs.join("\n")).run();
+    assert.equal(table, `build PASS, pool ${broken === "nothing" ? "PASS" : "FAIL"}`, broken);
+    assert.match(stdout, /^script ran$.*^use_docker ran$/ms);
+  }
+});
+
+test("a script's report ends the summary, and cannot fail the run", () => {
+  const { status, stdout } = scriptWith({ "first 1m": "true" }, "print_report() { echo over budget; false; }").run();
+  assert.equal(status, 0);
+  assert.match(stdout, /^total +PASS .*\n\nover budget\n$/m);
+});
+
 test("the week has every nightly step once, and each night fits the budget even if all of its steps hang", () => {
   const { all, searches, week } = nightlyList();
   assert.deepEqual(["build", ...searches, ...week.flatMap(({ steps }) => steps)].sort(), all.sort());
@@ -251,7 +279,9 @@ test("each step of the real scripts has a function, and each function is a step"
 test("the GitHub workflow has a job for each step of .ci/run", () => {
   const listed = spawnSync("bash", [".ci/run", "--list"], { encoding: "utf8" }).stdout.match(/^\S+/gm);
   const { matrix } = parse(readFileSync(".github/workflows/ci.yml", "utf8")).jobs.step.strategy;
-  assert.deepEqual(["build", ...matrix.step], listed);
+  // Other jobs have the parts of the first two, and the night has the third.
+  const others = ["pool", "docker-plan", "knobs"];
+  assert.deepEqual(["build", ...matrix.step, ...others].sort(), listed.sort());
 });
 
 test("the nightly workflow runs a whole night as root, and outlasts its budget", () => {

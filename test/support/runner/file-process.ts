@@ -41,6 +41,8 @@ export class FileProcess {
   readonly #process: TestProcess;
   readonly #unreached: string[];
   #current!: FileRun;
+  /** The CPU time of the process that has been added to its files. */
+  #countedCpuMs = 0;
   #deadlineMs = 0;
   #deadline: NodeJS.Timeout | undefined;
   #exitWait: NodeJS.Timeout | undefined;
@@ -93,7 +95,7 @@ export class FileProcess {
 
   #beginFile(): void {
     const { tier, env, nodeOptions } = this.#launch;
-    this.#current = this.#summary.begin(this.#unreached.shift()!);
+    this.#current = this.#summary.begin(this.#unreached.shift()!, tier);
     this.#lastBegun = null;
     this.#deadlineMs = deadlineMsOf(this.#current.path, tier, env, nodeOptions);
     clearTimeout(this.#deadline);
@@ -104,6 +106,7 @@ export class FileProcess {
     if (message.kind === "end") this.#hasEnded = true;
     else if (message.kind === "diagnostic") this.#summary.addOutput(this.#current, `${message.text}\n`);
     else if (message.kind === "handles") this.#handles = message.handles;
+    else if (message.kind === "cpu") this.#addCpuTime(message.cpuMs);
     else if (message.kind === "began") {
       this.#lastBegun = message.name;
       this.#hasLateTest = this.#wasFinished;
@@ -121,6 +124,12 @@ export class FileProcess {
       this.#hasFailure ||= message.kind === "failed";
       this.#summary.addResult(this.#current, message);
     }
+  }
+
+  /** The total can fall, because a descendant that loses its parent no longer counts. */
+  #addCpuTime(totalMs: number): void {
+    this.#current.cpuMs += Math.max(0, totalMs - this.#countedCpuMs);
+    this.#countedCpuMs = totalMs;
   }
 
   #updateExitWait(): void {

@@ -29,6 +29,8 @@ export type Message =
   | { readonly kind: "finished"; readonly exitCode: number; readonly hasPendingTimeout: boolean }
   /** A shared process has finished one file, and begins the next. */
   | { readonly kind: "next-file" }
+  /** The CPU time that the process and its descendants have used since it started. */
+  | { readonly kind: "cpu"; readonly cpuMs: number }
   /** Node's test runner has reported every test that it was given. It says so only once nothing is left open. */
   | { readonly kind: "end" };
 

@@ -4,7 +4,13 @@ import { FileProcess, type Launch } from "./file-process.ts";
 import { IDLE_WINDOW_MS, watchCores } from "./idle-cores.ts";
 import type { Summary } from "./summary.ts";
 
-export interface Schedule extends Launch {
+/** Files that run in one process. */
+export interface Group {
+  readonly files: readonly string[];
+  readonly launch: Launch;
+}
+
+export interface Limits {
   /** How many processes run at once. */
   readonly concurrency: number;
   /** Up to how many are added, one by one, while the running ones leave the cores idle. */
@@ -12,22 +18,23 @@ export interface Schedule extends Launch {
 }
 
 /** Runs each group of files in one process. If that dies, its current file fails and a new process runs the rest. */
-export async function runGroups(groups: readonly (readonly string[])[], launch: Schedule, summary: Summary) {
+export async function runGroups(groups: readonly Group[], limits: Limits, summary: Summary): Promise<void> {
   const waiting = [...groups];
   const running = new Set<Promise<void>>();
   const startUpTo = (limit: number): void => {
-    while (running.size < limit && waiting.length > 0 && !launch.signal.aborted) {
-      const run = new FileProcess(waiting.shift()!, launch, summary).run().then((unreached) => {
-        if (unreached.length > 0) waiting.unshift(unreached);
+    while (running.size < limit && waiting[0]?.launch.signal.aborted === false) {
+      const { files, launch } = waiting.shift()!;
+      const run = new FileProcess(files, launch, summary).run().then((unreached) => {
+        if (unreached.length > 0) waiting.unshift({ files: unreached, launch });
         running.delete(run);
       });
       running.add(run);
     }
   };
-  startUpTo(launch.concurrency);
+  startUpTo(limits.concurrency);
   while (running.size > 0) {
     const wereIdle = watchCores();
     const hasRoom = await Promise.race([...running, delay(IDLE_WINDOW_MS, null, { ref: false }).then(wereIdle)]);
-    startUpTo(hasRoom ? Math.min(running.size + 1, launch.idleConcurrency) : launch.concurrency);
+    startUpTo(hasRoom ? Math.min(running.size + 1, limits.idleConcurrency) : limits.concurrency);
   }
 }

@@ -6,7 +6,7 @@ import { describe } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { ALWAYS_SELECTED, FILE_SUITE, send } from "./messages.ts";
-import { listHandlesOnSignal, reportFinished } from "./status.ts";
+import { listHandlesOnSignal, reportCpuTime, reportFinished } from "./status.ts";
 
 // If a test waits for something that can no longer happen, Node 20 cancels it and reports no later test, and newer
 // releases wait for ever. Either way, the remaining files need another process.
@@ -22,7 +22,10 @@ listHandlesOnSignal();
 
 for (const [index, file] of process.argv.splice(2).entries()) {
   if (isStuck) break;
-  if (index > 0) send({ kind: "next-file" });
+  if (index > 0) {
+    reportCpuTime();
+    send({ kind: "next-file" });
+  }
   await describe(FILE_SUITE, async () => {
     describe(ALWAYS_SELECTED, () => {});
     await import(pathToFileURL(file).href);

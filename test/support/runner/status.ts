@@ -1,6 +1,7 @@
-/** Runs in a test process, and tells test/run.ts what keeps the process alive and whether its tests are over. */
+/** Runs in a test process, and tells test/run.ts what keeps it alive, what it has cost, and if its tests are over. */
 import { createHook, executionAsyncResource } from "node:async_hooks";
 import type { Socket } from "node:net";
+import { processUsage } from "../../../src/harness/host/pid.ts";
 import { HANDLES_SIGNAL, send } from "./messages.ts";
 
 const STATUS_INTERVAL_MS = 250;
@@ -12,8 +13,22 @@ const { setImmediate, setInterval } = globalThis;
 type Handle = Partial<Socket> & { readonly fd?: number; readonly pid?: number };
 type Timer = NodeJS.Timeout & { readonly _repeat?: number | null; readonly _destroyed?: boolean };
 
+/** The runner asks for the handles before it kills a process, so this is also the last chance to send the CPU time. */
 export function listHandlesOnSignal(): void {
-  process.on(HANDLES_SIGNAL, () => send({ kind: "handles", handles: openHandles() }));
+  process.on(HANDLES_SIGNAL, () => {
+    reportCpuTime();
+    send({ kind: "handles", handles: openHandles() });
+  });
+}
+
+/**
+ * The time includes that of the descendants which are alive or have been waited for. It lacks that of containers and of
+ * processes that outlive their parents. Without /proc, it is only this process's own.
+ */
+export function reportCpuTime(): void {
+  const { user, system } = process.cpuUsage();
+  const usage = processUsage(process.pid);
+  send({ kind: "cpu", cpuMs: usage === null ? (user + system) / 1000 : usage.cpuSeconds * 1000 });
 }
 
 export function openHandles(): readonly string[] {
@@ -57,6 +72,7 @@ export function reportFinished(): void {
     process.exitCode ||= 1;
     reportWhileRunning();
   };
+  reportCpuTime();
   // The reporter gets the last results through a stream, and they must arrive first.
   setImmediate(reportWhileRunning);
   setInterval(reportWhileRunning, STATUS_INTERVAL_MS).unref();

@@ -1,5 +1,7 @@
 /** Collects results, and prints progress, warnings, skips, failures and totals. .ci/runner quotes some of them. */
+import type { Tier } from "../tiers.ts";
 import type { Result } from "./messages.ts";
+import type { FileTime } from "./times.ts";
 
 /** How much is kept of the end of a file's output, in characters. */
 const OUTPUT_MAX = 20_000;
@@ -8,10 +10,12 @@ const SLOW_FILES_MAX = 10;
 
 export interface FileRun {
   readonly path: string;
+  readonly tier: Tier;
   readonly startedMs: number;
   readonly results: Result[];
   /** Null while the file runs. */
   durationMs: number | null;
+  cpuMs: number;
   output: string;
 }
 
@@ -30,8 +34,8 @@ export class Summary {
     this.#isVerbose = isVerbose;
   }
 
-  begin(path: string): FileRun {
-    const file = { path, startedMs: performance.now(), results: [], durationMs: null, output: "" };
+  begin(path: string, tier: Tier): FileRun {
+    const file = { path, tier, startedMs: performance.now(), results: [], durationMs: null, cpuMs: 0, output: "" };
     this.#files.push(file);
     return file;
   }
@@ -67,11 +71,10 @@ export class Summary {
     console.log(`${seconds(performance.now())}  ${done}  ${running[0]?.path ?? ""}`);
   }
 
-  /** A line with the seconds and the path of each file. */
-  times(): string {
+  timesOf(tier: Tier): readonly FileTime[] {
     return this.#slowestFirst()
-      .map(({ path, durationMs }) => `${(durationMs! / 1000).toFixed(1)}\t${path}\n`)
-      .join("");
+      .filter((file) => file.tier === tier)
+      .map(({ path, durationMs, cpuMs }) => ({ path, seconds: durationMs! / 1000, cpuSeconds: cpuMs / 1000 }));
   }
 
   #slowestFirst(): readonly FileRun[] {

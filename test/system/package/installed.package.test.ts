@@ -214,12 +214,14 @@ test("a plugin's target is launched, and a failed launch gives a one-line error"
   );
 });
 
-test("the installed package builds its images and runs shipped plans in containers", (t) => {
+test("the installed package builds its images and runs plans in containers", (t) => {
   if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
     return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
-  for (const plan of ["short", ...nightlyCases("quickstart")]) {
-    // At the plan's own rate, the result would depend on the speed of this machine's cores.
-    assert.match(faultline(0, `run ${plan} --rate 300 --runtime docker --seed 1 --out ${plan}-run`), /VERDICT PASS/);
+  writeFileSync(join(project, "light.yaml"), SMALL_PLAN);
+  // At a shipped plan's own rate, the result would depend on the speed of this machine's cores.
+  for (const args of ["light.yaml", ...nightlyCases("short --rate 300", "quickstart --rate 300")]) {
+    const [plan] = args.split(" ");
+    assert.match(faultline(0, `run ${args} --runtime docker --seed 1 --out ${plan}-run`), /VERDICT PASS/);
     const run = join(project, onlyRun(`${plan}-run`));
     assert.equal(JSON.parse(readFileSync(join(run, "verdict.json"), "utf8")).outcome.status, "PASS");
     assert.ok(lstatSync(join(run, "report.html")).size > 0);
