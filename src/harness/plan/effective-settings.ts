@@ -7,6 +7,7 @@ import type { RoleSettings } from "../model/roles.ts";
 export const ELECTION_TIMEOUT_MS = 1000;
 const BATCH_INTERVAL_MS = 100;
 const LEARNERS_MAX = 1;
+const REQUEST_MAX_BYTES = 1.5 * 1024 * 1024;
 
 /** The flags that `effectiveSettings` reads. None holds a secret, so a run may store their values. */
 export const SETTING_FLAGS = [
@@ -22,6 +23,7 @@ export const SETTING_FLAGS = [
   "experimental-compaction-sleep-interval",
   "experimental-max-learners",
   "max-learners",
+  "max-request-bytes",
   "quota-backend-bytes",
 ] as const;
 type SettingFlag = (typeof SETTING_FLAGS)[number];
@@ -39,6 +41,8 @@ export interface EffectiveSettings {
   readonly batchIntervalMs: number;
   /** The value of `--quota-backend-bytes`, for `quotaBytesOf`. Undefined if nothing sets it. */
   readonly quota: number | undefined;
+  /** The largest write that a member accepts, counting its keys, its values and their encoding. */
+  readonly maxRequestBytes: number;
   /** Auto-compaction is on, or a configuration file may have turned it on. */
   readonly mayAutoCompact: boolean;
   /** The batches of a compaction may be smaller, or the pauses between them longer, than by default. */
@@ -91,6 +95,7 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     isTimingAssumed: isRunning && electionTimeoutMs === undefined,
     batchIntervalMs: parseDurationMs(textOf("backend-batch-interval") ?? "") || BATCH_INTERVAL_MS,
     quota: integerOf(textOf("quota-backend-bytes")),
+    maxRequestBytes: integerOf(textOf("max-request-bytes")) ?? REQUEST_MAX_BYTES,
     mayAutoCompact: hasRetention || hasConfigFile,
     mayCompactSlowly: isRunning || hasConfigFile || isPaced,
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,

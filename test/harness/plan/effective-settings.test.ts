@@ -53,6 +53,7 @@ test("every setting has a variable, in Go's syntax", () => {
     ETCD_ELECTION_TIMEOUT: "3_000",
     ETCD_BACKEND_BATCH_INTERVAL: "2s",
     ETCD_QUOTA_BACKEND_BYTES: "0x1000",
+    ETCD_MAX_REQUEST_BYTES: 2000,
     ETCD_CLIENT_RATE_LIMIT: 5,
     ETCD_MAX_LEARNERS: "2",
     ETCD_ENABLE_V2: 1,
@@ -62,6 +63,7 @@ test("every setting has a variable, in Go's syntax", () => {
     electionTimeoutMs: 3000,
     batchIntervalMs: 2000,
     quota: 4096,
+    maxRequestBytes: 2000,
     mayAutoCompact: false,
     hasRateLimit: true,
     hasMemoryBudget: true,
@@ -71,6 +73,10 @@ test("every setting has a variable, in Go's syntax", () => {
     mayCompactSlowly: false,
   });
   assert.deepEqual(effectiveSettings({ env: { ETCD_QUOTA_BACKEND_BYTES: "", ETCD_CLIENT_RATE_LIMIT: 0 } }), DEFAULTS);
+});
+
+test("a request may have 1.5 MiB by default", () => {
+  assert.equal(DEFAULTS.maxRequestBytes, 1_572_864);
 });
 
 test("a fault's flag overrides the plan's", () => {
