@@ -8,7 +8,7 @@ import type { OperationClass } from "../model/operations.ts";
 import { HEALING_NS, hasArrived, type Side, sideOf } from "../model/sides.ts";
 import type { Timing } from "../model/timings.ts";
 import { IntervalTallies } from "./interval-tallies.ts";
-import { type Interval, isHitIn, isWithin } from "./intervals.ts";
+import { type Interval, isHitIn, isInIdleStep, isWithin } from "./intervals.ts";
 import { type Division, Periods } from "./periods.ts";
 import { Place, SidePlace } from "./places.ts";
 import type { MeasuredPut } from "./puts.ts";
@@ -73,10 +73,12 @@ export class DivisionTallies {
     const interval = this.#division.intervals[index] as Interval;
     const { phase } = interval;
     const isOpenLoop = phase.loop.kind === "open";
+    // A workload or a fault may send a request in an idle step, but the gaps between such requests are no outages.
+    const showsOutages = isOpenLoop && !isInIdleStep(intendedNs, interval);
     const isStalled = this.#stalled.touches(intendedNs, endNs);
     for (const tallies of this.#talliesOf(member)) {
       tallies.at(this.#division, index).add(request, isStalled);
-      if (isOpenLoop) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
+      if (showsOutages) tallies.acknowledged.add(name, phase, outcome === "ok", endNs);
     }
     const first = this.#division.intervalOf(intendedNs, intendedNs, request.phase);
     // An error counts against the hit side even before the fault is fully in place.
@@ -86,21 +88,21 @@ export class DivisionTallies {
     if (outcome === "ok" && interval.faults.length > 0)
       this.#addWait({ member, startNs: intendedNs, endNs }, index, sideIndex, (period) => period.of(name));
     // A success ends the outage of the side on which its member is by then, so `addCompleted` adds it.
-    if (isOpenLoop) this.#sideOutages.add(interval, member, name, false, endNs);
+    if (showsOutages) this.#sideOutages.add(interval, member, name, false, endNs);
     const tally = this.total.at(this.#division, index);
     if (isOpenLoop) tally.startLags.record(Math.max(0, startNs - intendedNs));
     return tally;
   }
 
   /** Counts a success towards the throughput of the interval in which it ended, if there is one. */
-  addCompleted({ name, member, endNs }: MeasuredRequest): void {
+  addCompleted({ name, member, intendedNs, endNs }: MeasuredRequest): void {
     const index = this.#indexOfEnd(endNs);
     if (index < 0) return;
     const isThrottled = this.#throttled.touches(endNs, endNs);
     for (const tallies of this.#talliesOf(member)) tallies.at(this.#division, index).of(name).addCompleted(isThrottled);
     const interval = this.#division.intervals[index] as Interval;
     const { phase } = interval;
-    if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0)
+    if (phase.loop.kind === "open" && (phase.mix[name] ?? 0) > 0 && !isInIdleStep(intendedNs, interval))
       this.#sideOutages.add(interval, member, name, true, endNs);
     // The others' throughput includes a member that is rejoining, or it would lack that member's share of the load.
     const side = this.#sideTally(index, member, Infinity, endNs);

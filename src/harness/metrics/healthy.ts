@@ -22,7 +22,7 @@ export class HealthyTime implements Division {
   /** `open` are the measured open-loop phases, sorted by time. `disrupted` is all time in faults and their recovery. */
   constructor(open: readonly TimedPhase[], disrupted: SpanSet) {
     this.intervals = open.flatMap((timed) =>
-      disrupted.gapsIn(timed).map((span) => ({ ...span, phase: timed.phase, name: HEALTHY, faults: [] })),
+      disrupted.gapsIn(timed).map((span) => ({ ...timed, ...span, name: HEALTHY, faults: [] })),
     );
     this.groups = this.intervals.map(() => (this.intervals[0] as Interval).startNs);
     this.loaded = this.intervals.filter(({ phase }) => !isIdle(phase));

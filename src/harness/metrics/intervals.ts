@@ -21,11 +21,12 @@ export interface Span {
 
 export interface TimedPhase extends Span {
   readonly phase: Phase;
+  /** Set if the phase's rate is 0 for a part of its time: when it is not. The other end of this span is infinite. */
+  readonly scheduled?: Span;
 }
 
 /** A part of a phase with constant load and a constant set of active faults. */
-export interface Interval extends Span {
-  readonly phase: Phase;
+export interface Interval extends TimedPhase {
   /**
    * The interval's name in metrics: the phase until its first fault; then the active faults, joined by "+"; or, while
    * none is active, "after-" and the fault that healed last. Intervals with the same faults share a name. A relist is
@@ -78,7 +79,27 @@ function spansOf(what: "phase" | "slice", phase: Phase, events: readonly RunEven
       .filter((event) => event.kind === kind && "phase" in event && event.phase === phase.name)
       .map(({ atNs }) => atNs);
   const ends = timesOf(`${what}-ended`);
-  return timesOf(`${what}-started`).map((startNs, i) => ({ phase, startNs, endNs: ends[i] ?? runNs }));
+  return timesOf(`${what}-started`).map((startNs, i) => {
+    const scheduled = scheduledTime(phase, startNs);
+    return { phase, startNs, endNs: ends[i] ?? runNs, ...(scheduled && { scheduled }) };
+  });
+}
+
+/**
+ * When a ramp that began at `startNs` schedules requests; null if it always does. A ramp is monotonic, so only its
+ * first or its last step can be idle. One that has fallen to 0 also stays idle while its phase is prolonged.
+ */
+export function scheduledTime({ loop, durationMs }: Phase, startNs: number): Span | null {
+  if (loop.kind === "closed" || loop.to === undefined) return null;
+  const durationNs = durationMs * 1e6;
+  const stepNs = loop.steps === undefined ? 0 : Math.round(durationNs / loop.steps);
+  if (loop.to === 0) return { startNs: -Infinity, endNs: startNs + durationNs - stepNs };
+  return loop.ratePerSecond === 0 && stepNs > 0 ? { startNs: startNs + stepNs, endNs: Infinity } : null;
+}
+
+/** Whether the instant is in an idle step of the phase's ramp. */
+export function isInIdleStep(atNs: number, { scheduled }: Pick<TimedPhase, "scheduled">): boolean {
+  return scheduled !== undefined && (atNs < scheduled.startNs || atNs > scheduled.endNs);
 }
 
 /** The intervals of the measured phases. */
@@ -125,7 +146,7 @@ export function splitIntoIntervals(
   let sides = tracker.state;
   let isRelist = false;
   let next = 0;
-  for (const { phase, startNs, endNs } of phases) {
+  for (const { phase, startNs, endNs, scheduled } of phases) {
     let name = names.get(phase.name) as string;
     let fromNs = startNs;
     const close = (untilNs: number): void => {
@@ -134,7 +155,13 @@ export function splitIntoIntervals(
         const causes = isRelist ? [...active, RELIST] : active;
         const interval = { phase, name: causes.join("+") || name, faults: active, startNs: fromNs, endNs: untilNs };
         const placed = faults.size > 0 && { inPlace: intersectionOf([interval, ...faults.values()]) };
-        intervals.push({ ...interval, ...placed, ...sides, ...(isRelist && { isRelist }) });
+        intervals.push({
+          ...interval,
+          ...placed,
+          ...sides,
+          ...(isRelist && { isRelist }),
+          ...(scheduled && { scheduled }),
+        });
       }
       fromNs = Math.max(fromNs, untilNs);
     };

@@ -6,6 +6,8 @@ import { isTimeout } from "../model/etcd-errors.ts";
 import type { RunEvent } from "../model/events.ts";
 import { CANCELLED_REASON, FINAL_PHASE } from "../model/history.ts";
 import type { OperationClass } from "../model/operations.ts";
+import { isIdle, type Phase } from "../model/plan.ts";
+import { isWithin, scheduledTime } from "./intervals.ts";
 import { latencyStartNs } from "./latency-start.ts";
 import { classesOf } from "./tally.ts";
 
@@ -39,6 +41,7 @@ export class LiveMeter {
   readonly #requests: Map<OperationClass, LiveRequests>[][] = [];
   #inFlight: number[] = [];
   #nextRow = 0;
+  #phaseStartNs = 0;
   #window = { startNs: 0, latencies: new Histogram() };
 
   get requests(): readonly LiveRequests[] {
@@ -53,8 +56,18 @@ export class LiveMeter {
     if (event.kind === "fault-injected") this.faults.add(event.fault);
     else if (event.kind === "fault-healed") this.faults.delete(event.fault);
     else if (event.kind === "leader") this.leader = event;
-    else if (event.kind === "phase-started" || event.kind === "slice-started") this.phase = event.phase;
-    else if (event.kind === "phase-ended") this.phase = null;
+    else if (event.kind === "phase-started" || event.kind === "slice-started") {
+      this.phase = event.phase;
+      this.#phaseStartNs = event.atNs;
+    } else if (event.kind === "phase-ended") this.phase = null;
+  }
+
+  /** Whether the running one of `phases` schedules no requests at `nowNs`. */
+  isIdle(phases: readonly Phase[], nowNs: number): boolean {
+    const phase = phases.find(({ name }) => name === this.phase);
+    if (phase === undefined) return false;
+    const scheduled = scheduledTime(phase, this.#phaseStartNs);
+    return isIdle(phase) || (scheduled !== null && !isWithin(nowNs, scheduled));
   }
 
   /** Leaves out the operations so far, which must all have ended. */

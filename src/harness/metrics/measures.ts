@@ -233,8 +233,9 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     subjects: ["request", "class"],
     label: "outage",
     definition:
-      "The longest time in which none of the subject's requests succeeded. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests do not count, but the wait for a restore does. Open loops only.",
+      "The longest time in which none of the subject's requests succeeded. A success through any member ends it, unless the subject names a member or a site. It counts in full in every interval that it overlaps. Phases without such requests and idle steps of a ramp do not count, but the wait for a restore does. Open loops only.",
     aggregation: "maximum",
+    revision: 2,
     overRuns: "worst",
     isPlanned: ({ phases }) => phases.some(({ loop }) => loop.kind === "open"),
     read: ({ outage }) => outage && { value: outage.ns, samples: outage.requests },

@@ -6,6 +6,7 @@ import type { Phase, Plan } from "../model/plan.ts";
 import type { Samples } from "../model/samples.ts";
 import type { SuiteMetric } from "../model/suite-run.ts";
 import { isWorkloadSubject } from "../model/timings.ts";
+import { scheduledTime } from "./intervals.ts";
 import { MEASURES, measureOf } from "./measures.ts";
 
 /** Since revision 2, an open loop's latencies leave out the granularity of the load generator's timer. */
@@ -49,6 +50,9 @@ export function isMeasuredAlike(metric: string, a: MeasuredRun, b: MeasuredRun):
 function revisionOf(metric: string, run: MeasuredRun): number | undefined {
   if (isOpenLoopLatency(metric, run)) return run.samples.environment.latencyRevision;
   const measure = measureOf(metric);
+  // Leaving out idle steps has changed no outage of a plan that has none.
+  if (measure === MEASURES.outage && run.plan.phases.every((phase) => scheduledTime(phase, 0) === null))
+    return undefined;
   // A slice lasts until its last response, so counting by completion time has not changed its throughput.
   const isSliced = phaseOf(metric, run)?.slices !== undefined;
   return measure === MEASURES.throughput && isSliced ? undefined : measure?.revision;

@@ -7,7 +7,7 @@ import { OPERATION_CLASSES, OPERATIONS, type OperationClass } from "../model/ope
 import type { Phase } from "../model/plan.ts";
 import type { Outage } from "../model/samples.ts";
 import { HEALING_NS } from "../model/sides.ts";
-import { idleNs, isWithin, lengthOf, type Span } from "./intervals.ts";
+import { isWithin, lengthOf, type Span } from "./intervals.ts";
 import type { Division, LoadedTime } from "./periods.ts";
 import { SpanSet } from "./span-set.ts";
 
@@ -23,8 +23,8 @@ export interface BoundedOutage {
 }
 
 interface ClassAcknowledgements {
-  /** The phases in which the class was sent, with or without success. */
-  readonly sentIn: Set<Phase>;
+  /** The phases in which the class was sent, each with the end of its latest success, or -Infinity if it had none. */
+  readonly sentIn: Map<Phase, number>;
   /** The completion times that have not been settled. */
   instants: IntColumn;
   count: number;
@@ -37,11 +37,11 @@ export class Acknowledgements {
 
   add(name: OperationClass, phase: Phase, isOk: boolean, endNs: number): void {
     const own = getOrAdd(this.#byClass, name, () => ({
-      sentIn: new Set<Phase>(),
+      sentIn: new Map<Phase, number>(),
       instants: new IntColumn(),
       count: 0,
     }));
-    own.sentIn.add(phase);
+    own.sentIn.set(phase, Math.max(own.sentIn.get(phase) ?? -Infinity, isOk ? endNs : -Infinity));
     if (isOk) own.instants.set(own.count++, endNs);
   }
 
@@ -68,8 +68,8 @@ export class Acknowledgements {
 
   /**
    * The longest settled gap between the subject's successes that overlaps one of the spans, which must cover whole
-   * groups of intervals. Only the time within phases that sent the subject counts. Returns null if no such phase
-   * overlaps a span.
+   * groups of intervals. Only the time in which the subject was being sent counts. Returns null if none of it overlaps
+   * a span.
    */
   outage(subject: Subject, spans: readonly Span[], phases: readonly LoadedTime[]): Outage | null {
     const sending = this.#sendingTime(subject, phases);
@@ -77,15 +77,21 @@ export class Acknowledgements {
     const last = sending.spans.at(-1);
     if (first === undefined || last === undefined) return null;
     const wanted = new SpanSet(spans.filter((span) => sending.overlaps(span)));
+    // A request that outlasts the load still shows an outage until it succeeds.
+    const counted = new SpanSet([...sending.spans, { startNs: last.endNs, endNs: Infinity }]);
     const lost = new SpanSet(phases.filter(({ isClusterLost }) => isClusterLost));
     let longest: Outage = { startNs: 0, endNs: 0 };
     for (const gap of this.#gaps.get(subject)?.between(first.startNs, last.endNs) ?? []) {
       const longestNs = longest.endNs - longest.startNs;
       if (gap.endNs - gap.startNs <= longestNs || !wanted.overlaps(gap)) continue;
-      const lengthNs = gap.endNs - gap.startNs - idleNs(sending.spans, gap);
-      // A restore's time without load comes at the end of its gap, while members rejoin.
-      const startNs = lost.overlaps(gap) ? gap.startNs : gap.endNs - lengthNs;
-      if (lengthNs > longestNs) longest = { startNs, endNs: startNs + lengthNs };
+      const parts = counted.partsIn(gap);
+      const lengthNs = lengthOf(parts);
+      if (lengthNs <= longestNs) continue;
+      const [head, tail] = [parts[0], parts.at(-1)] as [Span, Span];
+      // An outage that a time without load divides is placed at its longer end. A restore's time without load comes at
+      // the end of its gap, while members rejoin.
+      const startNs = lost.overlaps(gap) || lengthOf([head]) > lengthOf([tail]) ? head.startNs : tail.endNs - lengthNs;
+      longest = { startNs, endNs: startNs + lengthNs };
     }
     return longest.endNs === 0 ? null : longest;
   }
@@ -108,9 +114,20 @@ export class Acknowledgements {
     });
   }
 
+  /** A ramp's idle step counts only while an earlier request, which then succeeded, was waiting. */
   #sendingTime(subject: Subject, times: readonly LoadedTime[]): SpanSet {
     const classes = this.#classesOf(subject);
-    return new SpanSet(times.filter(({ phase }) => classes.some(({ sentIn }) => sentIn.has(phase))));
+    return new SpanSet(
+      times.flatMap((time) => {
+        const { phase, scheduled } = time;
+        const successesNs = classes.flatMap(({ sentIn }) => sentIn.get(phase) ?? []);
+        if (successesNs.length === 0) return [];
+        if (scheduled === undefined) return time;
+        const startNs = Math.max(time.startNs, scheduled.startNs);
+        const endNs = Math.min(time.endNs, Math.max(scheduled.endNs, ...successesNs));
+        return startNs < endNs ? { startNs, endNs } : [];
+      }),
+    );
   }
 
   #classesOf(subject: Subject): readonly ClassAcknowledgements[] {
@@ -156,8 +173,8 @@ class Gaps {
       const startNs = this.#lastNs;
       this.#lastNs = Math.max(startNs, endNs);
       if (endNs <= intervalEndNs && endNs - startNs <= longestNs) continue;
-      this.#keep({ startNs, endNs }, division);
-      longestNs = endNs <= intervalEndNs ? endNs - startNs : 0;
+      const isComparable = this.#keep({ startNs, endNs }, division);
+      longestNs = isComparable && endNs <= intervalEndNs ? endNs - startNs : 0;
       intervalEndNs = division.intervals[division.latestAt(endNs)]?.endNs ?? -Infinity;
     }
     this.#nextNs = sortedInstants[count];
@@ -175,21 +192,26 @@ class Gaps {
       .sort((a, b) => a.startNs - b.startNs);
   }
 
-  #keep(gap: Span, { intervals, groups }: Division): void {
+  /** Returns whether all of the gap counts, so that a shorter one in the same intervals can be dropped. */
+  #keep(gap: Span, { intervals, groups }: Division): boolean {
     const from = partitionPoint(intervals, ({ endNs }) => endNs <= gap.startNs);
     const to = partitionPoint(intervals, ({ startNs }) => startNs < gap.endNs) - 1;
     const first = intervals[from];
     const last = intervals[to];
-    if (first === undefined || last === undefined || to < from) return;
+    if (first === undefined || last === undefined || to < from) return false;
     // Any other gap may include time without load, which does not count. There is at most one for each interval.
     const isContiguous = to === from || (to === from + 1 && first.endNs === last.startNs);
-    const isComparable = isContiguous && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
+    // A gap that ends in a ramp's last step is the wait of a request, so it counts in full.
+    const leavesRamp = first.phase !== last.phase && first.scheduled !== undefined;
+    const hasIdleStep = leavesRamp || gap.startNs < (last.scheduled?.startNs ?? -Infinity);
+    const isComparable = isContiguous && !hasIdleStep && gap.startNs >= first.startNs && gap.endNs <= last.endNs;
     if (!isComparable) {
       this.#others.push(gap);
-      return;
+      return false;
     }
     const key = `${groups[from]} ${groups[to]}`;
     const rival = this.#longest.get(key);
     if (rival === undefined || lengthOf([gap]) > lengthOf([rival])) this.#longest.set(key, gap);
+    return true;
   }
 }

@@ -82,3 +82,10 @@ test("two stored runs are alike in the metrics that their difference in method d
   assert.deepEqual(alike(runOf(NO_PROXY, {}, 1)), metrics.slice(1));
   assert.deepEqual(alike(runOf(EMBEDDED)), metrics.slice(2));
 });
+
+test("an outage starts a new series only in a plan with an idle step", () => {
+  const revisionWith = (open: object) =>
+    methodOf("put.run.outage", runOf(EMBEDDED, { phases: [{ ...STEADY, open }] })).revision;
+  assert.equal(revisionWith({ ratePerSecond: 0, to: 100, steps: 2 }), 2);
+  assert.equal(revisionWith({ ratePerSecond: 50, to: 100, steps: 2 }), undefined);
+});

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatChange } from "../../../src/harness/model/format.ts";
+import { faultEffects } from "../../../src/harness/report/run/fault-effects.ts";
 import { eventText } from "../../../src/harness/report/text/event.ts";
 
 test("a fault's polled values are labelled as observed", () => {
@@ -25,4 +26,13 @@ test("members that had no revision to reach are said to have responded", () => {
   const event = { atNs: 0, kind: "converged", converged: true, revisions: { n1: 14 } } as const;
   assert.equal(eventText({ ...event, needed: 0 }), "every member has responded: revision n1 14");
   assert.equal(eventText({ ...event, needed: 9 }), "every member has reached revision 9: revision n1 14");
+});
+
+test("a fault that began while the load was idle shows its write outage from the history", () => {
+  const events = [
+    { atNs: 1e9, kind: "fault-injected", fault: "kill", members: ["n1"], description: "" },
+    { atNs: 5e9, kind: "fault-healed", fault: "kill" },
+  ];
+  const samples = { overview: { faultOutages: [{ fault: "kill", startNs: 3e9, endNs: 5e9 }] }, outage: null };
+  assert.match(faultEffects({ events, samples }).markup, /longest write outage <b>2\.00 s/);
 });

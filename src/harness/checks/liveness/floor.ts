@@ -183,7 +183,7 @@ class OutageFinder {
     this.#long = earlier.long;
   }
 
-  add(sent: readonly Writes[], atNs: number, { name }: Interval): void {
+  add(sent: readonly Writes[], atNs: number, { name, scheduled }: Interval): void {
     const period = spanAt(this.#periods.spans, atNs);
     const [reason] = sent.map((writes) => writes.reason).sort();
     if (period === undefined || reason === undefined) return;
@@ -194,8 +194,10 @@ class OutageFinder {
 
     const soFar = this.#current ?? { startNs: atNs, endNs: atNs, interval: name, writes: 0, members: [], stalledNs: 0 };
     assert(soFar.startNs <= atNs, "writes are followed in order of time", { startNs: soFar.startNs, atNs });
-    // After its phase, a lost write may wait for its timeout while the store would commit any other.
-    const lastEndNs = Math.min(period.endNs, phase.endNs, Math.max(...sent.map(({ endNs }) => endNs)));
+    // After its phase or in an idle step, a lost write may wait for its timeout while the store would commit any other.
+    const mixEndNs = Math.max(atNs, scheduled?.endNs ?? Infinity);
+    const endsNs = sent.map(({ workload, endNs }) => (workload === MIX ? Math.min(endNs, mixEndNs) : endNs));
+    const lastEndNs = Math.min(period.endNs, phase.endNs, Math.max(...endsNs));
     const added = { startNs: soFar.endNs, endNs: Math.max(soFar.endNs, lastEndNs) };
     const canBeStalled = sent.some((writes) => !isRefusal(writes.reason));
     this.#current = {

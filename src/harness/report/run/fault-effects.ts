@@ -52,11 +52,9 @@ function effect(fault: string, events: readonly RunEvent[], outage: Outage | nul
   const metrics = [...groupBy(measured, ({ name }) => name).values()]
     .map((same) => same.reduce((largest, metric) => (metric.value > largest.value ? metric : largest)))
     .filter(({ name }) => name !== NEW_LEADER_METRIC || elected())
-    .map((one) =>
-      outage !== null && one.name === OUTAGE_METRIC
-        ? { ...one, name: "longest write outage", value: outage.endNs - outage.startNs }
-        : one,
-    );
+    .map((one) => (outage !== null && one.name === OUTAGE_METRIC ? outageMetric(outage) : one));
+  // A fault that begins while the load is idle polls no outage, although the load may start before its heal.
+  if (outage !== null && measured.every(({ name }) => name !== OUTAGE_METRIC)) metrics.push(outageMetric(outage));
   const unverified = own.filter((event) => event.kind === "fault-unproven");
   const times = isRepeated ? ` (${formatCount(unverified.length)} ×)` : "";
   return html`${[
@@ -66,6 +64,10 @@ function effect(fault: string, events: readonly RunEvent[], outage: Outage | nul
       .map(({ reason }) => html`<br><b class="worse">could not be verified${times}: ${reason}</b>`),
     ...(metrics.length === 0 ? [] : [html`<br>${isRepeated ? "at most: " : ""}${metrics.map(metricText)}`]),
   ]}`;
+}
+
+function outageMetric({ startNs, endNs }: Outage): FaultMetric {
+  return { name: "longest write outage", value: endNs - startNs, unit: "ns" };
 }
 
 function metricText(metric: FaultMetric, i: number): Html {

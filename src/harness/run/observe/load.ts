@@ -156,7 +156,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     record,
     restoreListener: restores,
     acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
-    isLoadIdle: () => plan.phases.some((phase) => phase.name === live.phase && isIdle(phase)),
+    isLoadIdle: () => live.isIdle(plan.phases, nowNs()),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
     putLarge: () => driver?.putLarge() ?? false,
   });

@@ -105,6 +105,16 @@ test("a deadline that outlasts the fault hides no outage", () => {
   assert.equal(kindOf({ events: DEAF_LEADER, put, deadlineMs: 60_000 }), "liveness");
 });
 
+test("the wait of lost writes in a ramp's idle step does not prolong an outage, but one before it counts", () => {
+  const phase = { loop: { ...STEADY.loop, to: 0, steps: 4 } };
+  const kindFrom = (from: number) => {
+    const put = (second) => second >= from && 39 - second;
+    return kindWithOnly((second) => second < 30, { events: DEAF_LEADER, put, phase, deadlineMs: 60_000 });
+  };
+  assert.equal(kindFrom(25), "pass");
+  assert.equal(kindFrom(18), "liveness");
+});
+
 test("a few failed writes are inconclusive, and a time without writes is unchecked", () => {
   const scenario = { events: DEAF_LEADER, put: NO_WRITES };
   assert.equal(

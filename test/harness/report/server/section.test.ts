@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
-import type { Phase } from "../../../../src/harness/model/plan.ts";
+import { IDLE } from "../../../../src/harness/model/plan.ts";
 import type { MetricsSample, RaftState, ServerSamples } from "../../../../src/harness/model/server.ts";
 import { serverPlots } from "../../../../src/harness/report/run/server/plots.ts";
 import { profilesSection, readPhaseProfiles } from "../../../../src/harness/report/run/server/profiles.ts";
@@ -16,7 +16,7 @@ import { v8Profile } from "../../stored/profiles/v8-sample.ts";
 import { HOSTILE } from "../example.ts";
 
 const S = 1e9;
-const PHASES = [{ name: "steady", measured: true, durationMs: 10_000 }] as Phase[];
+const PHASES = [{ ...IDLE, name: "steady", measured: true, durationMs: 10_000 }];
 
 function sectionOf(server: ServerSamples | null): string | undefined {
   const events: RunEvent[] = [{ atNs: 0, kind: "phase-started", phase: "steady" }];
