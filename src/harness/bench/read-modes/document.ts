@@ -52,7 +52,7 @@ const METHOD: readonly Fact[] = [
   ],
   [
     "availability",
-    "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success. It comes from one partition, and election timeouts are random.",
+    "The share of reads that were served, or of acknowledged puts that were delivered, within the timeout. A pause is the longest wait for any success, or for any event while puts were sent. It comes from one partition, and election timeouts are random.",
   ],
   ["staleness", MEASURES.staleness.definition],
   ["old values", MEASURES.outdated.definition],

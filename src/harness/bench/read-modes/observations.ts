@@ -29,6 +29,8 @@ export interface Observation {
   readonly endNs: number;
   /** Whether a read missed an acknowledged write to its own key. Null for a failed read, and for a watch. */
   readonly isOutdated: boolean | null;
+  /** Set if it only shows when a pause began or ended, and counts for no other figure. */
+  readonly isOnlyForPause?: true;
 }
 
 /** What the clients of some members got from one access mode. A value is null if it has too few samples. */
@@ -74,6 +76,17 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
     member,
     events: rowsWhere(watchEvents.length, (row) => members.text(watchEvents.member.get(row)) === member),
   }));
+  // A put that is not acknowledged owes no event. But it shows that clients were writing, so the silence of its
+  // member's watcher is a pause, which any event ends. The other members may be on another side of a partition.
+  const silenceAfter = (row: number, atNs: number): Observation => {
+    const member = members.text(operations.member.get(row));
+    const events = watchers.find((watcher) => watcher.member === member)?.events ?? [];
+    const next = events[partitionPoint(events, (event) => watchEvents.atNs.get(event) < atNs)];
+    const endNs = next === undefined ? operations.endNs.get(row) : watchEvents.atNs.get(next);
+    const latencyNs = next === undefined ? null : endNs - atNs;
+    const unmeasured = { lagNs: 0, ageNs: null, isOutdated: null, isOnlyForPause: true } as const;
+    return { mode: "watch", member, atNs, latencyNs, endNs, ...unmeasured };
+  };
   const rows = rowsWhere(operations.length, (row) => operations.intendedNs.get(row) >= fromNs);
   return [...rows].flatMap((row): Observation | Observation[] => {
     const startNs = operations.startNs.get(row);
@@ -92,7 +105,7 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
         endNs: operations.endNs.get(row),
         isOutdated: isOk ? acknowledgements.valueAgeNs(row) > 0 : null,
       };
-    if (!isOk) return [];
+    if (!isOk) return silenceAfter(row, atNs);
     return watchers.map(({ member, events }) => {
       const delivery = events[partitionPoint(events, (event) => watchEvents.revision.get(event) < revision)];
       const waitNs = delivery === undefined ? Number.POSITIVE_INFINITY : watchEvents.atNs.get(delivery) - atNs;
@@ -112,12 +125,13 @@ export function observationsOf(history: RunHistory, fromNs: number, deadlineNs: 
  * and as the end of a pause.
  */
 export function serviceOf(
-  observations: readonly Observation[],
+  attempts: readonly Observation[],
   countedUntilNs: number,
   endNs: number,
   disturbances: Disturbances,
 ): Service {
-  const waits = waitsOf(observations, countedUntilNs, endNs);
+  const waits = waitsOf(attempts, countedUntilNs, endNs);
+  const observations = attempts.filter(({ isOnlyForPause }) => !isOnlyForPause);
   const all = measure(observations, countedUntilNs, waits);
   const calm = observations.filter((one) => !disturbances.all.touches(one.atNs, one.endNs));
   const calmWaits = waits.filter((wait) => wait !== null && !disturbances.all.overlaps(wait));

@@ -127,7 +127,8 @@ function servicesIn(
 ): Record<AccessMode, Service> {
   const { fromNs, toNs, countedUntilNs } = interval;
   const service = (mode: AccessMode): Service => {
-    const whole = serviceOf(within(observations, mode, fromNs, toNs), countedUntilNs, toNs, disturbances);
+    const attempts = [...waitingAt(observations, mode, fromNs), ...within(observations, mode, fromNs, toNs)];
+    const whole = serviceOf(attempts, countedUntilNs, toNs, disturbances);
     if (electedNs === undefined) return whole;
     const elected = serviceOf(within(observations, mode, electedNs, toNs), toNs, toNs, disturbances);
     const { p50Ns, p99Ns, indicative } = elected;
@@ -147,13 +148,20 @@ function within(all: readonly Observation[], wanted: AccessMode, fromNs: number,
   return all.filter(({ mode, atNs }) => mode === wanted && atNs >= fromNs && atNs < toNs);
 }
 
+/** The attempts that were in flight at `fromNs`. If they hang, the pause begins then, and not with the next one. */
+function waitingAt(all: readonly Observation[], wanted: AccessMode, fromNs: number): readonly Observation[] {
+  return within(all, wanted, -Infinity, fromNs).flatMap((one): Observation | [] =>
+    one.endNs > fromNs ? { ...one, atNs: fromNs, isOnlyForPause: true } : [],
+  );
+}
+
 function agesAround(observations: readonly Observation[], fromNs: number, toNs: number): Partition["ages"] {
   const firstNs = fromNs - BEFORE_PARTITION_MS * 1e6;
   const bucketNs = (toNs + AFTER_PARTITION_MS * 1e6 - firstNs) / AGE_BUCKETS;
   // A read is placed at its response. Otherwise one that waited for the heal would seem served during the partition.
-  const placed = observations.map((seen) =>
-    seen.mode === "watch" ? seen : { ...seen, atNs: seen.atNs + (seen.latencyNs ?? 0) },
-  );
+  const placed = observations
+    .filter(({ isOnlyForPause }) => !isOnlyForPause)
+    .map((seen) => (seen.mode === "watch" ? seen : { ...seen, atNs: seen.atNs + (seen.latencyNs ?? 0) }));
   const endsNs = Array.from({ length: AGE_BUCKETS }, (_, i) => Math.round(firstNs + (i + 1) * bucketNs));
   return ACCESS_MODES.flatMap((mode) =>
     endsNs.flatMap((endNs) => {

@@ -58,6 +58,7 @@ export function parsed(written: WrittenPlan): Plan {
 /**
  * n1 leads. Every 100 ms there is a put, which takes 10 ms and reaches the watchers after 30 ms, and 20 ms after its
  * start a read of each mode through each member: 1 ms if serializable, else 40 ms on n1 and 80 ms on the others.
+ * During an election, the puts through every member time out.
  */
 class ModelHistory {
   readonly operations = new Operations();
@@ -111,6 +112,9 @@ class ModelHistory {
           kind: "ok",
           response: { kind: "put", revision: ++this.#revision },
         });
+      else
+        for (const member of leaderless)
+          this.#add(member, { kind: "put", key: "k", value: "v" }, 2000, { kind: "unknown", reason: "timeout" });
       this.#nowMs += 20;
       const waitMs = heals && endMs - this.#nowMs < 2000 ? endMs - this.#nowMs : null;
       for (const member of this.header.members) {
