@@ -8,6 +8,7 @@ export const ELECTION_TIMEOUT_MS = 1000;
 const BATCH_INTERVAL_MS = 100;
 const LEARNERS_MAX = 1;
 const REQUEST_MAX_BYTES = 1.5 * 1024 * 1024;
+const TXN_MAX_OPERATIONS = 128;
 
 /** The flags that `effectiveSettings` reads. None holds a secret, so a run may store their values. */
 export const SETTING_FLAGS = [
@@ -17,13 +18,17 @@ export const SETTING_FLAGS = [
   "compaction-batch-limit",
   "compaction-sleep-interval",
   "election-timeout",
+  "enable-grpc-gateway",
   "enable-v2",
+  "max-client-connections",
   "max-client-queue-bytes",
   "experimental-compaction-batch-limit",
   "experimental-compaction-sleep-interval",
   "experimental-max-learners",
   "max-learners",
   "max-request-bytes",
+  "max-txn-ops",
+  "max-txn-read-bytes",
   "quota-backend-bytes",
 ] as const;
 type SettingFlag = (typeof SETTING_FLAGS)[number];
@@ -32,6 +37,7 @@ const COMPACTION_PACE = /compaction-(batch-limit|sleep-interval)/;
 /** A retention that turns auto-compaction off, such as "0" or "0h0m". */
 const NO_RETENTION = /^(0[0.hmnsu]*)?$/;
 const GO_TRUE = /^(1|t|true)$/i;
+const GO_FALSE = /^(0|f|false)$/i;
 
 export interface EffectiveSettings {
   readonly electionTimeoutMs: number;
@@ -43,6 +49,12 @@ export interface EffectiveSettings {
   readonly quota: number | undefined;
   /** The largest write that a member accepts, counting its keys, its values and their encoding. */
   readonly maxRequestBytes: number;
+  readonly maxTxnOps: number;
+  /** Limits that only etcd-ts has. Undefined if nothing sets them. */
+  readonly maxTxnReadBytes: number | undefined;
+  readonly maxClientConnections: number | undefined;
+  /** A store that is not etcd may lack the JSON gateway without this. */
+  readonly isGatewayDisabled: boolean;
   /** Auto-compaction is on, or a configuration file may have turned it on. */
   readonly mayAutoCompact: boolean;
   /** The batches of a compaction may be smaller, or the pauses between them longer, than by default. */
@@ -96,6 +108,10 @@ export function effectiveSettings(plan: ConfiguredPlan, laterFlags: PlanFlags = 
     batchIntervalMs: parseDurationMs(textOf("backend-batch-interval") ?? "") || BATCH_INTERVAL_MS,
     quota: integerOf(textOf("quota-backend-bytes")),
     maxRequestBytes: integerOf(textOf("max-request-bytes")) ?? REQUEST_MAX_BYTES,
+    maxTxnOps: integerOf(textOf("max-txn-ops")) ?? TXN_MAX_OPERATIONS,
+    maxTxnReadBytes: integerOf(textOf("max-txn-read-bytes")),
+    maxClientConnections: integerOf(textOf("max-client-connections")),
+    isGatewayDisabled: GO_FALSE.test(textOf("enable-grpc-gateway") ?? ""),
     mayAutoCompact: hasRetention || hasConfigFile,
     mayCompactSlowly: isRunning || hasConfigFile || isPaced,
     hasRateLimit: (integerOf(textOf("client-rate-limit")) ?? 0) > 0,

@@ -13,12 +13,14 @@ import { escapeWarnings, logPatternsOf } from "../plan/log-patterns.ts";
 import { setsWalSegments } from "../plan/member-env.ts";
 import type { Registry } from "../registry.ts";
 import { describeTarget } from "../targets/resolve.ts";
+import { forbiddenRequestWarnings } from "./forbidden-requests.ts";
 import { lengthWarnings } from "./history-size.ts";
 import { thresholdWarnings } from "./threshold-warnings.ts";
 
 /** One line for each problem. They are no errors, because such a run can still find a failure. */
 export function planWarnings(plan: Plan, registry: Registry): readonly string[] {
   return [
+    ...forbiddenRequestWarnings(plan, registry),
     ...thresholdWarnings(plan, registry),
     ...checkWarnings(plan, registry),
     ...triggerWarnings(plan),

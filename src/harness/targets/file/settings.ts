@@ -43,5 +43,5 @@ function lastFlag(words: readonly string[], name: string): string | undefined {
   const pattern = new RegExp(`^--?${name}(?:=(.*))?$`);
   const index = words.findLastIndex((word) => pattern.test(word));
   if (index < 0) return undefined;
-  return pattern.exec(words[index] as string)?.[1] ?? (name === "enable-v2" ? "true" : words[index + 1]);
+  return pattern.exec(words[index] as string)?.[1] ?? (name.startsWith("enable-") ? "true" : words[index + 1]);
 }
