@@ -41,6 +41,8 @@ export const METADATA_MUTANTS: ReadonlyMap<string, MutationHooks> = new Map([
   ["drift-leases", driftingBy(keepLease)],
   // One member disarms no alarm.
   ["drift-alarms", driftingBy(keepAlarm)],
+  // Every member acknowledges the disarming of an alarm, and keeps it.
+  ["keep-alarms", { member: (options) => withCommandMutation(options, keepAlarm) }],
   // The next four apply a change, but do not store it. The removal of a member is stored as an empty value.
   ["revive-members", unsaved("members", ({ value }) => value.length === 0)],
   ["unsaved-promotion", unsaved("members", isPromotion)],

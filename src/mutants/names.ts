@@ -36,6 +36,7 @@ export const MUTANT_NAMES = [
   "drift-roles",
   "drift-leases",
   "drift-alarms",
+  "keep-alarms",
   "revive-members",
   "unsaved-promotion",
   "unsaved-password",

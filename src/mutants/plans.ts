@@ -84,6 +84,8 @@ export const PLANS: Readonly<Record<MutantName, string | null>> = {
   "reads-need-leader": null,
   // The plan bugs/etcd-20874 fails this mutant for liveness, with exit code 1.
   "hanging-promotion": null,
+  // The plan bugs/etcd-13435 fails this mutant for liveness, with exit code 1.
+  "keep-alarms": null,
   "remove-unknown": "bugs/etcd-15619",
   "update-promotes": "bugs/etcd-21736",
   // The next three mutants need `conformance --differential`.

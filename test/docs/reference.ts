@@ -75,6 +75,7 @@ const COVERED: Readonly<Partial<Record<Covered, string>>> = {
   regression: "a regression",
   "checker-budget": "a check whose search for a valid order of operations gave no answer",
   "ended-early": "the early end of a run",
+  "fault-unhealed": "a fault that could not be healed",
   "fault-unverified": "a fault that was not injected or had no visible effect",
   "generator-behind": "a load generator that fell behind",
   "host-stall": "a result that a stall of the host left undecided",

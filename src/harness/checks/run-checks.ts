@@ -296,6 +296,14 @@ function doubtOf(event: RunEvent, events: readonly RunEvent[], liveness: Livenes
     return [
       { cause: event.cause === "quota" ? "near-quota" : "ended-early", text: `the run ended early: ${event.reason}` },
     ];
+  if (event.kind === "fault-unhealed")
+    return [
+      {
+        cause: "fault-unhealed",
+        fault: event.fault,
+        text: `fault ${event.fault} could not be healed: ${event.reason}`,
+      },
+    ];
   if (event.kind !== "fault-unproven") return [];
   const { fault } = event;
   const text = `fault ${fault} could not be verified`;

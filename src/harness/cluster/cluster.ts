@@ -151,8 +151,11 @@ export interface Cluster {
    * Whether each member serves a linearizable read without authentication; null if the read fails for another reason.
    */
   servesUnauthenticated(): Promise<Readonly<Record<string, boolean | null>>>;
-  /** Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. */
-  hashes(revision: number): Promise<Readonly<Record<string, string | null>>>;
+  /**
+   * Each member's HashKV at `revision` and its compact revision, as one string; null if the request fails. If `only` is
+   * given, the other members are not asked, and have null.
+   */
+  hashes(revision: number, only?: readonly string[]): Promise<Readonly<Record<string, string | null>>>;
   /** Reads the member's own metrics. Resolves with null on failure or timeout, and when `signal` aborts. */
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null>;
   /** Requests a path from the member's client port. Resolves with null if no response arrives. */

@@ -61,8 +61,8 @@ export abstract class ProbedCluster {
     return this.#probeAll((probe) => probe.servesUnauthenticated());
   }
 
-  hashes(revision: number): Promise<ByMember<string | null>> {
-    return this.#probeAll((probe) => probe.hash(revision));
+  hashes(revision: number, only?: readonly string[]): Promise<ByMember<string | null>> {
+    return this.#probeAll(async (probe, name) => (only?.includes(name) === false ? null : await probe.hash(revision)));
   }
 
   scrape(member: string, timeoutMs: number, signal?: AbortSignal): Promise<Scrape | null> {

@@ -9,7 +9,7 @@ import type { ClusterBuilds, LaunchedCluster } from "../cluster/cluster.ts";
 import type { DiskNeeds } from "../cluster/disk-faults.ts";
 import type { AdminFailure } from "../model/admin.ts";
 import type { Standing, StatedConsequence } from "../model/consequence.ts";
-import type { FaultMetric, MembershipChange, PowerLoss, RunEvent, Unverified } from "../model/events.ts";
+import type { Disarming, FaultMetric, MembershipChange, PowerLoss, RunEvent, Unverified } from "../model/events.ts";
 import type { MemberHashes } from "../model/hashes.ts";
 import type { RecordCustom } from "../model/history.ts";
 import type { RecordedComparison } from "../model/metadata.ts";
@@ -117,8 +117,11 @@ export interface FaultContext {
   readonly record: RecordCustom;
   /** Adds a note to the run's events. */
   log(text: string): void;
-  /** Sends one extra, recorded put with a large value. Returns false without load, or with too many in flight. */
-  putLarge(): boolean;
+  /**
+   * Sends one extra, recorded put with a large value, preferably through one of `members`. Returns false without load,
+   * or with too many in flight.
+   */
+  putLarge(members?: readonly string[]): boolean;
   /** Injects another fault and heals it after its duration, or when `ended` aborts. Resolves once writes resume. */
   injectNested(fault: Pick<PlannedFault, "name" | "fault" | "durationMs">, ended: AbortSignal): Promise<void>;
   /**
@@ -136,6 +139,8 @@ export interface FaultContext {
   recordMembership(change: MembershipChange): void;
   /** @internal Records that an administrative request was not served, or got a wrong response. */
   recordAdminFailure(failure: AdminFailure): void;
+  /** @internal Records that the NOSPACE alarm was disarmed, after which the store must accept writes again. */
+  recordDisarming(disarming: Disarming): void;
   /** @internal Records an exception of faultline's own code, after which the run cannot pass. */
   recordBug(error: unknown): void;
   /** @internal Makes a maintenance call, and records when it was under way: see `Consequence.errorsDuringCalls`. */

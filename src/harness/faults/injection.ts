@@ -136,9 +136,8 @@ export class Injection {
     const sinceNs = nowNs();
     const failures = await this.#undoSteps.run();
     this.#calls.end();
-    for (const failure of failures)
-      record({ atNs: nowNs(), kind: "note", text: `${fault}: could not be healed: ${failure}` });
     const healed = failures.length === 0;
+    if (!healed) record({ atNs: nowNs(), kind: "fault-unhealed", fault, reason: failures.join("; ") });
     if (healed && this.#effect !== null) {
       const silenceMs = this.#effect.silenceMs?.();
       const silence = silenceMs !== undefined && { silenceNs: Math.round(silenceMs * 1e6) };
@@ -221,6 +220,7 @@ export class Injection {
           record({ atNs: nowNs(), kind: "fault-stepped", fault: name, member, standing }),
         recordMembership: (change) => record({ atNs: nowNs(), ...change }),
         recordAdminFailure: (failure) => record({ atNs: nowNs(), fault: name, ...failure }),
+        recordDisarming: (disarming) => record({ atNs: nowNs(), kind: "alarm-disarmed", fault: name, ...disarming }),
         recordBug: (error) => record({ atNs: nowNs(), kind: "harness-broke", reason: `fault ${name}: ${error}` }),
         recordSites: (sites) => record({ atNs: nowNs(), kind: "lock-sites", fault: name, sites }),
         recordRoundTrips: (when, membersNs) =>

@@ -169,9 +169,9 @@ export class LoadDriver {
    * Sends one extra put with a large value to fill the store; it is recorded and checked like any other. Returns false
    * if no phase is starting operations, or if too many such puts are in flight, which would overload the store.
    */
-  putLarge(): boolean {
+  putLarge(members?: readonly string[]): boolean {
     const phase = this.#options.plan.phases.findIndex(({ name }) => name === this.#phases.running?.name);
-    return phase >= 0 && this.#phases.isStarting && this.#senders.putLarge(phase);
+    return phase >= 0 && this.#phases.isStarting && this.#senders.putLarge(phase, members);
   }
 
   /** Those of `kvs` that are under the run's prefix or among `otherKeys`, as the history records them. */

@@ -42,6 +42,8 @@ export interface MixPlan extends Pick<Plan, "keys" | "phases"> {
   readonly deviations?: readonly Deviation[] | undefined;
   /** The number of keys that the mix uses: all but those that workloads reserve. */
   readonly ordinaryKeys: number;
+  /** The size of the values that fill a store. */
+  readonly largeBytes: number;
   readonly clients: readonly MixClient[];
   /** One seed per phase, so that the length of one phase does not shift the random numbers of another. */
   readonly phaseSeeds: readonly number[];
@@ -199,13 +201,18 @@ export class Mix {
     return await runOpenLoop(options, source, arrivals, staggered, part.durationMs * 1e6);
   }
 
-  /** Starts a put with a large value outside the loop. `calls` must have capacity. */
-  putLarge(phase: number): void {
+  /**
+   * Starts a put with a large value outside the loop, through one of `members` if this thread has a client of any.
+   * `calls` must have capacity. All such puts go to one key, because a compaction frees only overwritten values. That
+   * key is the last one, which a skewed load reads least.
+   */
+  putLarge(phase: number, members: readonly string[] = []): void {
     const { plan, values } = this.#options;
-    const number = this.#largePuts++;
-    const client = this.lasting[number % this.lasting.length] as LinkedClient;
+    const preferred = this.lasting.filter(({ member }) => members.includes(member));
+    const clients = preferred.length > 0 ? preferred : this.lasting;
+    const client = clients[this.#largePuts++ % clients.length] as LinkedClient;
     values.writesLarge = true;
-    this.calls.begin(phase, client.number, PUT_KIND, number % plan.ordinaryKeys, null, NO_LANE);
+    this.calls.begin(phase, client.number, PUT_KIND, plan.ordinaryKeys - 1, null, NO_LANE);
     values.writesLarge = false;
   }
 

@@ -9,6 +9,7 @@ import type { LimitOptions } from "../history/limits.ts";
 import type { RunEvent } from "../model/events.ts";
 import type { Plan } from "../model/plan.ts";
 import type { Profile, StoreTraits } from "../model/store-traits.ts";
+import type { ConfiguredPlan } from "../plan/effective-settings.ts";
 import type { LoadMember, WorkloadKind } from "./kind.ts";
 import type { WriteBudget } from "./write-budget.ts";
 
@@ -19,7 +20,9 @@ export interface LoadOptions extends LimitOptions {
   /** Members that may join later. They get operations while they respond. See `Roster` for those that stay. */
   readonly spares?: readonly LoadMember[];
   /** The plan, including each workload's settings under the workload's name. */
-  readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> & Readonly<Record<string, unknown>>;
+  readonly plan: Pick<Plan, "keys" | "clients" | "phases" | "topology"> &
+    ConfiguredPlan &
+    Readonly<Record<string, unknown>>;
   /** The API that the store offers. The plan must fit it. Default: etcd. */
   readonly profile?: Profile;
   /** Where the store differs from etcd by design. Default: nowhere. */

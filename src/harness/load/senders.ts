@@ -6,6 +6,7 @@ import type { Login } from "../../client/login.ts";
 import { pollUntil, pollUntilNone } from "../../env/poll.ts";
 import { Recorder, type RecorderNames } from "../history/recorder.ts";
 import { FINAL_PHASE, PRELOAD_PHASE } from "../model/history.ts";
+import { effectiveSettings } from "../plan/effective-settings.ts";
 import { settingsOf } from "../plan/workloads.ts";
 import type { Calls, OutcomeCounts } from "./calls.ts";
 import { newCancellations } from "./cancel/canceller.ts";
@@ -16,7 +17,7 @@ import { Mix, type MixClient } from "./mix.ts";
 import { type LoadOptions, openMsOf } from "./options.ts";
 import { Roster } from "./roster.ts";
 import { WHOLE } from "./schedule.ts";
-import { Values } from "./values.ts";
+import { largeBytesFor, Values } from "./values.ts";
 import { WorkerPool } from "./workers/pool.ts";
 
 const POLL_MS = 10;
@@ -75,7 +76,8 @@ export class Senders {
     };
     this.recorder = new Recorder(this.names, options);
     this.otherPrng = prng.fork();
-    const values = new Values(plan.keys.valueBytes);
+    const largeBytes = largeBytesFor(effectiveSettings(plan).maxRequestBytes);
+    const values = new Values(plan.keys.valueBytes, largeBytes);
     this.workload = this.newWorkload(values, this.recorder);
     const common = {
       ...options,
@@ -85,6 +87,7 @@ export class Senders {
         deadlineMs,
         cancellations: plan.clients.cancel && newCancellations(plan.clients.cancel),
         ordinaryKeys: this.ordinaryKeys,
+        largeBytes,
         clients,
         phaseSeeds,
         profile,
@@ -149,11 +152,12 @@ export class Senders {
   }
 
   /** Starts a put with a large value in the phase of this index. Returns false if too many requests are in flight. */
-  putLarge(phase: number): boolean {
+  putLarge(phase: number, members?: readonly string[]): boolean {
     const inFlight = this.pool?.largeInFlight ?? this.calls.outsideLanes;
     if (!this.calls.hasCapacity || inFlight >= LARGE_IN_FLIGHT_MAX) return false;
     this.#hasLargeValues = true;
-    (this.pool ?? this.mix).putLarge(phase);
+    if (this.pool === null) this.mix.putLarge(phase, members);
+    else this.pool.putLarge(members);
     return true;
   }
 

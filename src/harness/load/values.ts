@@ -10,10 +10,15 @@ const HEAD_MAX_BYTES = 10;
 const ID_MAX = 0x7fffffff;
 const decoder = new TextDecoder();
 
-/** The value size for filling a store. Most servers accept at most 1.5 MiB per request. */
-const LARGE_BYTES = 512 * 1024;
+/** The value size for filling a store, unless the members accept only smaller requests. */
+const LARGE_BYTES_MAX = 512 * 1024;
 /** The most large values of a run, which make 256 GiB. Later puts have their usual size. */
 const LARGE_PUTS_MAX = 2 ** 19;
+
+/** The value size for filling a store. Half of the members' limit leaves ample room for the rest of the request. */
+export function largeBytesFor(maxRequestBytes: number): number {
+  return Math.max(HEAD_MAX_BYTES, Math.min(LARGE_BYTES_MAX, Math.floor(maxRequestBytes / 2)));
+}
 
 /** A value is its put's operation id in decimal, padded with dots to a size that is a function of the id. */
 export class Values {
@@ -25,6 +30,7 @@ export class Values {
   #template: Buffer;
   /** The buffer that all puts share; `write` returns a view of it. */
   #scratch: Uint8Array;
+  readonly #largeBytes: number;
   readonly #sizes: readonly number[];
   /** The cumulative weight of each size, normalized to 1. */
   readonly #cumulativeShares: readonly number[];
@@ -33,8 +39,10 @@ export class Values {
   /** `valueBytes` is one size, or a map from sizes to weights. All threads of a run share `largePuts`. */
   constructor(
     valueBytes: KeySpace["valueBytes"],
+    largeBytes: number = LARGE_BYTES_MAX,
     largePuts: Int32Array = new Int32Array(new SharedArrayBuffer((1 + LARGE_PUTS_MAX) * Int32Array.BYTES_PER_ELEMENT)),
   ) {
+    this.#largeBytes = largeBytes;
     this.largePuts = largePuts;
     const weights = typeof valueBytes === "number" ? { [valueBytes]: 1 } : valueBytes;
     this.#sizes = Object.keys(weights).map(Number);
@@ -92,14 +100,14 @@ export class Values {
   }
 
   #enlarge(): void {
-    if (this.#template.length >= LARGE_BYTES) return;
-    this.#template = Buffer.alloc(LARGE_BYTES, PADDING);
+    if (this.#template.length >= this.#largeBytes) return;
+    this.#template = Buffer.alloc(this.#largeBytes, PADDING);
     this.#scratch = new Uint8Array(this.#template);
   }
 
   /** The value size for put `id`. It is deterministic, so that `read` can verify a value's length. */
   sizeOf(id: number): number {
-    if (this.#isLarge(id)) return LARGE_BYTES;
+    if (this.#isLarge(id)) return this.#largeBytes;
     if (this.#sizes.length === 1) return this.#sizes[0] as number;
     // MurmurHash3's finalizer, so that consecutive ids get unrelated sizes.
     let mixed = Math.imul(id ^ (id >>> 16), 0x85ebca6b);

@@ -11,6 +11,7 @@ export class Recovery {
   #healedNs = Infinity;
   #probe: Extract<RunEvent, { kind: "recovery-probed" }> | undefined;
   #convergenceWaitNs = 0;
+  #isStillFaulty = false;
   /** By member, and then by workload and shape. */
   readonly #streaks = new Map<string, Map<string, Streak>>();
 
@@ -21,6 +22,7 @@ export class Recovery {
     this.#healedNs = healedNs;
     this.#probe = events.find((event) => event.kind === "recovery-probed");
     this.#convergenceWaitNs = events.find((event) => event.kind === "converged")?.waitedNs ?? 0;
+    this.#isStillFaulty = events.some(showsLastingFault);
   }
 
   add({ name, member, phase, outcome, reason, startNs, endNs }: MeasuredRequest): void {
@@ -38,8 +40,12 @@ export class Recovery {
     this.#streakOf(workload, shape, member).add(outcome === "ok", count, startNs, endNs);
   }
 
-  /** The time to recover. Null if no fault was healed, or if the recovery probe did not run or failed. */
+  /**
+   * The time to recover. Null if no fault was healed, if one could not be healed, if the store still refuses writes, or
+   * if the recovery probe did not run or failed.
+   */
   get durationNs(): number | null {
+    if (this.#isStillFaulty) return null;
     const healedNs = this.#healedNs;
     const probe = this.#probe;
     if (healedNs === Infinity || probe === undefined || probe.failures.length > 0 || probe.members.length === 0)
@@ -59,6 +65,11 @@ export class Recovery {
     const ofMember = getOrAdd(this.#streaks, member, () => new Map());
     return getOrAdd(ofMember, shapeLabel({ workload, shape }), () => new Streak(this.#healedNs, workload === MIX));
   }
+}
+
+function showsLastingFault(event: RunEvent): boolean {
+  if (event.kind === "recovery-probed") return event.noSpaceErrors !== undefined;
+  return event.kind === "fault-unhealed" || (event.kind === "alarm-disarmed" && event.isKept === true);
 }
 
 /** A rare shape has recovered once it has gone this long without an error, however short its streak. */

@@ -11,6 +11,7 @@ export type DoubtCause =
   | "other-clients"
   | "store-failed"
   | "fault-unverified"
+  | "fault-unhealed"
   | "no-failover"
   | "harness-failed"
   | "ended-early"
@@ -36,7 +37,7 @@ export type DoubtCause =
 
 /** A reason why something cannot pass. `text` is for display. */
 export interface Doubt {
-  /** The fault that could not be verified, if that is the doubt. */
+  /** The fault that could not be verified or healed, if that is the doubt. */
   readonly fault?: string;
   readonly cause: DoubtCause;
   readonly text: string;
@@ -100,6 +101,12 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
     meaning: "A fault was not injected or had no visible effect, so the run does not show that the store survives it.",
     advice:
       "If the fault never began, make the load longer or check the fault's trigger. If the fault waits at a place in the server's code, add the load or fault that reaches that place. Otherwise, make the fault longer, or schedule it apart from other faults.",
+  },
+  "fault-unhealed": {
+    meaning:
+      "A fault could not be healed, or the store was full again after the fault `quota`. The run therefore does not show that the store recovers from the fault.",
+    advice:
+      "The result gives the reason. If another fault was in the way, schedule the two apart. If the store stayed full, raise the `megabytes` of the fault `quota`, or lower the load.",
   },
   "no-failover": {
     meaning:

@@ -34,6 +34,14 @@ export function whyUnverified({ fault, reason }: { readonly fault: string; reado
   return `Fault ${fault}: ${reason}`;
 }
 
+/** A fault has freed the space in every member's database, and the store has acknowledged the disarming of NOSPACE. */
+export interface Disarming {
+  /** A database of at most this size has room for any write. */
+  readonly roomBelowBytes: number;
+  /** Set if the alarm was still raised after several attempts, although every database had room. */
+  readonly isKept?: true;
+}
+
 /** A confirmed change of the members that is not undone. An added member has been started, but may not serve yet. */
 export type MembershipChange =
   | { readonly kind: "member-added"; readonly member: string; readonly isLearner: boolean }
@@ -164,6 +172,9 @@ export type RunEvent = { readonly atNs: number } & (
       /** After a fault that dropped packets, its connections may stay silent for this long, until TCP retransmits. */
       readonly silenceNs?: number;
     }
+  /** An undo step of the fault has failed, so the fault may still be in effect. Up to 0.8.0, this was only a note. */
+  | { readonly kind: "fault-unhealed"; readonly fault: string; readonly reason: string }
+  | ({ readonly kind: "alarm-disarmed"; readonly fault: string } & Disarming)
   /** Measurements of the fault's effect, recorded when it ends or some time later. */
   | { readonly kind: "fault-measured"; readonly fault: string; readonly figures: readonly FaultMetric[] }
   /** The lock sites at which a fault made members sleep, or killed one. */
@@ -264,6 +275,8 @@ export type RunEvent = { readonly atNs: number } & (
       readonly finalRevision?: number;
       /** The attempts that were rejected under the NOSPACE alarm, and not retried. Absent if there were none. */
       readonly noSpaceErrors?: number;
+      /** After an `alarm-disarmed`: the size of the largest database. Absent unless every member has reported one. */
+      readonly dbBytes?: number;
       /** Absent if it was not measured. */
       readonly latency?: LatencyAfterFaults;
     }

@@ -13,19 +13,23 @@ export interface HashAudit {
 
 export interface HashedMembers {
   revisions(): Promise<Readonly<Record<string, number | null>>>;
-  hashes(revision: number): Promise<MemberHashes>;
+  hashes(revision: number, only?: readonly string[]): Promise<MemberHashes>;
 }
 
-/** Asks for the hashes at the newest revision that all `responsive` members have, which also works under load. */
+/**
+ * Asks for the hashes at the newest revision that all `responsive` members have, which also works under load. With
+ * `onlyResponsive` it asks no other member, because a paused one would take up the long timeout of a hash.
+ */
 export async function readHashes(
   cluster: HashedMembers,
+  { onlyResponsive = false }: { readonly onlyResponsive?: boolean } = {},
 ): Promise<{ members: MemberHashes; text: string; responsive: readonly string[] }> {
   const revisions = await cluster.revisions();
   const responsive = Object.keys(revisions).filter((name) => revisions[name] !== null);
   if (responsive.length === 0)
     return { members: {}, text: "no member reported a revision at which to compare hashes", responsive };
   const revision = Math.min(...responsive.map((name) => revisions[name] as number));
-  const members = await cluster.hashes(revision);
+  const members = await cluster.hashes(revision, onlyResponsive ? responsive : undefined);
   const texts = Object.entries(members).map(([name, hash]) => `${name} ${hash ?? "no response"}`);
   return { members, text: `hashes at revision ${revision}: ${texts.join("; ")}`, responsive };
 }

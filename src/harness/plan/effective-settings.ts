@@ -7,7 +7,7 @@ import type { RoleSettings } from "../model/roles.ts";
 export const ELECTION_TIMEOUT_MS = 1000;
 const BATCH_INTERVAL_MS = 100;
 const LEARNERS_MAX = 1;
-const REQUEST_MAX_BYTES = 1.5 * 1024 * 1024;
+export const REQUEST_MAX_BYTES: number = 1.5 * 1024 * 1024;
 const TXN_MAX_OPERATIONS = 128;
 
 /** The flags that `effectiveSettings` reads. None holds a secret, so a run may store their values. */

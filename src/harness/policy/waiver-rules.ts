@@ -107,6 +107,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     limits: [
       "Errors that come from neither a full nor an overloaded store are waived only under a threshold on `errors`, and only up to that threshold.",
       `"Database space exceeded" is not waived if the database stayed far below the plan's quota. That is so if twice its largest measured size, plus ${UNSEEN_GROWTH_BYTES / 1024 ** 2} MiB, is less than the quota.`,
+      'Nor is "database space exceeded" waived once the fault `quota` has freed the space and disarmed the alarm. The run then [fails or is INCONCLUSIVE](faults.md#a-full-store).',
     ],
   },
   "default-check": {
@@ -195,10 +196,10 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "after-known-crash": {
     condition:
-      "A member crashed, and the crash is a known failure. faultline could therefore neither inject further faults into that member nor check the member's data.",
+      "A member crashed, and the crash is a known failure. faultline could therefore neither inject nor heal faults on that member, and could not check the member's data.",
     limits: [
       "Every crash in the run must be a known failure.",
-      "A fault that was already unverified before the first crash still makes the run INCONCLUSIVE.",
+      "A fault that was already unverified or could not be healed before the first crash still makes the run INCONCLUSIVE.",
       "A check that had nothing to examine still makes the run INCONCLUSIVE if the load had ended before the first crash.",
       "If a member that did not crash fails to respond after the load, although the running members have a quorum, its missing data still makes the run INCONCLUSIVE.",
     ],
@@ -212,7 +213,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
       "A fault gave up because it ran into the known failure. Either the store did not serve one of the fault's own requests, or a member had a wrong alarm or authentication status that lasted until the end of the run.",
     ],
     limits: [
-      "If `stopEarly` ended the run, the waiver does not cover an unverified fault.",
+      "If `stopEarly` ended the run, the waiver does not cover a fault that was unverified or could not be healed.",
       "If a fault gave up, the waiver covers only the doubts about that fault.",
       "The waiver does not apply if a fault gave up because a member did not come back after a restart.",
     ],

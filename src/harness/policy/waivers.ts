@@ -196,13 +196,20 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
   "after-known-crash": {
     shown: "what a known crash left unchecked",
     scope: "known",
-    covers: ["nothing-to-check", "missing-data", "fault-unverified"],
+    covers: ["nothing-to-check", "missing-data", "fault-unverified", "fault-unhealed"],
     becomes: "warning",
   },
   "after-known-failure": {
     shown: "what a known failure cut short",
     scope: "known",
-    covers: ["ended-early", "nothing-to-check", "missing-data", "too-few-samples", "fault-unverified"],
+    covers: [
+      "ended-early",
+      "nothing-to-check",
+      "missing-data",
+      "too-few-samples",
+      "fault-unverified",
+      "fault-unhealed",
+    ],
     becomes: "warning",
   },
   "drawn-seed": {
@@ -229,7 +236,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "an inconclusive result of a generated plan",
     isRoutine: true,
     scope: "series",
-    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED],
+    covers: [...TOO_LITTLE_PROVEN, ...OVERLOADED, "fault-unhealed"],
     becomes: "warning",
   },
   "partial-run": {
@@ -249,7 +256,7 @@ export const WAIVERS: Readonly<Record<WaiverName, Waiver>> = {
     shown: "what was left unchecked in a run that a crash or a signal ended",
     isRoutine: true,
     scope: "series",
-    covers: [...TOO_LITTLE_PROVEN, "unsettled", "no-result"],
+    covers: [...TOO_LITTLE_PROVEN, "fault-unhealed", "unsettled", "no-result"],
     becomes: "warning",
   },
   "measured-again": {

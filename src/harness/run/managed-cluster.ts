@@ -121,7 +121,8 @@ export class ManagedCluster implements Session {
     this.folder = folder;
     this.label = label;
     this.#options = options;
-    this.#filler = new Filler(cluster);
+    const storeSettings = launchedSettings(plan, registry);
+    this.#filler = new Filler(cluster, storeSettings.maxRequestBytes);
     const nowNs = (): number => Math.round((performance.now() - this.#originMs) * 1e6);
     const record = (event: RunEvent): void => {
       this.#controller.onEvent(event);
@@ -135,7 +136,6 @@ export class ManagedCluster implements Session {
     const warning = roundTripWarning(roundTrips, plannedPath(plan));
     if (warning !== null) log(`warning: ${warning}`);
     const injecting = { kinds: registry.faults, apps, cluster, topology, toxiproxy, putLarge, seed, nowNs, record };
-    const storeSettings = launchedSettings(plan, registry);
     this.#controller = new FaultController({ ...injecting, storeSettings, proxy: plan.proxy });
     this.#onDemand = new FaultsOnDemand(this.#controller, this.#stopping.signal);
     cluster.onStart((member, pid) => log(`${member} restarted (pid ${pid})`));

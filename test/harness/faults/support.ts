@@ -170,6 +170,7 @@ export function begin(
     recordRefusal: (member) => refusals.push(member),
     recordDivergence: (_, text) => divergences.push(text),
     recordAdminFailure: (failure) => assert.fail(JSON.stringify(failure)),
+    recordDisarming: () => undefined,
     recordStanding: () => undefined,
     recordBug: (error) => assert.ifError(error),
     recordMembership: () => undefined,

@@ -35,9 +35,10 @@ function puts(result: (second: number) => string | number) {
   );
 }
 
-function secondsToRecover(healed: number, result, { probe = {}, account = [] } = {}) {
+function secondsToRecover(healed: number, result, { probe = {}, account = [], others = [] } = {}) {
   const events = [
     { atNs: healed * S, kind: "fault-healed", fault: "cut" },
+    ...others,
     { atNs: 22 * S, kind: "converged", waitedNs: 2 * S },
     { ...PROBE, ...probe },
   ];
@@ -51,6 +52,16 @@ test("recovery ends with the first success of a streak, not with the last timeou
     secondsToRecover(10, (at) => (at > 5 && at < 10.5 ? DEADLINE_REASON : 0.001)),
     0.5,
   );
+});
+
+test("a cluster has no time to recover while it refuses writes, or after a fault could not be healed", () => {
+  const served = () => 0.001;
+  const kept = { atNs: 11 * S, kind: "alarm-disarmed", fault: "quota", roomBelowBytes: 1 };
+  assert.equal(secondsToRecover(10, served, { others: [kept] }), 0);
+  assert.equal(secondsToRecover(10, served, { others: [{ ...kept, isKept: true }] }), null);
+  assert.equal(secondsToRecover(10, served, { probe: { noSpaceErrors: 1 } }), null);
+  const unhealed = { atNs: 11 * S, kind: "fault-unhealed", fault: "other", reason: "no" };
+  assert.equal(secondsToRecover(10, served, { others: [unhealed] }), null);
 });
 
 test("successes among errors are no recovery, and an error after a streak does not undo it", () => {

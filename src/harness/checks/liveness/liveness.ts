@@ -41,8 +41,9 @@ import { type Duties, findWaits, type LivenessHistory } from "./overdue.ts";
 import { type PromptSlot, PromptWrites } from "./prompt-writes.ts";
 import { checkRecovery } from "./recovery.ts";
 import { slowFailovers } from "./slow-failovers.ts";
+import { checkSpace, lastRefusalNs } from "./space.ts";
 import { Stalls } from "./stalls.ts";
-import { doubt, evidence, failure, oneLine, percent, tolerated } from "./texts.ts";
+import { doubt, evidence, oneLine, percent, tolerated } from "./texts.ts";
 import { evaluateWaits, type Wait } from "./waits.ts";
 
 /** Number of election timeouts for which errors after a fault are not counted. The recovery probe follows. */
@@ -89,6 +90,8 @@ interface LivenessState {
   readonly floor: FloorState;
   /** Absent if the cluster's timing is known. */
   readonly resumptions?: readonly Span[] | undefined;
+  /** When the last request began that was refused for lack of space. Only a run with a quota keeps it. */
+  readonly refusedNs?: number | undefined;
   readonly drops: Drops;
   readonly duties: Duties;
   readonly waits: readonly Wait[];
@@ -117,13 +120,8 @@ export function checkLiveness(
   const { state, disruptions, stalls, late, coverage } = advance(run, options, epoch);
   epoch.carry(state);
   const { rates } = state;
-  const { noSpaceErrors = 0, startNs: probedNs = 0 } = events.find((event) => event.kind === "recovery-probed") ?? {};
-  const noSpace = `${plural(noSpaceErrors, "write")} of the recovery probe failed for lack of space`;
-  const inProbe = checkRecovery("recovery-probed", run, disruptions, stallsOf(options));
-  if (noSpaceErrors > 0 && !options.hasQuota) {
-    const stuck = { what: "writes", sinceNs: probedNs, members: [], errorClass: "no-space" } as const;
-    inProbe.push(failure([stuck], [`${noSpace}, although the store is far below its quota`], null));
-  }
+  const space = checkSpace(events, state.refusedNs, options.hasQuota);
+  const inProbe = [...checkRecovery("recovery-probed", run, disruptions, stallsOf(options)), ...space.found];
   const admin = checkAdminRequests(events, stalls);
   const found = [
     ...checkRecovery("converged", run, disruptions, stallsOf(options)),
@@ -135,9 +133,7 @@ export function checkLiveness(
     ...checkGenerator(state.drops, stalls),
   ];
   const notes = [...plannedErrors(rates, late.whileOverloaded), ...refusedMembers(events), ...admin.notes];
-  if (noSpaceErrors > 0 && options.hasQuota)
-    notes.push(...tolerated("planned-errors", [`${noSpace}, which the plan's quota allows`], noSpaceErrors));
-  notes.push(...excusedOutages(state.floor, found), ...excusedHealth(events));
+  notes.push(...space.notes, ...excusedOutages(state.floor, found), ...excusedHealth(events));
   if (!wasCutShort(events))
     notes.push(...coverageEvidence(coverage, disruptions, state.floor.isChecked, options.lacksPromise));
   if (found.length > 0 || wasCutShort(events)) return [...found, ...notes];
@@ -223,6 +219,7 @@ function advance(run: LivenessHistory, options: LivenessOptions, epoch: Epoch) {
     coverage,
     floor: followWrites(operations, account, context, carried?.floor),
     resumptions: failovers?.resumptions,
+    refusedNs: options.hasQuota ? lastRefusalNs(operations, account, carried?.refusedNs) : carried?.refusedNs,
     drops: countDrops(account, context, carried?.drops),
     duties,
     waits: late.kept,

@@ -6,7 +6,8 @@ import { DowngradeAction, type Member } from "../../../proto/gen/etcdserverpb.ts
 import { clientsTalkToVoters, type LaunchedCluster, memberOf } from "../../cluster/cluster.ts";
 import { ROOT } from "../../cluster/credentials.ts";
 import { changesOf, type NewLearner } from "../members/changes.ts";
-import { type AdminCall, BRIEFLY, UNUSED_KEY } from "./sender.ts";
+import { BRIEFLY, UNUSED_KEY } from "../members/operator.ts";
+import type { AdminCall } from "./sender.ts";
 import type { AdminRequest, AdminSession } from "./session.ts";
 
 /** Member IDs are 64-bit hashes, so no member has this one. */

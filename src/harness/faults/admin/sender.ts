@@ -14,12 +14,8 @@ import { classifyError, isAdminRefusal, isStreamReset, isTimeout } from "../../m
 import { ELECTION_TIMEOUT_MS, requestTimeoutMsOf } from "../../plan/effective-settings.ts";
 import type { FaultContext } from "../fault.ts";
 import { lockConfiguration } from "../members/membership-lock.ts";
-import type { Operator } from "../members/operator.ts";
+import { BRIEFLY, type Operator, UNUSED_KEY } from "../members/operator.ts";
 
-/** No workload writes this key. Deleting it goes through Raft, but creates no revision. */
-export const UNUSED_KEY = "faultline/admin";
-/** The timeout of the requests that get no verdict, such as the sender's own writes. */
-export const BRIEFLY: { readonly timeoutMs: number } = { timeoutMs: 1000 };
 const WRITE_INTERVAL_MS = 250;
 /** Go etcd pauses after every 1,000 revisions that a compaction has looked at. */
 const COMPACTED_BYTES_MAX = 8 * 2 ** 20;

@@ -7,8 +7,8 @@ import { isUnimplemented } from "../../cluster/unimplemented.ts";
 import { ADMIN_RULES, type AdminRule, RULE_METRICS } from "../../model/admin.ts";
 import { isLoginRefused } from "../../model/etcd-errors.ts";
 import type { FaultContext } from "../fault.ts";
-import { isTaskFailure, Operator } from "../members/operator.ts";
-import { type AdminCall, AdminSender, BRIEFLY } from "./sender.ts";
+import { BRIEFLY, isTaskFailure, Operator } from "../members/operator.ts";
+import { type AdminCall, AdminSender } from "./sender.ts";
 
 /** Sends one kind of request through `member`, unless the cluster's state rules it out. May reject with its error. */
 export type AdminRequest = (session: AdminSession, member: string) => Promise<unknown>;

@@ -8,7 +8,7 @@ import { GrpcError, StatusCode } from "../../../grpc/status.ts";
 import { AlarmAction, DowngradeAction } from "../../../proto/gen/etcdserverpb.ts";
 import { lacksAuthStatus } from "../../cluster/cluster.ts";
 import { changesOf } from "../members/changes.ts";
-import { BRIEFLY, UNUSED_KEY } from "./sender.ts";
+import { BRIEFLY, UNUSED_KEY } from "../members/operator.ts";
 import type { AdminRequest, AdminSession } from "./session.ts";
 
 /** The temporary role may only read this key, so its user's password protects nothing. */

@@ -5,8 +5,8 @@ import { PermissionType } from "../../../proto/gen/authpb.ts";
 import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
 import { lastingMemberNames } from "../../cluster/cluster.ts";
 import type { ApiRow } from "../../model/api-rows.ts";
-import { UNUSED_KEY } from "../admin/sender.ts";
 import { Membership } from "../members/membership.ts";
+import { UNUSED_KEY } from "../members/operator.ts";
 import { waitUntilServing } from "../members/rolling.ts";
 import type { ChangeSequence, ChangeSession } from "./session.ts";
 

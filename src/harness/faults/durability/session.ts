@@ -15,11 +15,11 @@ import { clientOf } from "../../cluster/client.ts";
 import { lastingMemberNames, memberOf } from "../../cluster/cluster.ts";
 import { classifyError } from "../../model/etcd-errors.ts";
 import { Maintenance } from "../admin/maintenance.ts";
-import { type AdminCall, AdminSender, BRIEFLY, UNUSED_KEY } from "../admin/sender.ts";
+import { type AdminCall, AdminSender } from "../admin/sender.ts";
 import type { FaultContext } from "../fault.ts";
 import { shuffled } from "../members/choose.ts";
 import { compareHashes } from "../members/hashes.ts";
-import { isTaskFailure, Operator, TaskError } from "../members/operator.ts";
+import { BRIEFLY, isTaskFailure, Operator, TaskError, UNUSED_KEY } from "../members/operator.ts";
 import { restartAfter } from "../members/rolling.ts";
 import { ExpectedState } from "./state.ts";
 

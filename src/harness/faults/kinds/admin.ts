@@ -9,14 +9,13 @@ import { type Consequence, MAINTENANCE, QUEUED_MAINTENANCE } from "../../model/c
 import { duration } from "../../plan/duration.ts";
 import type { Activity, Draw } from "../../plan/ranges.ts";
 import { grantInvertedRange, invalidBeforeStart, invalidRequestsOf } from "../admin/invalid.ts";
-import { BRIEFLY } from "../admin/sender.ts";
 import { type AdminRequest, AdminSession } from "../admin/session.ts";
 import { ADD_ROLE, updateMember, VALID_GROUPS, VALID_REQUESTS } from "../admin/valid.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { changesOf, type NewLearner } from "../members/changes.ts";
 import { votersOf } from "../members/learners.ts";
-import { drawOften, isOften } from "../members/operator.ts";
+import { BRIEFLY, drawOften, isOften } from "../members/operator.ts";
 
 const GROUPS = [...VALID_GROUPS, "invalid"] as const;
 type Group = (typeof VALID_GROUPS)[number] | "invalid";

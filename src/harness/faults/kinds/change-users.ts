@@ -37,7 +37,8 @@ export const CHANGE_USERS: BuiltInFault<RepeatSettings> = {
     const sender = new AdminSender(context, operator);
     let added = 0;
     const description = `a user is added and deleted every ${everyMs} ms`;
-    const effect = operator.repeating("change", everyMs, description, async (member) => {
+    const task = { what: "change", everyMs, description, rotation: operator.rotation("quorum") };
+    const effect = operator.repeating(task, async (member) => {
       const name = `${context.name}-${added++}`;
       await sender.send(member, "UserAdd", ({ auth }, options) => auth.addUser({ name, password: PASSWORD }, options));
       await sender.send(member, "UserDelete", ({ auth }, options) => auth.deleteUser(name, options));

@@ -65,7 +65,8 @@ export const COMPACT: BuiltInFault<Compact> = {
     const maintenance = new Maintenance(context, operator);
     let compacted = 0;
     const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
-    const effect = operator.repeating("compaction", everyMs, description, async (member) => {
+    const task = { what: "compaction", everyMs, description, rotation: operator.rotation("quorum") };
+    const effect = operator.repeating(task, async (member) => {
       const revision = (await maintenance.newestRevision()) - keep;
       if (revision <= compacted)
         throw new TaskError(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);

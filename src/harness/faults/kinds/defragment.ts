@@ -10,7 +10,6 @@ import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { interruptDefragmentation } from "../members/interrupt-defragmentation.ts";
-import { votersOf } from "../members/learners.ts";
 import { isOften, OFTEN_MS, Operator, type RepeatSettings } from "../members/operator.ts";
 
 interface Defragment extends RepeatSettings {
@@ -85,9 +84,10 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
       together === undefined
         ? `a member is defragmented every ${everyMs} ms, round-robin`
         : `all members are defragmented concurrently every ${everyMs} ms`;
-    const effect = operator.repeating("defragmentation", everyMs, description, async (member) => {
+    const rotation = operator.rotation("response");
+    const effect = operator.repeating({ what: "defragmentation", everyMs, description, rotation }, async (member) => {
       if (interrupt === true) await interruptDefragmentation(member, operator, context);
-      const members = together === undefined ? [member] : votersOf(context.cluster).map(({ name }) => name);
+      const members = together === undefined ? [member] : await rotation.serving();
       await context.maintain(() => allOf(members.map(defragment)));
       await context.maintain(() => compareHashes(context));
     });

@@ -5,7 +5,6 @@ import { ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
 import { Maintenance } from "../admin/maintenance.ts";
 import { FLOOR_TEXT } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
-import { votersOf } from "../members/learners.ts";
 import { Operator, type RepeatSettings, repeatRanges, repeatSettings, TaskError } from "../members/operator.ts";
 
 export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
@@ -34,14 +33,19 @@ export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
     const operator = new Operator(context);
     const maintenance = new Maintenance(context, operator);
     const description = `leadership is transferred every ${everyMs} ms`;
-    const effect = operator.repeating("handover", everyMs, description, async () => {
-      const leader = await cluster.leader();
-      if (leader === null) throw new TaskError("there is no leader");
-      const candidates = votersOf(cluster).filter(({ name, pid }) => name !== leader.member && pid !== null);
+    const rotation = operator.rotation("quorum");
+    const effect = operator.repeating({ what: "handover", everyMs, description, rotation }, async () => {
+      const serving = await rotation.serving();
+      const leader = (await cluster.leader())?.member;
+      if (leader === undefined) throw new TaskError("there is no leader");
+      if (!serving.includes(leader)) throw new TaskError(`the leader ${leader} does not serve`);
+      const candidates = serving.filter((member) => member !== leader);
       if (candidates.length === 0) throw new TaskError("no other member is running");
-      await maintenance.moveLeader(leader.member, prng.pick(candidates).name);
-      const now = await cluster.leader();
-      if (now === null || now.term === leader.term) throw new TaskError(`${leader.member} is still the leader`);
+      const successor = prng.pick(candidates);
+      await maintenance.moveLeader(leader, successor);
+      // The term would not tell: Go etcd reports that of its last applied entry, which lags behind an election.
+      const status = await operator.at(successor).maintenance.status();
+      if (status.leader !== status.header?.memberId) throw new TaskError(`${successor} has not become the leader`);
     });
     const leavesPauses = everyMs >= (context.storeSettings?.electionTimeoutMs ?? ELECTION_TIMEOUT_MS) / 2;
     return { ...effect, consequence: leavesPauses ? FLOOR : "everything" };

@@ -2,16 +2,14 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
-import { AlarmAction, AlarmType } from "../../../proto/gen/etcdserverpb.ts";
 import { RECEIVING_SNAPSHOT, SENDING_SNAPSHOT } from "../../model/activities.ts";
-import { ADMIN_ATTEMPTS } from "../../model/admin.ts";
 import { MAINTENANCE } from "../../model/consequence.ts";
-import { hasNoSpaceAlarm, isCompacted } from "../../model/etcd-errors.ts";
 import { bytesPerSecond } from "../../plan/ranges.ts";
-import { Maintenance } from "../admin/maintenance.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
+import { QuotaRecovery } from "../members/free-space.ts";
 import { compareHashes } from "../members/hashes.ts";
 import { Operator } from "../members/operator.ts";
+import type { Rotation } from "../members/rotation.ts";
 
 interface Quota {
   readonly megabytes: number;
@@ -37,10 +35,6 @@ const settings: z.ZodType<Quota> = z.strictObject({
     }),
 });
 
-/**
- * Fills the backend, then recovers as etcd's maintenance guide ("Space quota") prescribes: compact, defragment every
- * member, disarm the alarm.
- */
 export const QUOTA: BuiltInFault<Quota> = {
   name: "quota",
   description:
@@ -71,19 +65,26 @@ export const QUOTA: BuiltInFault<Quota> = {
   minMembers: () => 1,
   memberFlags: ({ megabytes = MEGABYTES }) => ({ "--quota-backend-bytes": megabytes * 1024 * 1024 }),
   async inject({ megabytes }, context) {
-    const recovery = new QuotaRecovery(context);
-    context.undo(() => context.maintain(() => recovery.recover()));
+    const operator = new Operator(context);
+    const recovery = new QuotaRecovery(context, operator, context.storeSettings?.quota ?? megabytes * 1024 * 1024);
+    context.undo(() => recovery.recover());
+    let wasFull = false;
     return {
       members: context.cluster.members.map(({ name }) => name),
       description: `the store is filled up to its quota of ${megabytes} MB: writes are rejected until space is freed`,
       consequence: { ...MAINTENANCE, errors: ["no-space"] },
       async sustain(ended) {
         // The large puts come as fast as the store takes them, and so hold up the plan's load as maintenance does.
-        await context.maintain(() => fill(recovery, context, ended));
+        await context.maintain(() => fill(recovery, operator.rotation("quorum"), context, ended));
+        wasFull = true;
         await context.maintain(() => compareHashes(context));
         await delay(2 ** 31 - 1, undefined, { signal: ended }).catch(() => undefined);
       },
-      verifyAtEnd: async () => ((await recovery.isFull()) ? null : "no member reports the NOSPACE alarm"),
+      async verifyAtEnd() {
+        // Another fault may have every member down at this moment.
+        const isFull = (await recovery.isFull(operator.runningVoters())) ?? wasFull;
+        return isFull ? null : "no member reports the NOSPACE alarm";
+      },
     };
   },
 };
@@ -93,22 +94,25 @@ export const QUOTA: BuiltInFault<Quota> = {
  */
 async function fill(
   recovery: QuotaRecovery,
+  rotation: Rotation,
   { putLarge, interrupted, metric }: FaultContext,
   ended: AbortSignal,
 ): Promise<void> {
   const startMs = performance.now();
   let checkedMs = startMs;
   let sentMs = startMs;
+  let members = await rotation.serving();
   for (let puts = 0; !interrupted.aborted; ) {
     const nowMs = performance.now();
     if (nowMs - checkedMs >= ALARM_CHECK_EVERY_MS) {
-      if (await recovery.isFull()) {
+      members = await rotation.serving();
+      if (await recovery.isFull(members)) {
         metric({ name: FULL_AFTER, value: Math.round((nowMs - startMs) * 1e6), unit: "ns" });
         return;
       }
-      checkedMs = nowMs;
+      checkedMs = performance.now();
     }
-    if (putLarge()) {
+    if (putLarge(members)) {
       puts++;
       sentMs = nowMs;
     }
@@ -118,65 +122,4 @@ async function fill(
       throw new Error(`the store was not full after ${puts} large puts`);
     await delay(FILL_EVERY_MS);
   }
-}
-
-class QuotaRecovery {
-  readonly #context: FaultContext;
-  readonly #operator: Operator;
-
-  constructor(context: FaultContext) {
-    this.#context = context;
-    this.#operator = new Operator(context);
-  }
-
-  /**
-   * Whether any member reports the NOSPACE alarm. Uses Status, which needs no quorum: an overloaded cluster is slow to
-   * commit.
-   */
-  async isFull(): Promise<boolean> {
-    const statuses = this.#running().map((member) =>
-      this.#operator
-        .at(member)
-        .maintenance.status()
-        .catch(() => null),
-    );
-    return (await Promise.all(statuses)).some((status) => hasNoSpaceAlarm(status?.errors ?? []));
-  }
-
-  /** Compacts, defragments and disarms the alarm. Rejects if a step fails or the alarm is raised again. */
-  async recover(): Promise<void> {
-    const { cluster, metric } = this.#context;
-    if (!(await this.isFull())) return;
-    const startMs = performance.now();
-    const [first = ""] = this.#running();
-    const maintenance = new Maintenance(this.#context, this.#operator);
-    const newest = await maintenance.newestRevision();
-    // A full store may create no more revisions, so the first compaction leaves one for each further attempt.
-    for (const revision of [newest - (ADMIN_ATTEMPTS - 1), newest])
-      await maintenance.compact(first, revision).catch(ignoreCompacted);
-    await compareHashes(this.#context);
-    let freed = 0;
-    for (const { name } of cluster.members) freed += await maintenance.defragment(name);
-    for (const { memberId, alarm } of await this.#alarms())
-      await this.#operator.at(first).maintenance.alarm({ action: AlarmAction.DEACTIVATE, memberId, alarm });
-    if (await this.isFull()) throw new Error("a member's store is full again");
-    await compareHashes(this.#context);
-    metric({ name: "freed", value: Math.max(0, freed), unit: "bytes" });
-    metric({ name: "room again after", value: Math.round((performance.now() - startMs) * 1e6), unit: "ns" });
-  }
-
-  async #alarms(): Promise<readonly { readonly memberId: bigint; readonly alarm: AlarmType }[]> {
-    const [first = ""] = this.#running();
-    const { alarms } = await this.#operator.at(first).maintenance.alarm({ action: AlarmAction.GET });
-    return alarms.filter(({ alarm }) => alarm === AlarmType.NOSPACE);
-  }
-
-  #running(): readonly string[] {
-    return this.#context.cluster.members.filter(({ pid }) => pid !== null).map(({ name }) => name);
-  }
-}
-
-/** Ignores the error that this revision has been compacted already. */
-function ignoreCompacted(error: Error): void {
-  if (!isCompacted(error.message)) throw error;
 }

@@ -32,7 +32,8 @@ export const SAVE_SNAPSHOTS: BuiltInFault<RepeatSettings> = {
     const maintenance = new Maintenance(context, operator);
     let readBytes = 0;
     const description = `a snapshot is saved every ${everyMs} ms, from each member in turn`;
-    const effect = operator.repeating("snapshot", everyMs, description, async (member) => {
+    const task = { what: "snapshot", everyMs, description, rotation: operator.rotation("response") };
+    const effect = operator.repeating(task, async (member) => {
       readBytes += await context.maintain(() => maintenance.backUp(member));
       context.metric({ name: "saved", value: readBytes, unit: "bytes" });
     });

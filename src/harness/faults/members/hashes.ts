@@ -7,7 +7,7 @@ const COMPARISONS_MAX = 3;
 
 /** Compares all members at one revision while the load continues, and records a divergence for the `hashes` check. */
 export async function compareHashes({ cluster, recordDivergence }: FaultContext): ReturnType<typeof readHashes> {
-  const reading = await readHashes(cluster);
+  const reading = await readHashes(cluster, { onlyResponsive: true });
   if (hashesDiverge(reading.members)) recordDivergence(reading.members, reading.text);
   return reading;
 }

@@ -1,7 +1,7 @@
 /** Tracks the cluster's leader by polling the members. */
 import { setTimeout as delay } from "node:timers/promises";
 import { nodeClock } from "../../../env/node/clock.ts";
-import { pollUntil } from "../../../env/poll.ts";
+import { type PollOptions, pollUntil } from "../../../env/poll.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { RunEvent } from "../../model/events.ts";
 import { type EffectiveSettings, ELECTION_TIMEOUT_MS } from "../../plan/effective-settings.ts";
@@ -54,7 +54,14 @@ export async function waitForLeader(
   signal: AbortSignal,
   settings?: Pick<EffectiveSettings, "electionTimeoutMs">,
 ): Promise<Awaited<ReturnType<Cluster["leader"]>>> {
+  return await pollUntil(() => cluster.leader(), pollingForElection(signal, settings));
+}
+
+/** How to poll for something that an election may hold up. */
+export function pollingForElection(
+  signal: AbortSignal,
+  settings?: Pick<EffectiveSettings, "electionTimeoutMs">,
+): PollOptions {
   const timeoutMs = WAIT_ELECTIONS * Math.max(ELECTION_TIMEOUT_MS, settings?.electionTimeoutMs ?? 0);
-  const polling = { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs, signal };
-  return await pollUntil(() => cluster.leader(), polling);
+  return { clock: nodeClock, intervalMs: LEADER_INTERVAL_MS, timeoutMs, signal };
 }

@@ -11,8 +11,26 @@ import { clip } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
 import type { Draw, FaultRanges } from "../../plan/ranges.ts";
 import { type ActiveFault, type FaultContext, UnverifiedError } from "../fault.ts";
-import { waitForLeader } from "./leaders.ts";
+import { pollingForElection, waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
+import { Rotation } from "./rotation.ts";
+
+/** No workload writes this key. Deleting it goes through Raft, but creates no revision. */
+export const UNUSED_KEY = "faultline/admin";
+/** The timeout of the requests that get no verdict, such as probes. */
+export const BRIEFLY: { readonly timeoutMs: number } = { timeoutMs: 1000 };
+
+/** What a task needs from the member that it is sent to: a quorum behind that member, or only a response. */
+type Need = "quorum" | "response";
+
+interface RepeatedTask {
+  /** The noun after which the task's metrics are named. */
+  readonly what: string;
+  readonly everyMs: number;
+  readonly description: string;
+  /** Chooses the member for each repetition. */
+  readonly rotation: Rotation;
+}
 
 /** A task that the state of the cluster rules out, or that did not have its effect. */
 export class TaskError extends Error {}
@@ -92,30 +110,49 @@ export class Operator {
     return member;
   }
 
+  runningVoters(): readonly string[] {
+    return votersOf(this.#context.cluster).flatMap(({ name, pid }) => (pid === null ? [] : name));
+  }
+
+  /** Takes turns among the running voters. A read shows whether one of them has what a task needs. */
+  rotation(need: Need): Rotation {
+    const request = { key: (this.#context.cluster.keyPrefix ?? "") + UNUSED_KEY, serializable: need === "response" };
+    const read = async (member: string): Promise<unknown> => await this.at(member).kv.range(request, BRIEFLY);
+    return new Rotation({
+      members: () => this.runningVoters(),
+      polling: pollingForElection(this.#context.interrupted, this.#context.storeSettings),
+      serves: (member) =>
+        read(member).then(
+          () => true,
+          () => false,
+        ),
+    });
+  }
+
   /**
-   * Returns a fault that runs `work` every `everyMs`, at least once, on the running voters in turn, and reports counts
-   * named after `what`. The fault is unproven if all attempts fail. `AdminSender` decides whether one fails the run.
+   * Returns a fault that runs `work` every `everyMs`, at least once, and reports counts named after `what`. The fault
+   * is unproven if all attempts fail. `AdminSender` decides whether one fails the run.
    */
-  repeating(what: string, everyMs: number, description: string, work: (member: string) => Promise<void>): ActiveFault {
+  repeating(task: RepeatedTask, work: (member: string) => Promise<void>): ActiveFault {
     const members = this.#context.cluster.members.map(({ name }) => name);
-    return { members, description, sustain: (ended) => this.#repeat(what, everyMs, ended, work) };
+    return { members, description: task.description, sustain: (ended) => this.#repeat(task, ended, work) };
   }
 
   async #repeat(
-    what: string,
-    everyMs: number,
+    { what, everyMs, rotation }: RepeatedTask,
     ended: AbortSignal,
     work: (member: string) => Promise<void>,
   ): Promise<void> {
-    const { cluster, metric } = this.#context;
+    const { interrupted, metric } = this.#context;
     let done = 0;
     let failed = 0;
     let slowestMs = 0;
     let reason = "";
     const unserved = { count: 0, reason: "" };
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
-      const running = votersOf(cluster).filter(({ pid }) => pid !== null);
-      const { name } = running[turn % running.length] ?? {};
+      const dueMs = performance.now();
+      const name = await this.untilInterrupted(() => rotation.next());
+      if (interrupted.aborted && turn > 0) break;
       const startMs = performance.now();
       try {
         if (name === undefined) throw new TaskError("no member is running");
@@ -133,7 +170,7 @@ export class Operator {
           unserved.reason = reason;
         }
       }
-      await delay(Math.max(0, startMs + everyMs - performance.now()), undefined, { signal: ended }).catch(
+      await delay(Math.max(0, dueMs + everyMs - performance.now()), undefined, { signal: ended }).catch(
         () => undefined,
       );
     }

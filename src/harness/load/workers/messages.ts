@@ -33,7 +33,7 @@ export interface WorkerSetup {
 export type ToWorker =
   | ({ readonly kind: "run"; readonly beganNs: number } & Pick<PhaseOrder, "phase" | "leader" | "partMs">)
   | { readonly kind: "restart"; readonly revision: number }
-  | { readonly kind: "put-large" }
+  | { readonly kind: "put-large"; readonly members: readonly string[] | undefined }
   /** Ends the running phase, whereas `abort` also ends all later ones. */
   | { readonly kind: "end-phase" }
   | { readonly kind: "abort" };

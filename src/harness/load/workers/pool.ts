@@ -130,9 +130,9 @@ export class WorkerPool {
   }
 
   /** Has the first worker send a put with a large value, if it still starts operations. */
-  putLarge(): void {
+  putLarge(members?: readonly string[]): void {
     this.largeInFlight++;
-    this.#workers[0]?.postMessage({ kind: "put-large" } satisfies ToWorker);
+    this.#workers[0]?.postMessage({ kind: "put-large", members } satisfies ToWorker);
   }
 
   /** Terminates the threads, which closes their connections. */

@@ -29,7 +29,7 @@ const post = (message: FromWorker): void => parentPort?.postMessage(message);
 const nowNs = (): number => Math.round((clock.monotonicMs() - originMs) * 1e6);
 const recorder = new RelayedLog(setup.relay);
 const account = new Account();
-const values = new Values(plan.keys.valueBytes, setup.largePuts);
+const values = new Values(plan.keys.valueBytes, plan.largeBytes, setup.largePuts);
 const logins = setup.users.map((user) => new Login(user));
 const workload = new KvWorkload(new Keys(plan.keys), values, recorder, {
   perRange: plan.keys.perRange,
@@ -107,7 +107,7 @@ parentPort?.on("message", async (message: ToWorker) => {
   else if (message.kind === "restart") restartAt(message.revision);
   else if (message.kind === "end-phase") phaseEnded.abort();
   else if (message.kind === "abort") aborted.abort();
-  else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting);
+  else if (starting !== null && mix.calls.hasCapacity) mix.putLarge(starting, message.members);
   else post({ kind: "large-ended" });
 });
 await open();

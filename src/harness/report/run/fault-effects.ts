@@ -62,6 +62,9 @@ function effect(fault: string, events: readonly RunEvent[], outage: Outage | nul
     ...unverified
       .slice(0, 1)
       .map(({ reason }) => html`<br><b class="worse">could not be verified${times}: ${reason}</b>`),
+    ...own
+      .filter((event) => event.kind === "fault-unhealed")
+      .map(({ reason }) => html`<br><b class="worse">could not be healed: ${reason}</b>`),
     ...(metrics.length === 0 ? [] : [html`<br>${isRepeated ? "at most: " : ""}${metrics.map(metricText)}`]),
   ]}`;
 }

@@ -138,6 +138,10 @@ function faultEventText(event: Extract<RunEvent, { fault: string } | { kind: "ca
       return event.silenceNs === undefined
         ? `fault ${event.fault} healed`
         : `fault ${event.fault} healed; TCP may take ${formatRoughDuration(event.silenceNs)} to retransmit`;
+    case "fault-unhealed":
+      return `fault ${event.fault} could not be healed: ${event.reason}`;
+    case "alarm-disarmed":
+      return `fault ${event.fault} disarmed the NOSPACE alarm${event.isKept ? ", but the store kept it" : ""}`;
     case "fault-measured":
       return `fault ${event.fault}: ${event.figures.map((each) => `${faultMetricLabel(each.name)} ${formatFaultMetric(each)}`).join(", ")}`;
     case "lock-sites":

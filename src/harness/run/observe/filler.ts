@@ -3,17 +3,19 @@ import { Prng } from "../../../base/prng.ts";
 import type { EtcdClient } from "../../../client/client.ts";
 import { clientOf } from "../../cluster/client.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { largeBytesFor } from "../../load/values.ts";
 
 const KEY = "faultline/filler";
-const VALUE_BYTES = 512 * 1024;
 
 export class Filler {
   readonly #cluster: Pick<Cluster, "members" | "tls">;
+  readonly #valueBytes: number;
   #client: EtcdClient | null = null;
   #isBusy = false;
 
-  constructor(cluster: Pick<Cluster, "members" | "tls">) {
+  constructor(cluster: Pick<Cluster, "members" | "tls">, maxRequestBytes: number) {
     this.#cluster = cluster;
+    this.#valueBytes = largeBytesFor(maxRequestBytes);
   }
 
   /**
@@ -26,7 +28,7 @@ export class Filler {
     // Probes would add requests to the measured load.
     this.#client ??= clientOf(endpoints, { tls: this.#cluster.tls, prng: new Prng(0), healthChecks: false });
     void this.#client.kv
-      .put({ key: KEY, value: new Uint8Array(VALUE_BYTES) })
+      .put({ key: KEY, value: new Uint8Array(this.#valueBytes) })
       // Errors are expected: the goal is to fill the store.
       .catch(() => undefined)
       .then(() => {

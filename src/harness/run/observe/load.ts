@@ -158,7 +158,7 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     acknowledgedWrites: () => driver?.recorder.acknowledgedWrites ?? 0,
     isLoadIdle: () => live.isIdle(plan.phases, nowNs()),
     recordCustom: (...entry) => driver?.recordCustom(...entry),
-    putLarge: () => driver?.putLarge() ?? false,
+    putLarge: (members) => driver?.putLarge(members) ?? false,
   });
   const watchingEnd = new AbortController();
   const watching = watchMembers(context, availability, record, restores.hasLostCluster, watchingEnd.signal);

@@ -6,6 +6,7 @@ import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { EXPIRIES_PER_SECOND } from "../../checks/lease.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
 import { mayBeSilent } from "../../load/account/shapes.ts";
 import { WORKLOAD_KINDS } from "../../load/catalogue.ts";
 import type { LoadDriver } from "../../load/driver.ts";
@@ -33,6 +34,7 @@ const OUTSTANDING_POLL_MS = 100;
 /** The number of the load's keys that are written again, and the same for a trial or an external cluster. */
 const PROBED_KEYS = 64;
 const PROBED_KEYS_FEW = 8;
+const SCRAPE_TIMEOUT_MS = 5000;
 
 /** The election timeout that the members are launched with, or etcd's default for an external cluster. */
 export function electionTimeoutMsOf(plan: Plan, registry: Registry): number {
@@ -110,7 +112,7 @@ export async function awaitStreams(
  * to doubt. Resolves with whether one of them may have timed out, and so may still take effect.
  */
 export async function verifyRecovery(
-  context: RecoveryContext,
+  context: RecoveryContext & { readonly cluster: Pick<Cluster, "scrape"> },
   driver: LoadDriver,
   members: readonly string[],
   endedNs: number,
@@ -122,6 +124,8 @@ export async function verifyRecovery(
   const isServing = members.length > 0 && result.failures.length === 0 && !signal.aborted;
   const measuring = { ...context, clock: nodeClock, recoveryMs: recoveryMsOf(plan, registry) };
   const latency = isServing ? await measureDegradation(measuring, driver, members) : null;
+  const wasDisarmed = journal.events.some(({ kind }) => kind === "alarm-disarmed");
+  const dbBytes = wasDisarmed ? await largestDatabase(context.cluster, members, signal) : undefined;
   if (!signal.aborted)
     journal.record({
       atNs: journal.nowNs(),
@@ -129,10 +133,22 @@ export async function verifyRecovery(
       startNs,
       members,
       ...result,
+      ...(dbBytes !== undefined && { dbBytes }),
       ...(latency && { latency }),
     });
   const wasLoadContinued = latency !== null && latency.continuedNs > 0;
   return result.lastErrorNs !== undefined || result.failures.length > 0 || wasLoadContinued;
+}
+
+/** The size of the largest database in bytes. Undefined unless each of the members reports its size. */
+async function largestDatabase(
+  cluster: Pick<Cluster, "scrape">,
+  members: readonly string[],
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const scrapes = await Promise.all(members.map((member) => cluster.scrape(member, SCRAPE_TIMEOUT_MS, signal)));
+  const sizes = scrapes.flatMap((scrape) => scrape?.dbBytes ?? []);
+  return sizes.length > 0 && sizes.length === members.length ? Math.max(...sizes) : undefined;
 }
 
 /** A plugin may send a shape only to see it rejected, and a compaction would take other clients' history. */

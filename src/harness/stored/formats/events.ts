@@ -82,6 +82,8 @@ export const EVENT: Format<StoredEvent> = format(
       reason: text,
     }),
     ofFault.extend({ kind: z.literal("fault-healed"), sinceNs: number.optional(), silenceNs: number.optional() }),
+    ofFault.extend({ kind: z.literal("fault-unhealed"), reason: text }),
+    ofFault.extend({ kind: z.literal("alarm-disarmed"), roomBelowBytes: number, isKept: z.literal(true).optional() }),
     ofFault.extend({
       kind: z.literal("fault-measured"),
       figures: z.array(z.object({ name: text, value: anyValue as z.ZodType<number>, unit, warning: text.optional() })),
@@ -175,6 +177,7 @@ export const EVENT: Format<StoredEvent> = format(
       lastErrorNs: number.optional(),
       finalRevision: number.optional(),
       noSpaceErrors: number.optional(),
+      dbBytes: number.optional(),
       latency: z
         .object({
           continuedNs: number,

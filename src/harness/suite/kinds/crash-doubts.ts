@@ -17,6 +17,7 @@ export function doubtsBesideCrashes(events: readonly RunEvent[]): readonly Doubt
   const down = new Set([...crashes, ...refusals].map(({ member }) => member));
   const causes: DoubtCause[] = [];
   if (earlier.some(({ kind }) => kind === "fault-unproven")) causes.push("fault-unverified");
+  if (earlier.some(({ kind }) => kind === "fault-unhealed")) causes.push("fault-unhealed");
   if (earlier.some((event) => event.kind === "phase-ended" && event.phase === FINAL_PHASE))
     causes.push("nothing-to-check");
   if (isAnotherSilent(events, down)) causes.push("missing-data");

@@ -13,13 +13,13 @@ import type { Attempt, EarlyEnding } from "../attempt.ts";
 /** A mismatch in these sections, such as a stray alarm, can make a store reject unrelated changes too. */
 const BLOCKING_SECTIONS: readonly ComparedSection[] = ["alarms", "auth status"];
 
-type Unverified = Extract<RunEvent, { kind: "fault-unproven" }>;
+type GivenUp = Extract<RunEvent, { kind: "fault-unproven" | "fault-unhealed" }>;
 
 /** Finds where a failure has ended the run or one of its faults. crash-doubts.ts has the other effects of a crash. */
 export function earlyEndsOf(events: readonly RunEvent[], plan: Plan): readonly EarlyEnding[] {
-  const unverified = events.filter((event) => event.kind === "fault-unproven");
-  // A repeating fault's doubts are waived together, so the failure must precede its first unverified injection.
-  const ofFaults = [...groupBy(unverified, ({ fault }) => fault)].flatMap(([fault, [first]]) => {
+  const givenUp = events.filter((event) => event.kind === "fault-unproven" || event.kind === "fault-unhealed");
+  // A repeating fault's doubts are waived together, so the failure must precede the first of them.
+  const ofFaults = [...groupBy(givenUp, ({ fault }) => fault)].flatMap(([fault, [first]]) => {
     const failure = first && whyGivenUp(first, events);
     return failure ? [{ failure, fault, untested: `the rest of the fault ${fault}` }] : [];
   });
@@ -60,9 +60,10 @@ function stopOf(events: readonly RunEvent[], plan: Plan): readonly EarlyEnding[]
 }
 
 /** The failure that the fault itself had recorded before it gave up. */
-function whyGivenUp({ fault, atNs, cause }: Unverified, events: readonly RunEvent[]): EarlyEnding["failure"] | null {
+function whyGivenUp(givenUp: GivenUp, events: readonly RunEvent[]): EarlyEnding["failure"] | null {
+  const { fault, atNs } = givenUp;
   // A member that does not come back is a defect of its own.
-  if (cause === "restart-timeout") return null;
+  if (givenUp.kind === "fault-unproven" && givenUp.cause === "restart-timeout") return null;
   const earlier = events.filter((event) => event.atNs <= atNs);
   const request = earlier.filter((event) => event.kind === "admin-unserved").findLast((one) => one.fault === fault);
   if (request !== undefined) return { kind: "liveness", stuck: request.method };

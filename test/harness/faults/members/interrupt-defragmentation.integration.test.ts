@@ -53,7 +53,8 @@ test("a member that does not come back ends the fault, although an earlier repet
   const context = { cluster: { members: [{ name: "n1", pid: 1 }] }, interrupted: t.signal, undo() {}, metric() {} };
   const ended = new AbortController();
   let turns = 0;
-  const { sustain } = new Operator(context as never).repeating("defragmentation", 0, "", async () => {
+  const task = { what: "defragmentation", everyMs: 0, description: "", rotation: { next: async () => "n1" } };
+  const { sustain } = new Operator(context as never).repeating(task, async () => {
     if (++turns === 2) ended.abort();
     await interrupt(t, { comesBack: turns === 1 });
   });

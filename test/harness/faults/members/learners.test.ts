@@ -8,6 +8,7 @@ import { Operator } from "../../../../src/harness/faults/members/operator.ts";
 test("`defragment` picks only voters, in turn and all at once", async (t) => {
   const picked: string[] = [];
   t.mock.method(Operator.prototype, "at", (member: string) => ({
+    kv: { range: async () => ({}) },
     maintenance: { status: async () => ({ dbSize: 0 }), defragment: async () => picked.push(member) },
   }));
   const cluster = { members: ["n1", "n2", "n3"].map((name) => ({ name, pid: 1 })), revisions: async () => ({}) };

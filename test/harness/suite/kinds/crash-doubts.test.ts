@@ -11,6 +11,7 @@ const besideCrash = (...events) => doubtsBesideCrashes([CRASH, ...events].sort((
 test("a crash explains nothing that had ended before it", () => {
   for (const [event, cause] of [
     [{ kind: "fault-unproven" }, "fault-unverified"],
+    [{ kind: "fault-unhealed" }, "fault-unhealed"],
     [{ kind: "phase-ended", phase: "final" }, "nothing-to-check"],
   ])
     assert.deepEqual(

@@ -91,6 +91,10 @@ test("a fault may give up after a known failure of its own request, which explai
   for (const other of [{ fault: "second" }, { method: "Defragment" }, { atNs: 4 }])
     assert.deepEqual(left({ ...request, ...other }, GAVE_UP), ["first", "missing-data"]);
   assert.deepEqual(left(request, { ...GAVE_UP, cause: "restart-timeout" }), ["first", "missing-data"]);
+  const unhealed = { atNs: 3, kind: "fault-unhealed", fault: "first" };
+  const leftUnhealed = (...events: object[]) =>
+    doubtsIn(accept(line, events, outage, { ...doubt("fault-unhealed"), fault: "first" }));
+  assert.deepEqual([leftUnhealed(request, unhealed), leftUnhealed(unhealed)], [[], ["first"]]);
 });
 
 test("a known mismatch explains why a later change failed only if it has lasted, and blocks other requests", () => {
