@@ -118,14 +118,17 @@ function cpuMicros(): number {
 function withFaultyDisk(hooks: MutationHooks, file: string | undefined): MutationHooks {
   if (file === undefined) return hooks;
   const { disk: broken = (disk) => disk } = hooks;
-  // Overwrite the count of unsynced bytes in place, without truncating its file: the process may be killed at any
-  // moment.
-  let unsynced: number | null = null;
-  const onUnsynced = (bytes: number): void => {
-    unsynced ??= openSync(`${file}.unsynced`, "w");
-    writeSync(unsynced, String(bytes).padEnd(NUMBER_LENGTH), 0);
+  const listener = { onUnsynced: numberWriter(`${file}.unsynced`), onDelay: numberWriter(`${file}.delayed`) };
+  return { ...hooks, disk: (disk) => broken(faultyDisk(disk, () => readFaults(file), listener, nodeClock)) };
+}
+
+/** Overwrites the number in a file in place, without truncating it: the process may be killed at any moment. */
+function numberWriter(file: string): (value: number) => void {
+  let descriptor: number | null = null;
+  return (value) => {
+    descriptor ??= openSync(file, "w");
+    writeSync(descriptor, String(value).padEnd(NUMBER_LENGTH), 0);
   };
-  return { ...hooks, disk: (disk) => broken(faultyDisk(disk, () => readFaults(file), onUnsynced, nodeClock)) };
 }
 
 /** Reads the current disk faults. Called at every write, so that a change takes effect from the next write on. */

@@ -16,25 +16,32 @@ export interface DiskFaults {
  */
 const UNSYNCED_MAX_BYTES = 64 * 1024 * 1024;
 
-/**
- * Wraps `disk` with the faults that `faults` returns. LMDB accesses its file directly and is not affected. While
- * unsynced writes are being held back, `onUnsynced` gets the number of bytes that a kill would lose.
- */
-export function faultyDisk(
-  disk: Disk,
-  faults: () => DiskFaults,
-  onUnsynced: (bytes: number) => void,
-  clock: Clock,
-): Disk {
+/** Receives the evidence that the faults have had an effect. */
+interface FaultListener {
+  /** While unsynced writes are being held back: the number of bytes that a kill would lose. */
+  readonly onUnsynced: (bytes: number) => void;
+  /** A sync's delay begins. The server's metrics show it only once it has ended. */
+  readonly onDelay: (delayMs: number) => void;
+}
+
+/** Wraps `disk` with the faults that `faults` returns. LMDB accesses its file directly and is not affected. */
+export function faultyDisk(disk: Disk, faults: () => DiskFaults, listener: FaultListener, clock: Clock): Disk {
+  const { onUnsynced, onDelay } = listener;
   let unsynced = 0;
   const count = (change: number): void => {
     unsynced += change;
     if (faults().forgetful) onUnsynced(unsynced);
   };
+  const delay = async (): Promise<void> => {
+    const { syncDelayMs } = faults();
+    if (syncDelayMs <= 0) return;
+    onDelay(syncDelayMs);
+    await new Promise<void>((resolve) => clock.after(syncDelayMs, resolve));
+  };
   return {
     ...disk,
     open: async (name, options) =>
-      new FaultyFile(await disk.open(name, options), { isSynced: options.synced === true, faults, count, clock }),
+      new FaultyFile(await disk.open(name, options), { isSynced: options.synced === true, faults, count, delay }),
   };
 }
 
@@ -43,7 +50,8 @@ interface FileContext {
   readonly faults: () => DiskFaults;
   /** Reports a change in the number of unsynced bytes; 0 for a write that went straight to the file. */
   readonly count: (change: number) => void;
-  readonly clock: Clock;
+  /** Waits for the extra latency of a sync. */
+  readonly delay: () => Promise<void>;
 }
 
 class FaultyFile implements DiskFile {
@@ -84,13 +92,13 @@ class FaultyFile implements DiskFile {
     }
     await this.#flush();
     await this.#file.write(bytes, offset);
-    if (isSynced) await this.#delay();
+    if (isSynced) await this.#context.delay();
   }
 
   async sync(): Promise<void> {
     await this.#flush();
     await this.#file.sync();
-    await this.#delay();
+    await this.#context.delay();
   }
 
   async truncate(size: number): Promise<void> {
@@ -110,11 +118,5 @@ class FaultyFile implements DiskFile {
     this.#unsynced = [];
     this.#unsyncedBytes = 0;
     for (const { offset, bytes } of writes) await this.#file.write(bytes, offset);
-  }
-
-  async #delay(): Promise<void> {
-    const { faults, clock } = this.#context;
-    const { syncDelayMs } = faults();
-    if (syncDelayMs > 0) await new Promise<void>((resolve) => clock.after(syncDelayMs, resolve));
   }
 }

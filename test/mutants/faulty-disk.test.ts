@@ -13,19 +13,12 @@ const text = (read: Uint8Array): string => new TextDecoder().decode(read);
 function setUp(
   disk: Disk,
   faults: DiskFaults,
-): { readonly disk: Disk; readonly clock: ManualClock; readonly lost: number[] } {
+): { readonly disk: Disk; readonly clock: ManualClock; readonly lost: number[]; readonly delays: number[] } {
   const clock = new ManualClock();
   const lost: number[] = [];
-  return {
-    disk: faultyDisk(
-      disk,
-      () => faults,
-      (unsynced) => lost.push(unsynced),
-      clock,
-    ),
-    clock,
-    lost,
-  };
+  const delays: number[] = [];
+  const listener = { onUnsynced: (bytes: number) => lost.push(bytes), onDelay: (ms: number) => delays.push(ms) };
+  return { disk: faultyDisk(disk, () => faults, listener, clock), clock, lost, delays };
 }
 
 test("unsynced writes are readable by the process, but reach the real disk only at a sync", async (t) => {
@@ -54,7 +47,7 @@ test("unsynced writes are readable by the process, but reach the real disk only 
 });
 
 test("a slow disk delays syncs by the configured time, but not plain writes", async (t) => {
-  const { disk, clock } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
+  const { disk, clock, delays } = setUp(nodeDisk(temporaryDirectory(t)), { syncDelayMs: 100, forgetful: false });
   const file = await disk.open("log", { create: true });
   await file.write(bytes("x"), 0);
   const synced = file.sync();
@@ -64,6 +57,7 @@ test("a slow disk delays syncs by the configured time, but not plain writes", as
   clock.advance(99);
   await new Promise(setImmediate);
   assert.equal(isSynced, false);
+  assert.deepEqual(delays, [100], "the delay is reported before it ends");
   clock.advance(1);
   await synced;
   await file.close();
