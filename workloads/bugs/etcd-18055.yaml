@@ -10,7 +10,7 @@ flags: { snapshot-count: 1, snapshot-catchup-entries: 1 }
 phases:
   - { name: behind, open: { ratePerSecond: 50 }, duration: 25s, mix: { put: 1 } }
 faults:
-  - { disk: { is: slow, member: follower, sync: 15ms }, phase: behind }
+  - { disk: { is: slow, member: follower, sync: 40ms }, phase: behind }
   - { move-leader: { every: 300ms }, phase: behind }
   - { defragment: { concurrency: 64 }, phase: behind, after: snapshot, duration: 18s }
 checks: [converged]

@@ -1,5 +1,6 @@
 /** The interface through which faults act on the members' disks, and which disk faults each runtime can inject. */
 import type { Prng } from "../../base/prng.ts";
+import type { Durations } from "../model/server.ts";
 import type { ServerBuild } from "../targets/target.ts";
 
 /**
@@ -32,6 +33,27 @@ export interface DiskNeeds {
   readonly powerLoss?: boolean;
 }
 
+/** A member's WAL syncs: their number and total duration. */
+export interface Syncs extends Pick<Durations, "count" | "sumSeconds"> {
+  /** The bytes written to the WAL, which grow just before a sync begins. */
+  readonly walBytes?: number | undefined;
+}
+
+/** The syncs that a member reports since its process started. */
+export interface SyncFeedback {
+  readonly atStart: Syncs;
+  /** Resolves with null if the member does not respond, and when `signal` aborts. */
+  read(signal: AbortSignal): Promise<Syncs | null>;
+}
+
+/** What the regulation of a member's I/O limit knows beyond the member's own metrics. */
+export interface Regulation {
+  /** The mean duration of the member's syncs before its first limit. */
+  readonly usualSyncMs: number;
+  /** For how long writes have now waited without any progress of the WAL. */
+  readonly waitedMs: number;
+}
+
 /** The members' disks. A method rejects if the cluster was launched without the `DiskNeeds` that it requires. */
 export interface MemberDisks {
   /** Fills the disk completely. Resolves with the number of bytes written. */
@@ -41,10 +63,17 @@ export interface MemberDisks {
   freeBytes(member: string): Promise<number>;
   /** Whether the member has written a file to its disk. Absent where the runtime decides where the data goes. */
   hasData?(member: string): Promise<boolean>;
-  /** Adds `delayMs` to every sync from now on. 0 removes the delay. */
-  slow(member: string, delayMs: number): Promise<void>;
+  /**
+   * Adds `delayMs` to every sync from now on. 0 removes the delay. A server without disk hooks gets an I/O limit
+   * instead, which yields that delay only if it is regulated by `feedback`.
+   */
+  slow(member: string, delayMs: number, feedback?: SyncFeedback): Promise<void>;
+  /** Whether the member's disk hooks have begun to delay a sync since the last delay was removed. */
+  hasDelayedSync?(member: string): Promise<boolean>;
   /** The number of device writes that `slow` has delayed with an I/O limit. Null if it set none for this process. */
   delayedWrites?(member: string): number | null;
+  /** Null unless `slow` regulates an I/O limit for this process. Throws if the limit could not be adjusted. */
+  regulation?(member: string): Regulation | null;
   /** While enabled, a kill loses the member's unsynced WAL writes. */
   dropUnsyncedWrites(member: string, enabled: boolean): Promise<void>;
   /**

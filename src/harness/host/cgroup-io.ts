@@ -58,8 +58,10 @@ export function whyNoThrottle(): string | null {
 
 /** A limit on a cgroup's writes. */
 export interface Throttle {
-  /** The number of device writes that have passed the limit. */
+  /** The number of device writes that the limit has applied to. */
   writes(): number;
+  /** Changes the limit, also for the writes that already wait. */
+  setLimit(writesPerSecond: number): void;
   /** Removes the limit. */
   end(): void;
 }
@@ -112,13 +114,15 @@ function limitGroup({ root, file, rule }: Hierarchy, group: string, folder: stri
     const ofDevice = new RegExp(`^${device}(?: Write | .*wios=)(\\d+)`, "m");
     return Number(ofDevice.exec(counters)?.[1] ?? 0);
   };
-  writeFileSync(join(group, file), rule(device, writesPerSecond));
+  const setLimit = (writes: number | null): void => writeFileSync(join(group, file), rule(device, writes));
+  setLimit(writesPerSecond);
   const before = countWrites();
   return {
     writes: () => countWrites() - before,
+    setLimit,
     end() {
       try {
-        writeFileSync(join(group, file), rule(device, null));
+        setLimit(null);
       } catch (error) {
         // A container's cgroup ends with the container.
         if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;

@@ -1,6 +1,6 @@
 /** Helpers for tests that launch clusters or processes. */
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -44,6 +44,14 @@ export function clientOf(t: TestContext, endpoint: string): EtcdClient {
   });
   t.after(() => client.close());
   return client;
+}
+
+/** The limit on device writes per second in the cgroup of a process that has been throttled. */
+export function writeLimitOf(pid: number): number {
+  const groups = readFileSync(`/proc/${pid}/cgroup`, "utf8");
+  const v1 = /^\d+:blkio:(.+)$/m.exec(groups)?.[1];
+  const file = v1 ? `blkio${v1}/blkio.throttle.write_iops_device` : `${/^0::(.+)$/m.exec(groups)?.[1]}/io.max`;
+  return Number(/[ =](\d+)$/m.exec(readFileSync(join("/sys/fs/cgroup", file), "utf8"))?.[1]);
 }
 
 /** Asserts that every member exports all the metrics that a run records, and that the OS agrees with them. */

@@ -38,6 +38,7 @@ test("etcd-ts in a container supports slow, lossy and full disks, and leaves no 
   const [slowed, dropping] = await Promise.all([slow.effect, lossy.effect]);
   await kv().put({ key, value: key }, { timeoutMs: timeout });
   assert.equal(await slowed.verifyAtEnd?.(), null);
+  assert.equal(await cluster.disks.hasDelayedSync?.("n1"), true);
   await slow.heal();
   await dropping.sustain?.(AbortSignal.abort());
   assert.equal(await dropping.verifyAtEnd?.(), null);

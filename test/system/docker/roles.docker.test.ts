@@ -13,7 +13,7 @@ import { LABEL } from "../../../src/harness/runtimes/docker/labels.ts";
 import { launchCluster } from "../../../src/harness/runtimes/process/launch.ts";
 import { holdCluster } from "../../../src/library/hold.ts";
 import { ETCD_TS } from "../../harness/cluster/programs.ts";
-import { temporaryDirectory } from "../../harness/cluster/support.ts";
+import { temporaryDirectory, writeLimitOf } from "../../harness/cluster/support.ts";
 import { clustersOf, engineFor, eventually, timeout } from "./support.ts";
 
 test("a role is prepared in its image, and takes process and disk faults", { timeout }, async (t) => {
@@ -69,7 +69,10 @@ test("a role is prepared in its image, and takes process and disk faults", { tim
       assert.ok(!existsSync(inContainer("unsynced")) || statSync(inContainer("unsynced")).size === 0);
   }
   if (whyNoDisks === null) {
-    await cluster.disks.slow("n1", 10);
+    // These syncs are far too slow, so the regulator must raise the container's limit.
+    const read = async () => ({ count: 1, sumSeconds: 1 });
+    await cluster.disks.slow("n1", 10, { atStart: { count: 0, sumSeconds: 0 }, read });
+    await eventually(() => writeLimitOf(cluster.members[0]?.pid ?? 0) === 800);
     const write = "dd if=/dev/zero of=/data/synced count=1 conv=fsync".split(" ");
     const [{ Id = "" } = {}] = await engine.dockerode.listContainers({
       filters: { label: [`${LABEL.pid}=${process.pid}`] },

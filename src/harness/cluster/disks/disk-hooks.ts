@@ -36,6 +36,11 @@ export class DiskHooks {
 
   async slow(member: string, delayMs: number): Promise<void> {
     await this.#update(member, { syncDelayMs: delayMs });
+    if (delayMs === 0) await this.#files.empty(delayedFileName(member));
+  }
+
+  async hasDelayedSync(member: string): Promise<boolean> {
+    return (await this.#files.read(delayedFileName(member))).trim() !== "";
   }
 
   async dropUnsyncedWrites(member: string, enabled: boolean): Promise<void> {
@@ -55,6 +60,10 @@ export class DiskHooks {
     this.#written = written.catch(() => undefined);
     return written;
   }
+}
+
+function delayedFileName(member: string): string {
+  return `${hookFileName(member)}.delayed`;
 }
 
 function unsyncedFileName(member: string): string {

@@ -2,7 +2,9 @@
 import type { Dirent } from "node:fs";
 import { mkdir, open, readdir, readFile, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import type { Prng } from "../../../base/prng.ts";
+import { nodeClock } from "../../../env/node/clock.ts";
 import { type Throttle, throttleContainer, throttleProcess, whyNoThrottle } from "../../host/cgroup-io.ts";
 import type { ServerBuild } from "../../targets/target.ts";
 import {
@@ -10,6 +12,8 @@ import {
   type CorruptionSite,
   type DiskFaultType,
   type MemberDisks,
+  type Regulation,
+  type SyncFeedback,
   whyUnsupported,
 } from "../disk-faults.ts";
 import { memberDataDir } from "../paths.ts";
@@ -18,11 +22,11 @@ import { DiskHooks, hookFileName, type SharedFiles } from "./disk-hooks.ts";
 import { fillUp } from "./fill.ts";
 import { type MountedDisks, READY_FILE, whyNoMounts } from "./mounts.ts";
 import { CANARY, whyNoPowerCut } from "./power-cut.ts";
+import { Regulator } from "./regulator.ts";
+import { nominalWritesPerSecond } from "./write-limit.ts";
 
 const BALLAST = "ballast";
 const HOOKS_FOLDER = "disks";
-/** The minimum number of device writes for one WAL sync: the record and the file system's journal. */
-const WRITES_PER_SYNC = 2;
 
 /** What writes to a member's disk. */
 export interface DiskWriter {
@@ -41,14 +45,23 @@ interface ProcessDisksOptions {
   readonly writerOf: (member: string) => DiskWriter;
 }
 
+/** An I/O limit, and the process that it applies to. */
+interface Throttled {
+  readonly pid: number;
+  readonly throttle: Throttle;
+  /** Null if the limit is fixed. */
+  readonly regulator: Regulator | null;
+}
+
 /**
  * The disks of members that run as processes. A server with disk hooks delays its own syncs; any other is slowed down
  * by a cgroup I/O limit.
  */
 export class ProcessDisks extends DiskHooks implements MemberDisks {
   readonly #options: ProcessDisksOptions;
-  /** For each throttled member, the limit and the process that it applies to. */
-  readonly #throttles = new Map<string, Throttle & { readonly pid: number }>();
+  readonly #throttled = new Map<string, Throttled>();
+  /** Each member's mean sync before its first limit. Its later means include the syncs that were delayed. */
+  readonly #usualSyncMs = new Map<string, number>();
 
   constructor(options: ProcessDisksOptions) {
     super(filesIn(join(options.runDir, HOOKS_FOLDER)));
@@ -91,14 +104,17 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
     return await this.use(member, (folder) => containsAny(folder, isData));
   }
 
-  override async slow(member: string, delayMs: number): Promise<void> {
+  override async slow(member: string, delayMs: number, feedback?: SyncFeedback): Promise<void> {
     if (this.#options.target.capabilities.includes("disk-hooks")) await super.slow(member, delayMs);
-    else await this.use(member, async (folder) => this.#throttle(member, folder, delayMs));
+    else await this.use(member, async (folder) => this.#throttle(member, folder, delayMs, feedback));
   }
 
   delayedWrites(member: string): number | null {
-    const throttle = this.#throttles.get(member);
-    return throttle?.pid === this.#options.writerOf(member).pid ? throttle.writes() : null;
+    return this.#limitOnProcess(member)?.throttle.writes() ?? null;
+  }
+
+  regulation(member: string): Regulation | null {
+    return this.#limitOnProcess(member)?.regulator?.status() ?? null;
   }
 
   async cutPower(members: readonly string[]): Promise<number | null> {
@@ -113,19 +129,35 @@ export class ProcessDisks extends DiskHooks implements MemberDisks {
 
   /** Removes all I/O limits. */
   close(): void {
-    for (const { end } of this.#throttles.values()) end();
-    this.#throttles.clear();
+    for (const member of this.#throttled.keys()) this.#unthrottle(member);
   }
 
-  #throttle(member: string, folder: string, delayMs: number): void {
-    this.#throttles.get(member)?.end();
-    this.#throttles.delete(member);
+  #throttle(member: string, folder: string, delayMs: number, feedback: SyncFeedback | undefined): void {
+    this.#unthrottle(member);
     if (delayMs === 0) return;
     const { pid, isContainer } = this.#options.writerOf(member);
     if (pid === null) throw new Error(`${member} is down`);
-    const writesPerSecond = Math.max(1, Math.round((WRITES_PER_SYNC * 1000) / delayMs));
-    const throttle = isContainer ? throttleContainer : throttleProcess;
-    this.#throttles.set(member, { pid, ...throttle(pid, folder, writesPerSecond) });
+    const throttle = (isContainer ? throttleContainer : throttleProcess)(pid, folder, nominalWritesPerSecond(delayMs));
+    let regulator: Regulator | null = null;
+    if (feedback !== undefined) {
+      const { count, sumSeconds } = feedback.atStart;
+      const usualSyncMs = getOrAdd(this.#usualSyncMs, member, () => (sumSeconds * 1000) / Math.max(count, 1));
+      regulator = new Regulator({ throttle, delayMs, usualSyncMs, feedback, clock: nodeClock });
+    }
+    this.#throttled.set(member, { pid, throttle, regulator });
+  }
+
+  #unthrottle(member: string): void {
+    const throttled = this.#throttled.get(member);
+    throttled?.regulator?.stop();
+    throttled?.throttle.end();
+    this.#throttled.delete(member);
+  }
+
+  /** Undefined also if the member has exited or restarted since it got its limit. */
+  #limitOnProcess(member: string): Throttled | undefined {
+    const throttled = this.#throttled.get(member);
+    return throttled?.pid === this.#options.writerOf(member).pid ? throttled : undefined;
   }
 
   get #mounts(): MountedDisks {

@@ -6,8 +6,10 @@ import { sum } from "../../../base/sum.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientsTalkToVoters, isMember, memberOf } from "../../cluster/cluster.ts";
-import { readMetrics } from "../../host/own-metrics.ts";
+import type { Syncs } from "../../cluster/disk-faults.ts";
+import { nominalWritesPerSecond } from "../../cluster/disks/write-limit.ts";
 import { FLOOR } from "../../model/consequence.ts";
+import { plural } from "../../model/format.ts";
 import { enumWithAliases, standardValue } from "../../plan/aliases.ts";
 import { duration } from "../../plan/duration.ts";
 import { bytesPerSecond, type Draw, type Hold } from "../../plan/ranges.ts";
@@ -17,6 +19,7 @@ import { hold, isHeld } from "../holds.ts";
 import { chooseMembers, type MembersChoice, membersText, someMembers, validateMember } from "../members/choose.ts";
 import { whyNoData } from "../members/data.ts";
 import { isDown, keepDown } from "../members/down.ts";
+import { meanSyncMetric, type SlowedMember, wasBlockedByLimit, whyNotDelayed } from "../members/slow-syncs.ts";
 
 const DISK_MODES = { full: "full", slow: "slow", lossy: "forgetful" } as const;
 /** Default disk size. Go etcd preallocates two WAL segments of 64 MB each at startup. */
@@ -26,13 +29,14 @@ const SYNC_MS = 100;
 const REFILL_EVERY_MS = 500;
 const REVIVE_TIMEOUT_MS = 10_000;
 const SERVES_TIMEOUT_MS = 1000;
+const SCRAPE_TIMEOUT_MS = 2000;
 
-const SYNCS = "etcd_disk_wal_fsync_duration_seconds";
-
-/** A member's WAL fsyncs since it started: their number and total duration. */
-interface Syncs {
-  readonly count: number;
-  readonly seconds: number;
+/** A member just before its disk is slowed down. */
+interface Start {
+  readonly member: string;
+  readonly pid: number | null | undefined;
+  /** Null if it reports none. */
+  readonly syncs: Syncs | null;
 }
 
 interface DiskFault {
@@ -188,42 +192,81 @@ async function revive(cluster: FaultContext["cluster"], member: string): Promise
   await pollUntil(isDone, { clock: nodeClock, intervalMs: 50, timeoutMs: REVIVE_TIMEOUT_MS });
 }
 
-const slow: InjectMode = async (members, diskName, { cluster, undo, metric }, syncMs) => {
-  const readAll = (): Promise<readonly (Syncs | null)[]> =>
-    Promise.all(members.map((member) => readSyncs(cluster, member)));
-  const pidsNow = (): readonly unknown[] => members.map((member) => memberOf(cluster, member)?.pid);
-  const [pids, atStart] = [pidsNow(), await readAll()];
+/**
+ * Delays the members' syncs. A server without disk hooks gets a limit on its device writes, which yields the delay only
+ * if the syncs that it reports can regulate the limit.
+ */
+const slow: InjectMode = async (members, diskName, context, syncMs) => {
+  const { cluster, undo } = context;
+  const starts = await Promise.all(members.map((member) => startOf(cluster, member)));
+  const { capabilities, role } = cluster.builds.initial;
+  const isFixed = !capabilities.includes("disk-hooks") && starts.some(({ syncs }) => syncs === null);
   undo(await hold(cluster, members, "slow", (member) => cluster.disks.slow(member, 0)));
-  for (const member of members) await cluster.disks.slow(member, syncMs);
+  for (const { member, syncs } of starts) {
+    const read = (signal: AbortSignal): Promise<Syncs | null> => readSyncs(cluster, member, signal);
+    await cluster.disks.slow(member, syncMs, isFixed || syncs === null ? undefined : { atStart: syncs, read });
+  }
+  const startMs = performance.now();
   return {
-    description: `each fsync on ${diskName} takes about ${syncMs} ms longer`,
+    description: isFixed
+      ? `${diskName} is limited to ${plural(nominalWritesPerSecond(syncMs), "write")} per second`
+      : `each fsync on ${diskName} takes about ${syncMs} ms longer`,
     consequence: { demands: "floor", impaired: members },
     async verifyAtEnd() {
-      // A target file's store need not have etcd's metrics, so the kernel is asked instead.
-      if (cluster.builds.initial.role !== undefined) {
-        const writes = members.map((member) => cluster.disks.delayedWrites?.(member) ?? 0);
-        metric({ name: "writes delayed", value: sum(writes), unit: "count" });
-        return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
-      }
-      const after = await readAll();
-      // A member that has restarted counts from zero again.
-      const before = pidsNow().map((pid, i) => (pid === pids[i] ? atStart[i] : { count: 0, seconds: 0 }));
-      const took = members.map((_, i) => ({
-        count: (after[i]?.count ?? Number.NaN) - (before[i]?.count ?? Number.NaN),
-        seconds: (after[i]?.seconds ?? Number.NaN) - (before[i]?.seconds ?? Number.NaN),
-      }));
-      const silent = members[took.findIndex(({ count }) => Number.isNaN(count) || count < 0)];
-      if (silent !== undefined)
-        return isDown(cluster, silent) ? `${silent} was down` : `${silent} did not report its fsync durations`;
-      const idle = took.findIndex(({ count }) => count === 0);
-      if (idle >= 0) return `${members[idle]} made no fsync`;
-      const shortest = Math.min(...took.map(({ count, seconds }) => seconds / count));
-      metric({ name: "a sync took", value: Math.round(shortest * 1e9), unit: "ns" });
-      // Half the delay is enough, because the mean includes fsyncs that started before the fault.
-      return shortest * 1000 > syncMs / 2 ? null : `the mean fsync took only ${(shortest * 1000).toFixed(1)} ms`;
+      const writes = members.map((member) => cluster.disks.delayedWrites?.(member) ?? 0);
+      if (isFixed || role !== undefined) context.metric({ name: "writes delayed", value: sum(writes), unit: "count" });
+      if (!isFixed) return await verifySyncs(starts, context, syncMs, performance.now() - startMs);
+      return writes.includes(0) ? `no write of ${members[writes.indexOf(0)]} was delayed` : null;
     },
   };
 };
+
+async function startOf(cluster: FaultContext["cluster"], member: string): Promise<Start> {
+  const pid = memberOf(cluster, member)?.pid;
+  const syncs = await readSyncs(cluster, member);
+  // A target file's store may link etcd's packages, as kine does, and then exports the series without using it.
+  const isUnused = cluster.builds.initial.role !== undefined && syncs?.count === 0;
+  return { member, pid, syncs: isUnused ? null : syncs };
+}
+
+/** Reports the members' mean sync. Returns why one of them shows no effect, or null. */
+async function verifySyncs(
+  starts: readonly Start[],
+  { cluster, metric }: FaultContext,
+  syncMs: number,
+  faultMs: number,
+): Promise<string | null> {
+  const { disks } = cluster;
+  const took = await Promise.all(starts.map((start) => syncsSince(cluster, start)));
+  const measured: SlowedMember[] = [];
+  let reason: string | null = null;
+  for (const [i, { member }] of starts.entries()) {
+    const syncs = took[i] ?? null;
+    if (syncs === null) {
+      // Go etcd's metrics can wait for a commit that the limit holds up.
+      if ((disks.delayedWrites?.(member) ?? 0) > 0) continue;
+      return isDown(cluster, member) ? `${member} was down` : `${member} did not report its fsync durations`;
+    }
+    const slowed = { member, syncs, regulation: disks.regulation?.(member) ?? null };
+    const why = whyNotDelayed(slowed, syncMs);
+    // A member reports a sync only at its end, so a delay that stops every write is missing from the mean.
+    if (why !== null && (await disks.hasDelayedSync?.(member))) continue;
+    if (!wasBlockedByLimit(slowed, faultMs)) reason ??= why;
+    measured.push(slowed);
+  }
+  const mean = meanSyncMetric(measured, syncMs);
+  if (mean !== null) metric(mean);
+  return reason;
+}
+
+/** Null if the member has not reported its syncs, at the start or now. */
+async function syncsSince(cluster: FaultContext["cluster"], { member, pid, syncs }: Start): Promise<Syncs | null> {
+  const now = await readSyncs(cluster, member);
+  // A member that has restarted counts from zero again.
+  if (memberOf(cluster, member)?.pid !== pid) return now;
+  if (now === null || syncs === null || now.count < syncs.count) return null;
+  return { count: now.count - syncs.count, sumSeconds: now.sumSeconds - syncs.sumSeconds };
+}
 
 /**
  * Makes the members' disks drop unsynced writes on a kill. No acknowledged write may be lost; `member: all` is the
@@ -253,11 +296,14 @@ const lossy: InjectMode = async (members, diskName, { cluster, undo, metric }) =
   };
 };
 
-async function readSyncs(cluster: FaultContext["cluster"], member: string): Promise<Syncs | null> {
-  const endpoint = memberOf(cluster, member)?.directClientEndpoint ?? "";
-  const found = await readMetrics(endpoint, [`${SYNCS}_count`, `${SYNCS}_sum`], cluster.tls);
-  const [count, seconds] = [found?.get(`${SYNCS}_count`), found?.get(`${SYNCS}_sum`)];
-  return count === undefined || seconds === undefined ? null : { count, seconds };
+async function readSyncs(
+  cluster: FaultContext["cluster"],
+  member: string,
+  signal?: AbortSignal,
+): Promise<Syncs | null> {
+  if (!isMember(cluster, member)) return null;
+  const { walFsync, counters } = (await cluster.scrape(member, SCRAPE_TIMEOUT_MS, signal)) ?? {};
+  return walFsync === undefined ? null : { ...walFsync, walBytes: counters?.walBytes };
 }
 
 function sinceNs(startMs: number): number {

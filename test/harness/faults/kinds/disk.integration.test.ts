@@ -90,6 +90,21 @@ test("a slow disk is verified by the member's fsync metrics", { timeout }, async
   await heal();
 });
 
+test("a slow disk that stops every write has had an effect, although no fsync has ended", { timeout }, async (t) => {
+  await serves();
+  const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
+  const { effect, metrics, heal } = begin({ kind: "disk", is: "slow", member: "all", syncMs: 3_600_000 }, cluster);
+  const { verifyAtEnd } = await effect;
+  assert.equal(await verifyAtEnd?.(), "n1 made no fsync", "the previous fault's delays do not count");
+  void kv.put({ key: bytes("stopped"), value: bytes("x") }, LONG_TIMEOUT).catch(() => undefined);
+  await eventually(async () => (await verifyAtEnd?.()) === null);
+  assert.equal(metrics.has("a sync took"), false);
+  await heal();
+  // Healing does not shorten a delay that has begun.
+  await cluster.kill("n1");
+  await cluster.restart("n1");
+});
+
 test("a lossy disk loses no acknowledged write", { timeout }, async (t) => {
   await serves();
   const { kv } = clientOf(t, cluster.members[0]?.directClientEndpoint ?? "");
