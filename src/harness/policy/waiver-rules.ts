@@ -107,7 +107,7 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
     limits: [
       "Errors that come from neither a full nor an overloaded store are waived only under a threshold on `errors`, and only up to that threshold.",
       `"Database space exceeded" is not waived if the database stayed far below the plan's quota. That is so if twice its largest measured size, plus ${UNSEEN_GROWTH_BYTES / 1024 ** 2} MiB, is less than the quota.`,
-      'Nor is "database space exceeded" waived once the fault `quota` has freed the space and disarmed the alarm. The run then [fails or is INCONCLUSIVE](faults.md#a-full-store).',
+      'Nor is "database space exceeded" waived once the last fault `quota` of the run has freed the space and disarmed the alarm. The run then [fails or is INCONCLUSIVE](faults.md#a-full-store).',
     ],
   },
   "default-check": {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { readEvents, readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
+import { nightlyTest } from "../../support/nightly.ts";
 
 const QUOTA = { quota: { megabytes: 4 }, duration: "500ms" };
 
@@ -34,6 +35,18 @@ test("a full store is freed once the member that another fault holds down is bac
     ["member-started", "alarm-disarmed"],
   );
   assert.equal(events.find(({ kind }) => kind === "recovery-probed").noSpaceErrors, undefined);
+});
+
+nightlyTest("a full store is freed without a member that refuses to start", async (t) => {
+  // This seed keeps a third of the file, so the member loses live pages.
+  const corrupt = { corrupt: { member: "follower", file: "snapshot", damage: "truncate" }, at: "1s", duration: "1s" };
+  const faults = [corrupt, { ...QUOTA, at: "5s" }];
+  const { events } = await run(workspaceOf(t, { members: 3, seed: 2, faults }, "6s"), 0);
+  for (const kind of ["member-refused", "alarm-disarmed"])
+    assert.ok(
+      events.some((event) => event.kind === kind),
+      kind,
+    );
 });
 
 test("a store that keeps its alarm fails, in `run` and in `check`, and has no time of recovery", async (t) => {

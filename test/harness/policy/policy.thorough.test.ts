@@ -119,7 +119,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   "compare, in a capacity run without a response": { conclude: capacityRun(0), forgives: [] },
   "compare, in two pairs": { conclude: discardedPairs(2), forgives: REPLACEABLE },
   "compare, in three pairs": { conclude: discardedPairs(3), forgives: [] },
-  hunt: { conclude: hunt, forgives: UNTUNED },
+  hunt: { conclude: hunt, forgives: [...UNTUNED, "fault-unhealed"] },
   fixed: { conclude: fixed, forgives: UNLUCKY },
   "bisect, in another check": { conclude: bisectedRun({ type: "check", name: "watch" }), forgives: UNRELATED },
   "bisect, in a threshold": { conclude: bisectedRun({ type: "threshold", name: "errors" }), forgives: UNRELATED },
@@ -137,7 +137,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   "suite, with a known crash": {
     conclude: await suiteWith({ known: "crash: panic" }),
     given: "crash",
-    forgives: ["crash", ...LACKED_DATA],
+    forgives: ["crash", ...LACKED_DATA, "fault-unhealed"],
   },
   "suite, with a known violation": {
     conclude: await suiteWith({ known: "check: linearizable" }),

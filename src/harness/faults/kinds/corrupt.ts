@@ -12,7 +12,7 @@ import type { MemberChoice } from "../../model/plan.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault, FaultContext } from "../fault.ts";
 import { chooseMember, memberText, oneMember, validateMember } from "../members/choose.ts";
-import { isDown, keepDown, waitUntilStarted } from "../members/down.ts";
+import { isDown, keepDown, markRefusing, waitUntilStarted } from "../members/down.ts";
 
 /**
  * The members' `--snapshot-count`. By default Go etcd writes its first `.snap` file after 10,000 entries, which a short
@@ -110,6 +110,7 @@ function allowRefusal(member: string, restart: Restart, { cluster, recordRefusal
     if (exit.member !== member || !exit.planned || !isCrash(exit)) return;
     const reason = cluster.builds.initial.crashSignature(readLogEnd(cluster.logFile(member)));
     if (panickedAt(reason) !== undefined) return;
+    markRefusing(cluster, member);
     const { servedSinceMs } = restart;
     if (servedSinceMs === null) recordRefusal(member, reason);
     else recordRefusal(member, reason, Math.round((nodeClock.monotonicMs() - servedSinceMs) * 1e6));

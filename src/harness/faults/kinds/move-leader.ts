@@ -40,7 +40,7 @@ export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
       if (leader === undefined) throw new TaskError("there is no leader");
       if (!serving.includes(leader)) throw new TaskError(`the leader ${leader} does not serve`);
       const candidates = serving.filter((member) => member !== leader);
-      if (candidates.length === 0) throw new TaskError("no other member is running");
+      if (candidates.length === 0) throw new TaskError("no other member can take over");
       const successor = prng.pick(candidates);
       await maintenance.moveLeader(leader, successor);
       // The term would not tell: Go etcd reports that of its last applied entry, which lags behind an election.

@@ -1,9 +1,10 @@
 /** Takes members down for a fault, and restarts them once no fault holds them down. */
 
 import { z } from "zod";
+import { getOrAdd } from "../../../base/get-or-add.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
-import { isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
+import { type ClusterMember, isMember, type LaunchedCluster } from "../../cluster/cluster.ts";
 import { MEMBER_DOWN } from "../../model/activities.ts";
 import type { Activity } from "../../plan/ranges.ts";
 import type { FaultContext, StatedFault } from "../fault.ts";
@@ -12,6 +13,9 @@ import { chooseMembers, type MembersChoice, membersText, someMembers } from "./c
 
 const SERVES_TIMEOUT_MS = 1000;
 const START_TIMEOUT_MS = 30_000;
+
+/** The members of each cluster that have exited rather than serve damaged data. */
+const REFUSING = new WeakMap<LaunchedCluster, Set<string>>();
 
 export interface TakeDownSettings {
   readonly member: MembersChoice;
@@ -80,4 +84,13 @@ export async function waitUntilStarted(
 /** Whether the member belongs to the cluster and has no process. */
 export function isDown(cluster: LaunchedCluster, member: string): boolean {
   return cluster.members.some(({ name, pid }) => name === member && pid === null);
+}
+
+export function markRefusing(cluster: LaunchedCluster, member: string): void {
+  getOrAdd(REFUSING, cluster, () => new Set<string>()).add(member);
+}
+
+/** Whether it is no use waiting for the member, because it has crashed or refuses to start. */
+export function staysDown(cluster: LaunchedCluster, { name, pid, hasCrashed }: ClusterMember): boolean {
+  return hasCrashed || (pid === null && REFUSING.get(cluster)?.has(name) === true);
 }

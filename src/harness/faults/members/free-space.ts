@@ -13,7 +13,7 @@ import { REQUEST_MAX_BYTES, requestTimeoutMsOf } from "../../plan/effective-sett
 import { Maintenance } from "../admin/maintenance.ts";
 import { AdminSender } from "../admin/sender.ts";
 import type { FaultContext } from "../fault.ts";
-import { isDown } from "./down.ts";
+import { isDown, staysDown } from "./down.ts";
 import { compareHashes } from "./hashes.ts";
 import { votersOf } from "./learners.ts";
 import { BRIEFLY, isTaskFailure, type Operator, TaskError } from "./operator.ts";
@@ -33,6 +33,8 @@ export class QuotaRecovery {
   readonly #quotaBytes: number;
   #untilMs: number | undefined;
   #freedBytes = 0;
+  /** Once the alarm has been seen, an attempt that finds it gone must still record the disarming. */
+  #hasSeenAlarm = false;
 
   constructor(context: FaultContext, operator: Operator, quotaBytes: number) {
     this.#context = context;
@@ -74,21 +76,25 @@ export class QuotaRecovery {
     }
   }
 
-  /** The voters that are expected to serve. One that has crashed stays down. */
+  /** The voters that are expected to serve. */
   #members(): readonly string[] {
-    return votersOf(this.#context.cluster).flatMap(({ name, hasCrashed }) => (hasCrashed ? [] : name));
+    const { cluster } = this.#context;
+    return votersOf(cluster).flatMap((member) => (staysDown(cluster, member) ? [] : member.name));
   }
 
   /**
    * The members that serve no write. Each of the others has applied all that was acknowledged before this call, and
-   * what it had proposed before, such as an alarm, has been committed.
+   * what it had proposed before, such as an alarm, has been committed. A learner serves none: it cannot be
+   * defragmented, but its full database would raise the alarm again.
    */
   async #away(): Promise<readonly string[]> {
     const members = this.#members();
-    const { interrupted, storeSettings } = this.#context;
+    const { cluster, interrupted, storeSettings } = this.#context;
     const options = interrupted.aborted ? BRIEFLY : { timeoutMs: requestTimeoutMsOf(storeSettings) };
     const served = await Promise.all(members.map((member) => this.#sender.servesWrite(member, options)));
-    return members.filter((_, index) => !served[index]);
+    const voters = votersOf(cluster).map(({ name }) => name);
+    const learners = cluster.members.filter((one) => !voters.includes(one.name) && !staysDown(cluster, one));
+    return [...members.filter((_, index) => !served[index]), ...learners.map(({ name }) => name)];
   }
 
   async #awaitMembers(untilMs: number): Promise<void> {
@@ -109,7 +115,8 @@ export class QuotaRecovery {
 
   async #freeSpace(): Promise<void> {
     const { metric, recordDisarming } = this.#context;
-    if (!(await this.#hasAlarm())) return;
+    this.#hasSeenAlarm ||= await this.#hasAlarm();
+    if (!this.#hasSeenAlarm) return;
     const startMs = performance.now();
     const [first = ""] = this.#members();
     const newest = await this.#maintenance.newestRevision();

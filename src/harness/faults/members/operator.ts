@@ -152,7 +152,7 @@ export class Operator {
     for (let turn = 0; turn === 0 || !ended.aborted; turn++) {
       const dueMs = performance.now();
       const name = await this.untilInterrupted(() => rotation.next());
-      if (interrupted.aborted && turn > 0) break;
+      if (interrupted.aborted) break;
       const startMs = performance.now();
       try {
         if (name === undefined) throw new TaskError("no member is running");

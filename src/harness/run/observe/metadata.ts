@@ -165,5 +165,5 @@ function leasesOfLoad({ recorder, journal }: Comparing, startNs: number): Readon
 /** A fault that is active, or that has failed, may be between two steps of a membership change. */
 function isSizeKnown({ cluster, ledger, journal, isFinal }: Comparing): boolean {
   if (!isFinal || ledger.mayHaveResized || whyNoMembershipChange(cluster.builds) !== null) return false;
-  return !journal.events.some(({ kind }) => kind === "fault-unproven" || kind === "harness-broke");
+  return !journal.events.some(({ kind }) => ["fault-unproven", "fault-unhealed", "harness-broke"].includes(kind));
 }

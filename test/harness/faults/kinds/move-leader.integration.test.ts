@@ -7,6 +7,9 @@ test("no transfer is spent on a member that another fault has taken down", async
   const cluster = killable(await fakeCluster(t));
   for (const follower of ["n1", "n3"]) await cluster.kill(follower);
   const fault = begin({ kind: "move-leader", everyMs: 1 }, cluster);
-  await assert.rejects(async () => (await fault.effect).sustain?.(AbortSignal.abort()), /no other member is running/);
+  await assert.rejects(
+    async () => (await fault.effect).sustain?.(AbortSignal.abort()),
+    /no other member can take over/,
+  );
   await fault.heal();
 });
