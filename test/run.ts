@@ -57,8 +57,11 @@ const POOLS: readonly Pool[] = [
  */
 const OFFLINE: readonly Tier[] = ["unit", "smoke", "thorough", "integration"];
 
-/** Quick unit tests and integration tests end before inlined code has repaid the time that V8 takes to compile it. */
-const QUICK_V8_FLAGS = ["--no-turbo-inlining"];
+/**
+ * Tiers whose tests end before inlined code has repaid the time that V8 takes to compile it, so they run without
+ * inlining. The programs that they start keep it.
+ */
+const WITHOUT_INLINING: readonly Tier[] = ["unit", "thorough", "integration"];
 
 const UNIT_GUARD = new URL("./support/unit-guard.js", import.meta.url).href;
 const PROGRESS_MS = 10_000;
@@ -104,7 +107,7 @@ function launchOf(tier: Tier, signal: AbortSignal): Launch {
     tier,
     nodeOptions: [
       ...(isUnit ? ["--import", UNIT_GUARD] : []),
-      ...(isQuick || tier === "integration" ? QUICK_V8_FLAGS : []),
+      ...(WITHOUT_INLINING.includes(tier) ? ["--no-turbo-inlining"] : []),
       "--enable-source-maps",
       ...nodeOptions,
     ],

@@ -99,15 +99,16 @@ test("a whole .ci/run leaves out the steps that another step or the night has, a
   assert.ok(nightlyList().searches.includes("knobs"));
 });
 
-test("the step pool has the output of both of its halves, and fails if either does", () => {
+test("the step pool runs four tiers, has the output of both of its halves, and fails if either does", () => {
   const step = /^step_pool\(\) \{\n(.*?)^\}/ms.exec(readFileSync(".ci/run", "utf8"))?.[1] ?? assert.fail();
   for (const broken of ["nothing", "script", "in_containers", "use_docker"]) {
     const stubs = ["use_test_programs", "use_docker", "script", "in_containers"].map(
-      (name) => `${name}() { echo "${name} ran"; [ ${name} != ${broken} ]; }`,
+      (name) => `${name}() { echo ${name} "$@"; [ ${name} != ${broken} ]; }`,
     );
     const { stdout, table } = scriptWith({ "pool 1m": step }, stubs.join("\n")).run();
     assert.equal(table, `build PASS, pool ${broken === "nothing" ? "PASS" : "FAIL"}`, broken);
-    assert.match(stdout, /^script ran$.*^use_docker ran$/ms);
+    assert.match(stdout, /^script run integration e2e$.*^use_docker$/ms);
+    assert.equal(/^in_containers docker package$/m.test(stdout), broken !== "use_docker");
   }
 });
 

@@ -1,6 +1,6 @@
-/** Runs conformance tests against the embedded server, and at night also against Shopify's. */
+/** Runs conformance tests against the embedded server, and as nightly cases also against Shopify's. */
 import { describe, type TestContext, test } from "node:test";
-import { nightlyCases } from "../support/nightly.ts";
+import { HAS_NIGHTLY_CASES } from "../support/nightly.ts";
 import { findReal, OURS, type Target } from "./servers.ts";
 
 const TEST_TIMEOUT_MS = 120_000;
@@ -12,7 +12,7 @@ export async function conformance(
   name: string,
   claims: (claim: (title: string, body: Claim, sinceMinor?: number) => void) => void,
 ): Promise<void> {
-  const real = await Promise.all(nightlyCases(findReal).map((find) => find()));
+  const real = HAS_NIGHTLY_CASES ? [await findReal()] : [];
   for (const target of [OURS, ...real]) {
     const title = typeof target === "string" ? "real" : `${target.name}, as of 2.${target.minor}`;
     describe(`${name} (${title})`, { concurrency: 3, skip: typeof target === "string" ? target : false }, () => {

@@ -30,7 +30,8 @@ for (const [name, cause] of [
   test(`mutant:${name} fails its safety checks, so no pair is measured`, async (t) => {
     if (name === "skip-sync" && !countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
     const [junit, markdown] = [join(workspace.folder, `${name}.xml`), join(workspace.folder, `${name}.md`)];
-    const args = [`mutant:${name}`, "ts", "--junit", junit, "--markdown", markdown, "--github"];
+    // The duration also scales the capacity run, which would otherwise use both cores for longer than all the rest.
+    const args = [`mutant:${name}`, "ts", "--duration", "4s", "--junit", junit, "--markdown", markdown, "--github"];
     const { code, stdout, stderr } = await compare(...args).ended;
     assert.equal(code, 2, stderr + stdout);
     assert.match(stdout, cause);

@@ -5,6 +5,24 @@ import { test } from "node:test";
 import { faultline } from "../../support/faultline.ts";
 import { flawedBuild, PLAN, start } from "./tiny-costs.ts";
 
+test("a call that only the new build refuses fails, and the later cases are still measured", async () => {
+  const build = flawedBuild(
+    "refusing",
+    `deleteRange: (request, caller) =>
+    request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`,
+  );
+  const cases = "delete-range, keepalive, hash, concurrent-put";
+  const { code, comparison } = await start("refusing", build, cases).ended;
+  assert.equal(code, 1);
+  assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
+  const [{ b }] = comparison.pairs;
+  for (const metric of ["keepalive.cpu", "concurrent-put.commits", "hash.keepalive-latency", "hash.watch-latency"])
+    assert.ok(b[`cost.${metric}`] > 0, metric);
+  // Concurrent puts are logged once each, and share their syncs.
+  const walBytes = b["cost.concurrent-put.wal-bytes"];
+  assert.ok(walBytes > 1000 && walBytes < 1300 && b["cost.concurrent-put.syncs"] < 1, JSON.stringify(b));
+});
+
 test("a build that saves work with a wrong response has a violation", async () => {
   const build = flawedBuild("lazy", "range: (request, caller) => real.range({ ...request, sortOrder: 0 }, caller)");
   const { code, comparison } = await start("lazy", build, "page-descending").ended;

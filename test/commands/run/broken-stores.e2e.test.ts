@@ -1,19 +1,10 @@
 /** `faultline run` on servers with deliberate bugs: the exit code is not 0, and the first line names the cause. */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { readEvents } from "../../../src/harness/stored/run-files.ts";
 import { faultline, Workspace } from "../../support/faultline.ts";
-
-const PUTS = `
-name: puts
-members: 1
-clients: { deadline: 900ms }
-phases:
-  - { name: steady, open: { ratePerSecond: 200 }, duration: 2s, mix: { put: 1, get-linearizable: 1 } }
-thresholds: [put.steady.p50 < 1s]
-`;
+import { PUTS, startWithOutputs } from "./with-outputs.ts";
 
 /** The snapshot of etcd-ts is its database, so truncating it always loses committed data. */
 const CORRUPTION = `
@@ -30,25 +21,7 @@ faults:
 async function run(t: TestContext, plan: string, target: string, seed = "1") {
   const workspace = new Workspace(plan);
   t.after(() => workspace.remove());
-  const junit = join(workspace.folder, "junit.xml");
-  const bencher = join(workspace.folder, "bencher.json");
-  const perfdash = join(workspace.folder, "perfdash.json");
-  const { code, stdout, stderr } = await workspace.run(
-    "--target",
-    target,
-    "--seed",
-    seed,
-    "--verbose",
-    "--junit",
-    junit,
-    "--github",
-    `--bencher=${bencher}`,
-    `--perfdash=${perfdash}`,
-  ).ended;
-  const folder = workspace.runs()[0] as string;
-  assert.ok(existsSync(join(folder, "report.html")), stderr);
-  const page = readFileSync(join(folder, "report.html"), "utf8");
-  return { code, stdout, stderr, folder, page, junit: readFileSync(junit, "utf8"), bencher, perfdash };
+  return await startWithOutputs(workspace, target, seed).result();
 }
 
 test("a store that fails 95 % of puts at once fails every output, however fast the errors are", async (t) => {

@@ -10,14 +10,14 @@ import type { FileTime } from "./times.ts";
  * Before you raise one, make the tier's expensive files cheaper, or leave some of their cases to the night.
  */
 export const CPU_BUDGETS: Readonly<Partial<Record<Tier, number>>> = {
-  unit: 160,
+  unit: 140,
   smoke: 10,
-  thorough: 320,
+  thorough: 290,
   integration: 640,
   e2e: 1000,
   gate: 200,
   docker: 40,
-  package: 80,
+  package: 100,
 };
 
 const LISTED_FILES = 3;

@@ -1,4 +1,4 @@
-/** `faultline compare` against broken builds that only its measurements, or its wait for a timeout, can find. */
+/** `faultline compare` against builds that fail only in the measured pairs, or by timeouts. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { brokenBuild, failing, file, PHASES, SAFETY, workspace } from "../../commands/compare/broken-builds.ts";

@@ -31,24 +31,6 @@ test("a build passes against itself, and names the case that it cannot run", asy
   assert.match(stdout, /Skipped put-follower: A \(ts\) has no follower/);
 });
 
-test("a call that only the new build refuses fails, and the later cases are still measured", async () => {
-  const build = flawedBuild(
-    "refusing",
-    `deleteRange: (request, caller) =>
-    request.rangeEnd.length > 0 ? Promise.reject(new GrpcError(3, "too wide")) : real.deleteRange(request, caller)`,
-  );
-  const cases = "delete-range, keepalive, hash, concurrent-put";
-  const { code, comparison } = await start("refusing", build, cases).ended;
-  assert.equal(code, 1);
-  assert.match(comparison.headline, /refusing: a range delete was refused: too wide/);
-  const [{ b }] = comparison.pairs;
-  for (const metric of ["keepalive.cpu", "concurrent-put.commits", "hash.keepalive-latency", "hash.watch-latency"])
-    assert.ok(b[`cost.${metric}`] > 0, metric);
-  // Concurrent puts are logged once each, and share their syncs.
-  const walBytes = b["cost.concurrent-put.wal-bytes"];
-  assert.ok(walBytes > 1000 && walBytes < 1300 && b["cost.concurrent-put.syncs"] < 1, JSON.stringify(b));
-});
-
 test("a build that saves time by skipping syncs has a violation, and is not measured", async (t) => {
   if (!countsFlushes(workspace.folder)) return t.skip("this disk counts no flushes");
   const { code, comparison } = await start("unsynced", "mutant:skip-sync", "put").ended;

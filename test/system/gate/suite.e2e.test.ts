@@ -3,13 +3,14 @@
  * change. Each bad build ends non-zero, with the cause in the first line.
  */
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { after, describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import type { SuiteRun } from "../../../src/harness/model/suite-run.ts";
 import { readSamples, readVerdict } from "../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../../src/harness/stored/suite-history.ts";
+import { PUTS, startWithOutputs } from "../../commands/run/with-outputs.ts";
 import { fakeQuotaOption } from "../../support/fake-quota.ts";
 import { type CommandResult, Faultline, faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
@@ -24,15 +25,6 @@ after(() => rmSync(root, { recursive: true, force: true }));
 const SEARCH = "budget: 20s\nsearch: [plan.yaml]\n";
 const ONCE = "budget: 10m\nplans: [plan.yaml]\n";
 const DAY_MS = 86_400_000;
-
-const PUTS = `
-name: puts
-members: 1
-clients: { deadline: 900ms }
-phases:
-  - { name: steady, open: { ratePerSecond: 200 }, duration: 2s, mix: { put: 1, get-linearizable: 1 } }
-thresholds: [put.steady.p50 < 1s]
-`;
 
 /** The pause loses most of the throughput at any speed of the machine, and keeps the member from using up a quota. */
 const PAUSED = `
@@ -88,13 +80,18 @@ function daysEarlier(suiteRun: SuiteRun, days: number): SuiteRun {
 
 // Each test mostly waits, for a budget or for a server that hangs, so four can run at once.
 describe("on a quiet host", { concurrency: 4 }, () => {
-  test("a store that lets 95 % of puts time out meets no latency threshold", async (t) => {
-    const workspace = new Workspace(PUTS);
-    t.after(() => workspace.remove());
-    const { code, stdout } = await workspace.run("--target", "mutant:hanging-puts", "--seed", "1", "--verbose").ended;
-    const folder = workspace.runs()[0] as string;
+  // This load has the host to itself. The other tests begin while the run waits for its recovery probe.
+  const hanging = new Workspace(PUTS);
+  let hangingRun: ReturnType<typeof startWithOutputs>;
+  before(async () => {
+    hangingRun = startWithOutputs(hanging, "mutant:hanging-puts");
+    await hangingRun.command.waitForStderr(/converged/);
+  });
+  after(() => hangingRun.command.ended.then(() => hanging.remove()));
+
+  test("a store that lets 95 % of puts time out meets no latency threshold", async () => {
+    const { code, stdout, folder } = await hangingRun.result();
     assert.equal(code, 1, stdout);
-    assert.ok(existsSync(join(folder, "report.html")));
     assert.match(stdout, /^VERDICT FAIL {2}Liveness failure: 9\d(\.\d)? % of put requests failed .*deadline/m);
     // One stall of the host can cover this short load, and leave no median outside it. A median of null is a timeout.
     const puts = readSamples(folder).stretches?.[0]?.classes.find((summary) => summary.class === "put");

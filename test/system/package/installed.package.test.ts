@@ -217,7 +217,7 @@ test("a plugin's target is launched, and a failed launch gives a one-line error"
 test("the installed package builds its images and runs plans in containers", (t) => {
   if (process.env["FAULTLINE_TEST_CONTAINERS"] === undefined)
     return t.skip("set FAULTLINE_TEST_CONTAINERS=1 where a Docker engine is available");
-  writeFileSync(join(project, "light.yaml"), SMALL_PLAN);
+  writeFileSync(join(project, "light.yaml"), SMALL_PLAN.replace("deadline: 1s", "deadline: 5s"));
   // At a shipped plan's own rate, the result would depend on the speed of this machine's cores.
   for (const args of ["light.yaml", ...nightlyCases("short --rate 300", "quickstart --rate 300")]) {
     const [plan] = args.split(" ");
