@@ -244,8 +244,12 @@ async function verifySyncs(
     const syncs = took[i] ?? null;
     if (syncs === null) {
       // Go etcd's metrics can wait for a commit that the limit holds up.
-      if ((disks.delayedWrites?.(member) ?? 0) > 0) continue;
-      return isDown(cluster, member) ? `${member} was down` : `${member} did not report its fsync durations`;
+      const writes = disks.delayedWrites?.(member) ?? 0;
+      const silence = isDown(cluster, member) ? `${member} was down` : `${member} did not report its fsync durations`;
+      if (writes === 0) return silence;
+      const warning = `${silence} at the end of the fault, so its delay is unknown`;
+      metric({ name: `writes delayed on ${member}`, value: writes, unit: "count", warning });
+      continue;
     }
     const slowed = { member, syncs, regulation: disks.regulation?.(member) ?? null };
     const why = whyNotDelayed(slowed, syncMs);

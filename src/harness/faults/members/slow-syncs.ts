@@ -5,6 +5,8 @@ import { formatRoughDuration } from "../../model/format.ts";
 
 /** The share of the requested delay by which the measured one may differ without a warning. */
 const TOLERANCE = 1 / 3;
+/** Under the lowest limit, which is one write per second, a sync takes much longer than this. */
+const BLOCKED_SYNC_MS = 500;
 
 /** What is known of a member at the end of the fault. */
 export interface SlowedMember {
@@ -22,10 +24,15 @@ export function whyNotDelayed({ member, syncs }: SlowedMember, delayMs: number):
   return meanMs(syncs) > delayMs / 2 ? null : `the mean fsync took only ${meanMs(syncs).toFixed(1)} ms`;
 }
 
-/** Whether the limit holds up the member's first sync, or has kept it waiting for most of the fault. */
+/**
+ * Whether the limit holds up the member's first sync, or has kept it waiting for most of the fault. A busy member
+ * spends that much time in syncs without any limit too, so they must also have been long.
+ */
 export function wasBlockedByLimit({ syncs, regulation }: SlowedMember, faultMs: number): boolean {
   if (regulation === null) return false;
-  return syncs.count === 0 ? regulation.waitedMs > 0 : syncs.sumSeconds * 1000 + regulation.waitedMs > faultMs / 2;
+  if (syncs.count === 0) return regulation.waitedMs > 0;
+  const totalMs = syncs.sumSeconds * 1000 + regulation.waitedMs;
+  return totalMs > faultMs / 2 && totalMs / (syncs.count + 1) > BLOCKED_SYNC_MS;
 }
 
 /** The shortest of the members' mean syncs. It warns if a limit has missed the requested delay. Null without a mean. */

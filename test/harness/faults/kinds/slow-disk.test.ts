@@ -93,7 +93,16 @@ test("a fault that stops every write has had an effect, and reports no mean", as
       const { reason, mean } = await run({ ...given, during, syncMs: 60_000 });
       assert.deepEqual([reason, mean], [null, undefined]);
     }
-  assert.equal((await run({ during: null })).reason, null, "the limit may hold up the member's metrics too");
+});
+
+test("a limit that also holds up the member's metrics has had an effect, and warns that the delay is unknown", async () => {
+  const { reason, metrics } = await run({ during: null });
+  assert.equal(reason, null);
+  assert.match(metrics.get("writes delayed on n1")?.warning ?? "", /^n1 did not report .* so its delay is unknown$/);
+});
+
+test("many quick syncs that fill most of the fault are no delay", async () => {
+  assert.equal((await run({ during: { count: 5000, sumSeconds: 6 } })).reason, "the mean fsync took only 1.2 ms");
 });
 
 test("a delay beyond the lowest limit's reach has had an effect, and draws the warning", async () => {
