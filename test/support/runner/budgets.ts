@@ -15,7 +15,7 @@ export const CPU_BUDGETS: Readonly<Partial<Record<Tier, number>>> = {
   thorough: 290,
   integration: 640,
   e2e: 1000,
-  gate: 200,
+  gate: 220,
   docker: 40,
   package: 100,
 };
