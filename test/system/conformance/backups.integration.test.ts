@@ -130,6 +130,8 @@ test(
     const copies = ["0000000000000007-0000000000000002.snap", "making.tmp", "receiving.tmp"];
     const folder = join(server.dataDirectory, "member", "snap");
     const leaveCopies = (): void => {
+      // Before it exits, the member may use some of the space that it has freed by removing the earlier copies.
+      leaveFree((copies.length + 1) * MEBIBYTE);
       for (const name of copies) writeFileSync(join(folder, name), new Uint8Array(MEBIBYTE));
       leaveFree(0);
     };
