@@ -11,6 +11,7 @@ import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
+import { impactFacts } from "../../harness/report/text/impact/impacts.ts";
 import { type Cell, indicativeText, latencyCell, legendFor, sharedTail } from "../../harness/report/text/indicative.ts";
 import { limitsIn, limitText, rateText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -23,6 +24,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
   const facts = [
     ...named("ratio", comparisonTexts(samples)),
     ...outageFacts(samples),
+    ...impactFacts(samples, verdict),
     ...named("worst", worstPlaceTexts(samples)),
     ...recoveryFacts(samples),
     ...electionFacts(samples),

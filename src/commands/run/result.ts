@@ -4,14 +4,16 @@ import { dirname } from "node:path";
 import { shellWords } from "../../base/shell-word.ts";
 import { sum } from "../../base/sum.ts";
 import { amendVerdict } from "../../harness/checks/verdict.ts";
+import { measureOf } from "../../harness/metrics/measures.ts";
 import { metricsOf, withTimeouts } from "../../harness/metrics/metrics.ts";
 import type { StopSignal } from "../../harness/model/events.ts";
 import { formatDuration, plural } from "../../harness/model/format.ts";
+import { standardName } from "../../harness/model/metric.ts";
 import { ABOUT_RUN, interruptEvidence } from "../../harness/model/outcome.ts";
 import type { Plan } from "../../harness/model/plan.ts";
 import type { Samples } from "../../harness/model/samples.ts";
 import type { Verdict } from "../../harness/model/verdict.ts";
-import { detailedOutcome, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
+import { detailedOutcome, impactBlocks, metricsSections, sideBlocks } from "../../harness/report/ci/run-result.ts";
 import type { ExportedMetric, ResultDocument } from "../../harness/report/document/result.ts";
 import { brokenRunLimit, runCaveats } from "../../harness/report/run/caveats.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
@@ -47,7 +49,7 @@ export function resultOf(
       ...summarySections(samples, verdict),
       ...detailSections(samples, verdict),
       { only: ["terminal"], blocks: leases === null ? [] : leaseLines(leases) },
-      { only: ["markdown"], blocks: sideBlocks(samples, verdict) },
+      { only: ["markdown"], blocks: [...impactBlocks(samples, verdict), ...sideBlocks(samples, verdict)] },
       ...metricsSections(samples, brokenRunLimit(samples, verdict)),
     ],
     json: { samples, verdict, figures: metricsOf(samples, verdict), ...(leases === null ? {} : { leases }) },
@@ -56,7 +58,8 @@ export function resultOf(
 
 /**
  * A run's metrics for a tracker, which compares runs: so latencies include timeouts, and an interrupted run has none.
- * `target` is the text of `--target`.
+ * A tracker may alert on all that it gets, so a measure with `onlyIfNamed` needs a threshold to be among them. `target`
+ * is the text of `--target`.
  */
 export function exportedOfRun(
   { samples, verdict }: Pick<RunResult, "samples" | "verdict">,
@@ -64,8 +67,9 @@ export function exportedOfRun(
   target: string = plan.target.kind,
 ): readonly ExportedMetric[] {
   if (verdict.interrupted) return [];
+  const limited = new Set(verdict.thresholds?.map(({ figure }) => standardName(figure)));
   return withTimeouts(metricsOf(samples, verdict), samples, plan)
-    .filter(({ aliasOf }) => aliasOf === undefined)
+    .filter(({ name, aliasOf }) => aliasOf === undefined && (!measureOf(name)?.onlyIfNamed || limited.has(name)))
     .map((metric) => ({ ...metric, plan: plan.name, target }));
 }
 

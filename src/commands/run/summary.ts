@@ -11,6 +11,7 @@ import { type Period, periodTable, sideStalenessFacts } from "../../harness/repo
 import { checkText } from "../../harness/report/run/verdict-head.ts";
 import { comparisonTexts, onlyClassOf } from "../../harness/report/text/comparison.ts";
 import { steepestGrowthTexts } from "../../harness/report/text/growth.ts";
+import { impactFacts } from "../../harness/report/text/impact/impacts.ts";
 import { DASH_SENTENCE, isMarked, MARK, MARK_SENTENCE } from "../../harness/report/text/indicative.ts";
 import { peakText } from "../../harness/report/text/limit.ts";
 import { worstPlaceTexts } from "../../harness/report/text/places.ts";
@@ -32,6 +33,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...relistFacts(samples),
     ...restoreFacts(samples),
     ...outageFacts(samples),
+    ...impactFacts(samples, verdict),
     // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
     ...failoverFacts(samples),

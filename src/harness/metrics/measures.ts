@@ -73,6 +73,11 @@ export interface Measure {
   readonly isWeighedAgainstStalls?: true;
   /** Set if a healthy store has none of it, whichever path the requests take. */
   readonly isIncident?: true;
+  /**
+   * Set if etcd's guarantees allow any value, and healthy runs differ widely in it. No suite, comparison or tracker
+   * compares it with other runs unless the user names it.
+   */
+  readonly onlyIfNamed?: true;
   /** Set if it is read from a gauge that only etcd's own members export. */
   readonly isEtcdGauge?: true;
   /** Set if it is read from the members' /metrics: always, or only if the OS does not report on their processes. */

@@ -8,8 +8,10 @@ import type { Samples } from "../../model/samples.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { asShown } from "../../model/wording.ts";
 import type { ResultSection, TextBlock } from "../document/result.ts";
+import { isBroken } from "../run/caveats.ts";
 import { withSides } from "../run/intervals.ts";
 import { errorRate, periodTitle, widePeriods } from "../run/periods.ts";
+import { impactFacts } from "../text/impact/impacts.ts";
 import { latencyCell, legendFor, sharedTail } from "../text/indicative.ts";
 import { rateText } from "../text/limit.ts";
 import { pathText } from "../text/method.ts";
@@ -50,9 +52,14 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
   ];
 }
 
+/** The impacts, for Markdown. As in the terminal, they would only distract from a violation or a crash. */
+export function impactBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
+  return isBroken(verdict) ? [] : [{ facts: impactFacts(samples, verdict) }];
+}
+
 /** The terminal's table for Markdown, if it has sides. As there, the speed of a broken store would only distract. */
 export function sideBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
-  if (verdict.outcome.reasons.some(({ kind }) => kind === "violation" || kind === "crash")) return [];
+  if (isBroken(verdict)) return [];
   const { columns, periods } = widePeriods(samples, verdict);
   if (periods.every(({ side }) => side === undefined)) return [];
   const rows = periods.flatMap((period) => period.rows.map((row, i) => [i === 0 ? periodTitle(period) : "", ...row]));

@@ -13,9 +13,10 @@ import { type Html, html } from "../document/html.ts";
 import { headHtml } from "../document/page.ts";
 import type { NextStep } from "../document/result.ts";
 import { environmentRemarks } from "../text/environment.ts";
+import { impactsOf } from "../text/impact/impacts.ts";
 import { pathText } from "../text/method.ts";
 import { itemized } from "../text/policy.ts";
-import { runCaveats } from "./caveats.ts";
+import { isBroken, runCaveats } from "./caveats.ts";
 import { passedLists } from "./passed.ts";
 import { fixSteps, knownBugText, verdictHead } from "./verdict-head.ts";
 
@@ -84,7 +85,7 @@ export function firstScreen(
     ...notes.map((text) => html`<p class="soft">${text}</p>`),
   ];
   const passed = passedLists(samples, verdict);
-  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${figure}${tiles}${passed}${dumpLinks(run)}${description}`;
+  const proof = html`${knownBugs.map((bug) => knownBugHtml(bug, verdict))}${impactList(run)}${figure}${tiles}${passed}${dumpLinks(run)}${description}`;
   const header = headHtml(head, proof);
   return {
     header: head.headline.length > SHORT_HEADLINE_MAX ? html`<div class="wordy">${header}</div>` : header,
@@ -122,6 +123,16 @@ function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly str
   if (!isRunning) return verdict.interrupted ? ["This run was interrupted, so its results are partial."] : [];
   const covered = formatDuration(samples.durationNs);
   return [`This run had not ended when the page was written. It covers the first ${covered}; reload it for more.`];
+}
+
+/** It precedes the figure, which may fill the rest of the screen. */
+function impactList({ samples, verdict }: HeadedRun): Html | null {
+  const impacts = isBroken(verdict) ? [] : impactsOf(samples, verdict);
+  if (impacts.length === 0) return null;
+  const items = impacts.map(
+    ({ label, text, metric }) => html`<dt>${label}</dt><dd>${text} <code>${metric}</code></dd>`,
+  );
+  return html`<dl class="impacts">${items}</dl>`;
 }
 
 function dumpLinks({ events }: HeadedRun): Html | null {

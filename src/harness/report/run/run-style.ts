@@ -15,6 +15,8 @@ header .badge + .soft { font-size: 14px; margin-left: 4px; } .cause { max-width:
 .overview .tiles { flex: 1; margin: 0; grid-template-columns: repeat(auto-fit, minmax(160px, 1fr)); }
 .passed, .passed ul { display: flex; flex-wrap: wrap; gap: 2px 20px; font-size: 13px; } .passed { margin: 6px 0; }
 .passed > a { min-width: 8.5em; } .passed ul { flex: 1 1 300px; margin: 0; padding: 0; list-style: none; } .passed span { white-space: nowrap; }
+.impacts { display: grid; grid-template-columns: auto 1fr; gap: 2px 12px; margin: 8px 0; padding: 2px 0 2px 10px; border-left: 3px solid var(--unknown); font-size: 14px; }
+.impacts dt { font-weight: 600; } .impacts dd { margin: 0; } .impacts code { color: var(--soft); font-size: 12px; }
 .wordy h1 { font-size: 19px; } header pre.command { margin: 0; padding: 6px 12px; }
 header .incident { padding-block: 10px 4px; margin: 10px 0; } .incident pre.log { max-height: 260px; white-space: pre; margin: 8px 0; background: var(--page); }
 .modes th:first-child { color: var(--ink); overflow-wrap: anywhere; } .scripted header .zoom { position: static; }

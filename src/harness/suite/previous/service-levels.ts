@@ -1,7 +1,7 @@
 /** Selects the measurements by which two builds' runs are compared: outages, errors, elections, latencies. */
 
 import { MEASURES } from "../../metrics/measures.ts";
-import { type Scope, scopesOf, sentOf } from "../../metrics/scopes.ts";
+import { type MeasureSubject, type Scope, scopesOf, sentOf } from "../../metrics/scopes.ts";
 import { latencyWithTimeouts, timeoutNsOf } from "../../metrics/timeouts.ts";
 import { joinMetricName, WHOLE_RUN } from "../../model/metric.ts";
 import type { Plan } from "../../model/plan.ts";
@@ -28,6 +28,8 @@ type Reading = Pick<ServiceLevel, "value" | "higherNs" | "isStalled"> & { readon
 
 /** The fewest requests for comparing an interval. With fewer, a handful of outliers would decide. */
 const SAMPLES_MIN = 20;
+/** A subject is compared only if it is listed here, so that a new one cannot fail a suite that passes without it. */
+const SUBJECTS: readonly MeasureSubject[] = ["request", "class", "workload", "watch", "cluster"];
 /** The compared percentiles, each with the measure that is its `higherNs`. */
 const PERCENTILES = { p50: "p90", p99: "max" } as const;
 
@@ -38,7 +40,7 @@ export function serviceLevelsOf(run: Samples, plan: Pick<Plan, "clients" | "keys
   const faulted = new Set(stretches.flatMap(({ name, startNs }) => (startNs >= firstFaultNs ? [name] : [])));
   // The interval `open-loop` pools the time with and without faults, which have different margins.
   const { openLoop: _pooled, ...named } = run;
-  const scopes = scopesOf(named);
+  const scopes = scopesOf(named).filter(({ subject }) => SUBJECTS.includes(subject));
   const inherited = inheritedOutages(scopes, stretches);
   // The margins for an unlucky election assume an open loop, which the workloads are not.
   const hasMargins = ({ subject, where }: Scope): boolean => subject !== "workload" || !faulted.has(where);

@@ -1,0 +1,18 @@
+/** Lists the impacts of a run. The terminal's closing block, the Markdown summary and the page all show this list. */
+
+import type { Samples } from "../../../model/samples.ts";
+import type { Verdict } from "../../../model/verdict.ts";
+import type { Fact } from "../../document/result.ts";
+import type { Impact } from "./impact.ts";
+
+/** Each source returns only its worst case of each kind, which keeps the list short however large the run is. */
+const SOURCES: readonly ((samples: Samples, verdict: Verdict) => readonly Impact[])[] = [];
+
+export function impactsOf(samples: Samples, verdict: Verdict): readonly Impact[] {
+  return SOURCES.flatMap((source) => source(samples, verdict));
+}
+
+/** The impacts as lines of the terminal or of Markdown. */
+export function impactFacts(samples: Samples, verdict: Verdict): readonly Fact[] {
+  return impactsOf(samples, verdict).map(({ label, text, metric }) => [label, `${text} (${metric})`]);
+}
