@@ -8,7 +8,8 @@ import type { FaultKind } from "../../src/harness/faults/fault.ts";
 import { NEMESIS } from "../../src/harness/faults/kinds/nemesis.ts";
 import { FAILPOINTS, type FailpointTrigger } from "../../src/harness/faults/members/failpoints.ts";
 import { COST_MEASURES } from "../../src/harness/metrics/cost-measures.ts";
-import { MEASURES, type Measure } from "../../src/harness/metrics/measures.ts";
+import type { Measure } from "../../src/harness/metrics/measure.ts";
+import { MEASURES } from "../../src/harness/metrics/measures.ts";
 import { samplesNeeded } from "../../src/harness/metrics/percentiles.ts";
 import { DOUBTS } from "../../src/harness/model/doubts.ts";
 import { formatMetric } from "../../src/harness/model/format.ts";
@@ -303,6 +304,10 @@ const OWN_LIMITS: Readonly<Record<string, string>> = {
   recovery: "5s",
   degradation: "300ms",
   failover: "10s",
+  "call-rate": "100/s",
+  "call-outage": "5s",
+  "view-lag": "10s",
+  "lost-holds": "0",
 };
 const SUBJECT_GROUPS = { class: "each class", application: "each application", workload: "lists, leases, locks" };
 const RESTRICTIONS = {

@@ -22,7 +22,8 @@ import { SIDES } from "../model/sides.ts";
 import { WORKLOAD_SUBJECTS } from "../model/timings.ts";
 import { hasHealthyInterval } from "./healthy.ts";
 import { type Interval, measuredIntervals } from "./intervals.ts";
-import { type Measure, measureOf, measuresOf, type PlannedScope } from "./measures.ts";
+import type { Measure, PlannedScope } from "./measure.ts";
+import { measureOf, measuresOf } from "./measures.ts";
 import { hasOpenLoopInterval } from "./open-loop.ts";
 import { placesOf, plannedMembers } from "./places.ts";
 import { possibleSchedules, type Schedule } from "./possible-schedules.ts";
@@ -109,7 +110,7 @@ function* subjectsIn(
     for (const what of ["watch", "watch-lag"]) yield { what, subject: "watch", phases: open };
   }
   for (const subject of ["member", "cluster", "harness"] as const) yield { what: subject, subject, phases };
-  for (const { name, leads } of apps) if (leads !== undefined) yield { what: name, subject: "application", phases };
+  for (const { name } of apps) yield { what: name, subject: "application", phases };
 }
 
 function workloadSubjectsIn(

@@ -6,7 +6,8 @@ import type { Plan } from "../model/plan.ts";
 import type { ValueQualifier } from "../model/qualifiers.ts";
 import { metricFields } from "../model/released.ts";
 import type { Samples } from "../model/samples.ts";
-import { type Measure, measureOf, measuresOf } from "./measures.ts";
+import type { Measure } from "./measure.ts";
+import { measureOf, measuresOf } from "./measures.ts";
 import { type Scope, type Staleness, scopesOf } from "./scopes.ts";
 import { timeoutNsOf } from "./timeouts.ts";
 

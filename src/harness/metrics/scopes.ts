@@ -1,6 +1,7 @@
 /** Arranges a run's samples by subject, place and interval, which is how the table of measures reads them. */
 import { sum } from "../../base/sum.ts";
-import { HEALTHY, type MetricName, OPEN_LOOP, splitMetricName, WHOLE_RUN } from "../model/metric.ts";
+import type { AppIntervalSummary } from "../model/app-samples.ts";
+import { HEALTHY, type MetricName, OPEN_LOOP, WHOLE_RUN } from "../model/metric.ts";
 import { OPERATION_CLASSES } from "../model/operations.ts";
 import {
   type IntervalSummary,
@@ -45,6 +46,8 @@ export interface Scope extends Omit<MetricName, "measure"> {
   readonly side?: SideSummary;
   /** The serializable reads of each member. */
   readonly reads?: readonly StalenessSummary<string>[];
+  /** Absent for an application in the runs of releases up to 0.8.0, which measured only its failovers. */
+  readonly app?: AppIntervalSummary | undefined;
 }
 
 type SubjectData = Omit<Scope, "where" | "run" | "interval">;
@@ -56,7 +59,7 @@ const PROCESSES = (["member", "cluster", "harness"] as const).map((subject) => (
 export function scopesOf(run: Samples, verdict: Staleness = { staleness: [] }): Scope[] {
   const { staleness, stretchStaleness = [], sideStaleness = [] } = verdict;
   const openNames = (run.stretches ?? []).flatMap(({ name, loop }) => (loop === "open" ? name : []));
-  const scopesIn = (where: string, interval: IntervalSummary | undefined, others: SubjectData[] = []): Scope[] => {
+  const scopesIn = (where: string, interval: IntervalSummary | undefined): Scope[] => {
     const windows = where === OPEN_LOOP && run.openLoop !== undefined ? openNames : [where];
     const reads = where === WHOLE_RUN ? staleness : stretchStaleness.filter(({ window }) => windows.includes(window));
     const sideReads = sideStaleness.filter(({ window }) => where === WHOLE_RUN || windows.includes(window));
@@ -65,26 +68,32 @@ export function scopesOf(run: Samples, verdict: Staleness = { staleness: [] }): 
       ...readersOf(reads, run),
       ...sidesIn(interval, sideReads, run),
     ];
-    return [...subjects, ...PROCESSES, ...others].map((data) => ({ ...data, where, run, interval }));
+    return [...subjects, ...PROCESSES, ...applicationsIn(where, run)].map((data) => ({
+      ...data,
+      where,
+      run,
+      interval,
+    }));
   };
-  const applications = (run.failovers ?? []).map(({ app }): SubjectData => ({ what: app, subject: "application" }));
   return [
     ...(run.stretches ?? []).flatMap((interval) => scopesIn(interval.name, interval)),
     ...(run.healthy === undefined ? [] : scopesIn(HEALTHY, run.healthy)),
     ...(run.openLoop === undefined ? [] : scopesIn(OPEN_LOOP, run.openLoop)),
-    ...scopesIn(WHOLE_RUN, run.total, applications),
+    ...scopesIn(WHOLE_RUN, run.total),
   ];
-}
-
-/** The scope of a metric; undefined if the run did not observe its subject in its interval. */
-export function scopeOf(metric: string, scopes: readonly Scope[]): Scope | undefined {
-  const { what, place, where } = splitMetricName(metric) ?? {};
-  return scopes.find((scope) => scope.what === what && scope.place === place && scope.where === where);
 }
 
 /** The number of requests, whatever their outcome. */
 export function sentOf(population: Population | undefined): number {
   return population === undefined ? 0 : population.ok + population.failed + population.unknown;
+}
+
+function applicationsIn(where: string, { applications = [], failovers = [] }: Samples): SubjectData[] {
+  return [...new Set([...applications, ...failovers].map(({ app }) => app))].map((what) => ({
+    what,
+    subject: "application",
+    app: applications.find(({ app }) => app === what)?.intervals.find(({ name }) => name === where),
+  }));
 }
 
 function subjectsIn(interval: IntervalSummary): SubjectData[] {

@@ -26,10 +26,10 @@ import type { Threshold, ThresholdResult } from "../model/threshold.ts";
 import { isWorkloadSubject, type WorkloadSubject } from "../model/timings.ts";
 import { median } from "../stats/median.ts";
 import { knownMetrics, type MeasuredPlan, planMetrics, unitOf, whyTooShort } from "./known.ts";
-import { MEASURES, measureOf } from "./measures.ts";
+import { isOfApplication, MEASURES, measureOf } from "./measures.ts";
 import { metricsOf } from "./metrics.ts";
 import { samplesNeeded } from "./percentiles.ts";
-import { type Population, type Scope, type Staleness, scopeOf, scopesOf, sentOf } from "./scopes.ts";
+import { type Population, type Scope, type Staleness, scopesOf, sentOf } from "./scopes.ts";
 import { latencyWithTimeouts } from "./timeouts.ts";
 
 const FORM = /^(\S+?)\s*(<=|>=|<|>)\s*(\S.*)$/u;
@@ -239,7 +239,7 @@ export function evaluateRunThresholds(
   if (thresholds.length === 0) return [];
   const scopes = scopesOf(samples);
   const results = evaluateThresholds(thresholds, metricsOf(samples, staleness)).map((plain, i): ThresholdResult => {
-    const { isLatency, whyMissing } = measureOf(plain.figure) ?? {};
+    const { isLatency, whyMissing, whyNoValue } = measureOf(plain.figure) ?? {};
     const scope = scopeOf(plain.figure, scopes);
     const population = scope?.population;
     if (isLatency && population !== undefined) {
@@ -255,9 +255,31 @@ export function evaluateRunThresholds(
       const reason = `/metrics failed on ${listText((samples.withoutMetrics ?? []).map((name) => `member ${name}`))}`;
       return { ...plain, reason, lacksMetrics: true };
     }
-    return plain.value === null && whyMissing !== undefined ? { ...plain, reason: whyMissing } : plain;
+    const reason = plain.value === null ? (whyMissing ?? (scope && whyNoValue?.(scope))) : undefined;
+    return reason === undefined ? plain : { ...plain, reason };
   });
-  return results.map((result) => ({ ...withLowerBound(result, scopes), ...coverageOf(result, samples) }));
+  return results.map((result) => ({
+    ...withLowerBound(withIncomplete(result, scopes), scopes),
+    ...coverageOf(result, samples),
+  }));
+}
+
+/** The scope of a metric; undefined if the run did not observe its subject in its interval. */
+function scopeOf(metric: string, scopes: readonly Scope[]): Scope | undefined {
+  const { what, place, where } = splitMetricName(metric) ?? {};
+  // An application may have the name of another subject.
+  const isApplication = isOfApplication(metric);
+  return scopes
+    .filter(({ subject }) => (subject === "application") === isApplication)
+    .find((scope) => scope.what === what && scope.place === place && scope.where === where);
+}
+
+/** What was seen can miss a limit, but cannot meet it for the time that was not seen. */
+function withIncomplete(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
+  const scope = scopeOf(result.figure, scopes);
+  if (scope === undefined || result.verdict === "missed") return result;
+  const reason = measureOf(result.figure)?.whyIncomplete?.(scope) ?? null;
+  return reason === null ? result : { ...result, verdict: "inconclusive", reason, isIncomplete: true };
 }
 
 /** Whether the metric is read from the members' /metrics, which some of them did not serve. */

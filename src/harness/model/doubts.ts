@@ -170,7 +170,7 @@ export const DOUBTS: Readonly<Record<DoubtCause, { readonly meaning: string; rea
   },
   "lower-bound": {
     meaning:
-      "A metric may be worse than measured, because the measurement was cut short. An outage lasted until the fault was healed, watch events never arrived, or the slowest list, keepalive or lock handover did not finish.",
+      "A metric may be worse than measured, because the measurement was cut short. An outage lasted until the fault was healed, watch events never arrived, the slowest list, keepalive or lock handover did not finish, or an application's calls could not be seen.",
     advice:
       "For an outage, make the fault last longer than the threshold's limit. For a watch latency, remove whatever cancels watches, such as compactions. Otherwise, make the phase longer.",
   },

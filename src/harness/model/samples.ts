@@ -1,6 +1,7 @@
 /** The measurements of a run (samples.json): throughput and latency per interval and over time, and the host. */
 
 import type { ShapeTotal } from "./account.ts";
+import type { AppSummary } from "./app-samples.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { MeasuredRoundTrip } from "./delays.ts";
 import type { Growth } from "./growth.ts";
@@ -483,6 +484,8 @@ export interface Samples {
   readonly relists?: { readonly started: number; readonly completed: number };
   /** The members from whose /metrics nothing could be read. Absent if there are none, and up to 0.6.0. */
   readonly withoutMetrics?: readonly string[];
+  /** Each application that has a command. Absent up to 0.8.0. */
+  readonly applications?: readonly AppSummary[];
   /** The failovers of each application that had any. */
   readonly failovers?: readonly { readonly app: string; readonly count: number; readonly maxNs: number }[];
 }

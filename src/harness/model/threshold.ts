@@ -32,6 +32,8 @@ export interface ThresholdResult extends Threshold {
   readonly cpuLimit?: number;
   /** Set if `value` is within an upper limit, but the true value may be higher. */
   readonly isLowerBound?: true;
+  /** Set if some calls of the metric's application may not have been seen. */
+  readonly isIncomplete?: true;
   /** Set if there is no value because a member's /metrics could not be read. */
   readonly lacksMetrics?: true;
   /** Set if the metric names a phase, and so covers only its part before the first fault. `instead` covers more. */

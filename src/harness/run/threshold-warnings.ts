@@ -3,7 +3,7 @@
 import { RECOVERY_ELECTIONS } from "../checks/liveness/liveness.ts";
 import { expectedIntervals, expectedSamples, type PlannedDisruptions } from "../metrics/expected-samples.ts";
 import { intervalsByName } from "../metrics/known.ts";
-import { MEASURES, measureOf } from "../metrics/measures.ts";
+import { isOfApplication, MEASURES, measureOf } from "../metrics/measures.ts";
 import { hasOpenLoopInterval } from "../metrics/open-loop.ts";
 import { samplesNeeded } from "../metrics/percentiles.ts";
 import { directionWarnings, typoWarnings } from "../metrics/threshold-typos.ts";
@@ -103,7 +103,7 @@ function lackOf(figure: string, plan: Plan, registry: Registry, setting: Setting
   const metric = splitMetricName(standardName(figure));
   if (metric === null) return null;
   const role = roleOf(plan.target);
-  if (metric.what === "cluster" && role !== undefined && !hasStatusLeader(role))
+  if (metric.what === "cluster" && !isOfApplication(figure) && role !== undefined && !hasStatusLeader(role))
     return { isCertain: true, reason: `${role.name} has no leader` };
 
   const disruptions = plannedDisruptions(plan, registry);

@@ -19,6 +19,7 @@ import {
   BUSY,
   CAMPAIGNS,
   CUT,
+  calling,
   FALLS_BEHIND,
   FROZEN,
   HANDOVER,
@@ -42,6 +43,7 @@ import {
 const TOLERANCE = 0.01;
 
 // A scenario is simulated once, however many measures it serves.
+const CALLING = calling();
 const LEAKING = leaking();
 const N2_REFUSES = refusing("n2");
 const N3_REFUSES = refusing("n3");
@@ -119,6 +121,16 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "lost-revisions": [[RESTORED, { "cluster.run.lost-revisions": 55 }]],
   downtime: [[RESTORED, { "cluster.run.downtime": 2 * SECOND }]],
   failover: [[HANDOVER, { "app.run.failover": 3 * SECOND }]],
+  "call-rate": [[CALLING, { "app.steady.call-rate": 100, "app.cut.call-rate": 50 }]],
+  "call-errors": [
+    [CALLING, { "app.steady.call-errors": 0, "app.cut.call-errors": 0.5, "app.run.call-errors": 1 / 12 }],
+  ],
+  "call-outage": [[CALLING, { "app.steady.call-outage": 10 * MS, "app.cut.call-outage": 5 * SECOND }]],
+  "call-p50": [[CALLING, { "app.cut.call-p50": 5 * MS }]],
+  "call-p99": [[CALLING, { "app.run.call-p99": 10 * MS }]],
+  "call-max": [[CALLING, { "app.after-cut.call-max": 10 * MS }]],
+  "view-lag": [[CALLING, { "app.cut.view-lag": 5 * SECOND }]],
+  "lost-holds": [[CALLING, { "app.steady.lost-holds": 0, "app.cut.lost-holds": 1 }]],
 };
 
 const RESTORING_PLAN = {

@@ -14,6 +14,7 @@ import { parsePlan } from "../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
 import { withMetrics } from "../../../src/harness/run/evaluate/with-metrics.ts";
+import { CallScript } from "../apps/metrics/script.ts";
 import { verdictOf } from "../reproduce/failures.ts";
 
 export const MS = 1e6;
@@ -30,7 +31,7 @@ phases: [{ name: steady, open: { ratePerSecond: ${RATE} }, duration: 30s, mix: {
 faults: [{ name: cut, partition: { isolate: { site: west } }, phase: steady, at: 10s, duration: 5s }]`;
 export const PLAN = {
   ...parsePlan(PLAN_TEXT, "p", () => 1, BUILT_IN),
-  apps: [{ name: "app", leads: {} }],
+  apps: [{ name: "app", command: ["app"], count: 2, leads: {}, view: {} }],
 } as unknown as Plan;
 
 export interface Request {
@@ -162,7 +163,15 @@ function evaluate(scenario: Scenario) {
       cluster: { members: MEMBERS.map((name) => ({ name })) },
       machine: { warnings: [], ...scenario.machine },
     },
-    load: { driver: { recorder }, saturated: [], starvation: [], cpu: [], appRecords: [], ...scenario.load },
+    load: {
+      driver: { recorder },
+      saturated: [],
+      starvation: [],
+      cpu: [],
+      appRecords: [],
+      measuredApps: [],
+      ...scenario.load,
+    },
     journal: { events, startedAt: new Date(0), nowNs: () => endNs },
   };
   const samples = samplesOfRun("r", recorded as unknown as Parameters<typeof samplesOfRun>[1]);
@@ -261,6 +270,33 @@ export const HANDOVER: Scenario = {
     ],
   },
 };
+
+/**
+ * Two instances each make 50 calls a second, which take 1 to 10 ms. During the cut, those of the first are refused, its
+ * view stands still, and it steps down when its lease of 2 s is overdue.
+ */
+export function calling(): Scenario {
+  const script = new CallScript(PLAN.apps[0]);
+  for (const instance of [0, 1])
+    for (let i = 0; i < 1500; i++) {
+      const isRefused = instance === 0 && isCut(i * 20 * MS);
+      script.call(i / 50, ((i % 10) + 1) / 1000, isRefused ? "unserved" : "answered", { instance });
+    }
+  const instances = new Map([
+    ["app-n1", { lags: [CUT], isComplete: true }],
+    ["app-n2", { lags: [], isComplete: true }],
+  ]);
+  const lease = { lease: "1", ttlMs: 2000 };
+  const appRecords = [
+    { kind: "tapped", atNs: 0 },
+    { kind: "key-owned", key: "k", lease: "1", asked: true, atNs: SECOND },
+    { kind: "acquired", atNs: SECOND },
+    { kind: "released", atNs: 12 * SECOND },
+    { kind: "lease-ended", ...lease, by: "owner", renewedNs: 9.5 * SECOND, earliestNs: 13 * SECOND, atNs: 13 * SECOND },
+    { kind: "ended", atNs: END_NS },
+  ].map((record) => ({ app: "app", instance: "app-n1", ...record }));
+  return { load: { appRecords, measuredApps: [script.play(30, { changes: [CUT], instances })] } };
+}
 
 /** For ten minutes, each quantity of n2 grows by one unit a minute, and faultline's memory by two. */
 export function leaking(): Scenario {

@@ -9,7 +9,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { formatTimestamp, plural } from "../../model/format.ts";
 import { PHRASES } from "../../model/released.ts";
 import type { CheckResult, CounterexampleStep, Finding, Situation } from "../../model/verdict.ts";
-import { inWording, type Wording, worded } from "../../model/wording.ts";
+import { inWording, type Phrase, type Wording, worded } from "../../model/wording.ts";
 import type { Hold } from "../metrics/holds.ts";
 import type { Lock } from "../metrics/locks.ts";
 import { type App, instanceNames } from "../model/app.ts";
@@ -35,7 +35,7 @@ export interface NeededSituation extends Omit<Situation, "app"> {
 
 export interface AppReport {
   /** What was seen: "4 holds". */
-  readonly summary: string;
+  readonly summary: string | Phrase;
   readonly checked: number;
   readonly findings?: readonly Finding[];
   readonly warnings?: readonly string[];
@@ -122,11 +122,13 @@ function concluded(app: string, report: AppReport): Conclusion {
     if (finding !== undefined) return `; ${finding.text}`;
     return doubt === undefined ? "" : `, but ${inWording(doubt, wording).text}`;
   };
+  const seen = (wording: Wording): string =>
+    typeof report.summary === "string" ? report.summary : report.summary[wording];
   const isPass = finding === undefined && doubt === undefined;
   // Only a pass can be mistaken for proof of what was not tested.
   const untested = isPass ? missed.map((situation) => `${app}: ${untestedText(situation)}.`) : [];
   return {
-    ...worded((wording) => ({ summary: `${app}: ${report.summary}${ending(wording)}.` })),
+    ...worded((wording) => ({ summary: `${app}: ${seen(wording)}${ending(wording)}.` })),
     checked,
     doubt,
     stepDowns,

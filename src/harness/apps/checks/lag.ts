@@ -7,6 +7,7 @@ import type { RunEvent } from "../../model/events.ts";
 import { formatRoughDuration, formatTimestamp } from "../../model/format.ts";
 import { MEMBERS_MAX, memberNames } from "../../model/plan.ts";
 import type { Finding } from "../../model/verdict.ts";
+import type { Phrase } from "../../model/wording.ts";
 import { faultEffects } from "../metrics/holds.ts";
 import { type AppRecordOf, recordsOfKind, type ViewLag } from "../model/checks.ts";
 import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
@@ -14,8 +15,12 @@ import { type AppHistory, type AppReport, exceeds } from "./kind.ts";
 /** Without a limit, a longer lag is a warning. gRPC clients wait about a second before they reconnect. */
 const WARNING_MS = 2000;
 
-/** The summary is empty, or continues that of the check. */
-export function lagReport(history: AppHistory): Required<Omit<AppReport, "checked" | "situations" | "stepDowns">> {
+interface LagReport extends Required<Pick<AppReport, "findings" | "warnings" | "doubts" | "starved">> {
+  /** Empty, or continues the summary of the check. */
+  readonly summary: Phrase;
+}
+
+export function lagReport(history: AppHistory): LagReport {
   const { app, records, starvation } = history;
   const maxLagMs = app.view?.maxLagMs;
   const limitNs = (maxLagMs ?? WARNING_MS) * 1e6;
@@ -39,8 +44,18 @@ export function lagReport(history: AppHistory): Required<Omit<AppReport, "checke
       starved.push(...lags.filter((lag) => exceeds(lag, limitNs, starvation) === "starved"));
     }
   }
-  const summary = longestNs === 0 ? "" : `, longest lag ${formatRoughDuration(longestNs)}`;
-  return { summary, findings, warnings, doubts, starved };
+  return { summary: summaryOf(longestNs, records), findings, warnings, doubts, starved };
+}
+
+/** The check limits only the lag outside faults, which alone would pass for the longest of the run. */
+function summaryOf(outsideNs: number, records: AppHistory["records"]): Phrase {
+  const longestNs = recordsOfKind(records, "lag-measured")
+    .flatMap(({ lags }) => lags)
+    .reduce((longest, lag) => Math.max(longest, lengthNs(lag)), 0);
+  const stored = outsideNs === 0 ? "" : `, longest lag ${formatRoughDuration(outsideNs)}`;
+  if (longestNs === outsideNs) return { stored, shown: stored };
+  const outside = outsideNs === 0 ? "none" : formatRoughDuration(outsideNs);
+  return { stored, shown: `, longest lag ${formatRoughDuration(longestNs)} (${outside} outside faults)` };
 }
 
 /** The parts of an instance's lags in which no fault affected it or its members. */

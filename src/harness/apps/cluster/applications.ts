@@ -3,6 +3,7 @@
 import type { LaunchedCluster } from "../../cluster/cluster.ts";
 import type { ProcessExit } from "../../host/managed-process.ts";
 import type { App } from "../model/app.ts";
+import type { CallObserver } from "../model/calls.ts";
 import type { TrafficListener } from "../model/traffic-events.ts";
 
 /** What happens to an instance. Listeners get the events at once and in order. */
@@ -93,6 +94,8 @@ export function isAppCluster(cluster: LaunchedCluster): cluster is AppCluster {
 export interface InstanceTraffic {
   /** Learns of each request and response before it is passed on. Default: nothing does. */
   listener: TrafficListener;
+  /** Learns of each connection that opens from now on, and of its calls. Default: nothing does. */
+  calls: CallObserver;
   /** The number of its connections that are open, and that it has ever opened. */
   readonly open: number;
   readonly opened: number;

@@ -1,4 +1,5 @@
 /** Compares one instance's view with the store at every change of either, and measures for how long keys differ. */
+import type { Wait } from "../model/calls.ts";
 import type { ViewLag } from "../model/checks.ts";
 import { displayText } from "./recorder.ts";
 import type { StoredKeys, Version } from "./stored-keys.ts";
@@ -14,7 +15,7 @@ interface Difference {
   readonly viewed: { readonly value: ViewedValue; readonly atNs: number; readonly unchangedUntilNs: number }[];
 }
 
-/** A change lags until the view shows it or a later one, so a view may skip values. Startup is not measured. */
+/** A change lags until the view shows it or a later one, so a view may skip values. */
 export class LagMeter implements ViewListener {
   /** False once a limit was exceeded, or the view could not be read. */
   isComplete = true;
@@ -22,8 +23,15 @@ export class LagMeter implements ViewListener {
   readonly #store: StoredKeys;
   readonly #limits: typeof LAG_LIMITS;
   readonly #differences = new Map<string, Difference>();
-  /** The longest lag that began in each second. */
   readonly #lags = new Map<number, ViewLag>();
+  readonly #waits = new Map<number, Wait>();
+  /** The times from each start until the instance first reported its view, while the store had keys. */
+  readonly #startups: Wait[] = [];
+  #firstChangeNs: number | undefined;
+  /** The time of the report, change or end that is being handled. */
+  #nowNs = 0;
+  /** The lags that reach this time had not ended. */
+  #finishedNs = Number.POSITIVE_INFINITY;
   /** Whether the instance has reported its view since its start. */
   #isComparing = false;
   #unmatched = 0;
@@ -36,13 +44,23 @@ export class LagMeter implements ViewListener {
     view.listener = this;
   }
 
+  /** The lags after the startup, which `view.maxLag` limits. */
   get lags(): readonly ViewLag[] {
     return [...this.#lags.values()].sort((a, b) => a.startNs - b.startNs);
   }
 
+  /** All times in which the view differed. An instance that never loads its view must not seem to have no lag. */
+  get waits(): readonly Wait[] {
+    return [...this.#startups, ...this.#waits.values()].map(({ startNs, endNs }) =>
+      endNs >= this.#finishedNs ? { startNs, endNs, isUnended: true } : { startNs, endNs },
+    );
+  }
+
   reported(changed: readonly string[], atNs: number, unchangedUntilNs: number): void {
+    this.#nowNs = atNs;
     if (!this.#canCompare()) return;
     if (!this.#isComparing) {
+      this.#endStartup(atNs);
       this.#isComparing = true;
       for (const key of this.#store.keys()) this.storeChanged(key, atNs);
     }
@@ -51,13 +69,15 @@ export class LagMeter implements ViewListener {
 
   /** Call after the store's value of `key` has changed. */
   storeChanged(key: string, atNs: number): void {
+    this.#nowNs = atNs;
+    this.#firstChangeNs ??= atNs;
     if (!this.#canCompare() || !this.#isComparing) return;
     const value = this.#store.get(key);
     const { stored, viewed } = this.#differenceOf(key);
     const index = viewed.findIndex((version) => agrees(version.value, value));
     const early = viewed[index];
     if (early !== undefined) {
-      this.#record(key, "behind", this.#remove(stored), early.unchangedUntilNs);
+      this.#record(key, "behind", this.#remove(stored), early.unchangedUntilNs, early.atNs);
       this.#remove(viewed, index + 1);
     }
     if (agrees(this.#view.get(key), value)) this.#settle(key, this.#view.knownUntilNs(atNs));
@@ -65,9 +85,20 @@ export class LagMeter implements ViewListener {
   }
 
   ended(atNs: number): void {
-    if (this.#canCompare())
+    this.#nowNs = atNs;
+    if (this.#canCompare()) {
+      if (!this.#isComparing) this.#endStartup(atNs);
       for (const key of this.#differences.keys()) this.#settle(key, this.#view.knownUntilNs(atNs));
+    }
     this.#isComparing = false;
+  }
+
+  /** Ends the measurement with the run. */
+  finish(atNs: number): void {
+    const isOpen = this.#differences.size > 0 || !this.#isComparing;
+    if (isOpen) this.#finishedNs = atNs;
+    this.ended(atNs);
+    this.#hasStopped = true;
   }
 
   /** Keeps the lags up to `atNs`, and measures no more. */
@@ -75,6 +106,13 @@ export class LagMeter implements ViewListener {
     this.ended(atNs);
     this.isComplete = false;
     this.#hasStopped = true;
+  }
+
+  #endStartup(endNs: number): void {
+    // After lost output, the comparison begins again without a start.
+    if (!this.#view.isRunning || !this.isComplete || this.#firstChangeNs === undefined) return;
+    if (this.#startups.length >= this.#limits.lags) this.isComplete = false;
+    else this.#startups.push({ startNs: Math.max(this.#view.startedNs, this.#firstChangeNs), endNs });
   }
 
   #viewChanged(key: string, atNs: number, unchangedUntilNs: number): void {
@@ -125,18 +163,35 @@ export class LagMeter implements ViewListener {
     return versions.splice(0, count)[0]?.atNs;
   }
 
-  #record(key: string, state: ViewLag["state"], startNs: number | undefined, endNs: number): void {
-    if (startNs === undefined || endNs <= startNs) return;
-    const second = Math.floor(startNs / 1e9);
-    const longest = this.#lags.get(second);
-    if (longest !== undefined && lengthNs(longest) >= endNs - startNs) return;
-    this.#lags.set(second, { key: displayText(key), state, startNs, endNs });
-    if (this.#lags.size <= this.#limits.lags) return;
-    const [shortest] = [...this.#lags].reduce((a, b) => (lengthNs(a[1]) <= lengthNs(b[1]) ? a : b));
-    this.#lags.delete(shortest);
+  /**
+   * The view certainly differed until `endNs`, and was seen to agree at `seenNs`. With a probe, those are not the same.
+   * The check takes the first, so that a violation is true. The metric takes the second, so that a probe that fails
+   * hides no lag.
+   */
+  #record(
+    key: string,
+    state: ViewLag["state"],
+    startNs: number | undefined,
+    endNs: number,
+    seenNs: number = this.#nowNs,
+  ): void {
+    if (startNs === undefined) return;
+    this.#keep(this.#lags, { startNs, endNs }, () => ({ key: displayText(key), state, startNs, endNs }));
+    this.#keep(this.#waits, { startNs, endNs: seenNs }, () => ({ startNs, endNs: seenNs }));
+  }
+
+  /** Keeps the longest that began in each second, and of too many seconds the longest. */
+  #keep<Kept extends Wait>(bySecond: Map<number, Kept>, span: Wait, create: () => Kept): void {
+    const second = Math.floor(span.startNs / 1e9);
+    const longest = bySecond.get(second);
+    if (lengthNs(span) <= (longest === undefined ? 0 : lengthNs(longest))) return;
+    bySecond.set(second, create());
+    if (bySecond.size <= this.#limits.lags) return;
+    const [shortest] = [...bySecond].reduce((a, b) => (lengthNs(a[1]) <= lengthNs(b[1]) ? a : b));
+    bySecond.delete(shortest);
   }
 }
 
-function lengthNs({ startNs, endNs }: ViewLag): number {
+function lengthNs({ startNs, endNs }: Wait): number {
   return endNs - startNs;
 }

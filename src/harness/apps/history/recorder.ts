@@ -174,7 +174,7 @@ export class AppRecorder {
       if (record.kind === "started") Object.assign(instance, { isReady: false, startedNs: this.#nowNs() });
       this.#endSightings(record.instance, instance);
       this.#release(instance);
-      instance.view?.restart(this.#nowNs());
+      instance.view?.restart(this.#nowNs(), instance.isRunning);
     }
     if (!this.#hasEnded) this.records.push({ atNs: this.#nowNs(), app: this.#app.name, ...record });
   }

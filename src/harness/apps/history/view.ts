@@ -46,6 +46,7 @@ export class PrintedView {
   isIncomplete = false;
   /** When the instance last started. */
   startedNs = 0;
+  isRunning = false;
   /** When it first reported its view after that. */
   reportedNs: number | null = null;
   /** Whether any line has reported a value, rather than only a key. */
@@ -97,8 +98,10 @@ export class PrintedView {
     this.#probedNs = startNs;
   }
 
-  restart(atNs: number): void {
+  /** Call at each start and exit of the instance. */
+  restart(atNs: number, isRunning = true): void {
     this.listener?.ended(atNs);
+    this.isRunning = isRunning;
     this.startedNs = atNs;
     this.reportedNs = null;
     this.#entries.clear();

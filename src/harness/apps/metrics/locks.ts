@@ -4,10 +4,13 @@ import { groupBy } from "../../../base/group-by.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { RunEvent } from "../../model/events.ts";
-import { type AppRecord, RECOVERY_MARGIN_MS, recordsOfKind } from "../model/checks.ts";
+import { type AppRecord, type AppRecordOf, RECOVERY_MARGIN_MS, recordsOfKind } from "../model/checks.ts";
 import { whyUnobserved } from "../model/traffic.ts";
 import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
 import { endsUnseen, faultEffects, type Hold, holdsByLock } from "./holds.ts";
+
+/** A client may count the TTL from before the response that the gateway saw. */
+const OVERDUE_SHARE = 0.95;
 
 export interface LockHold extends ClaimedHold {
   /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */
@@ -92,6 +95,28 @@ export function recoveryMs(ttlMs: number | null): number {
  */
 export function disturbs(fault: Span, held: Span, ttlMs: number | null): boolean {
   return fault.startNs <= held.endNs && fault.endNs >= Math.max(held.startNs, held.endNs - recoveryMs(ttlMs) * 1e6);
+}
+
+/**
+ * When each hold was lost: its lease or key was taken, or it ended after a TTL without a renewal, which is when a
+ * client gives its lease up. Null if the records cannot tell.
+ */
+export function lostHoldsOf(
+  records: readonly AppRecord[],
+  events: readonly RunEvent[],
+): readonly { readonly instance: string; readonly atNs: number }[] | null {
+  const holds = locksOf(records, events).flatMap((lock) => lock.holds);
+  if (holds.length === 0 || whyUnobserved(records) !== null || records.some(({ kind }) => kind === "dropped"))
+    return null;
+  const leases = new Map<string | null, AppRecordOf<"lease-ended">>(
+    recordsOfKind(records, "lease-ended").map((ended) => [ended.lease, ended]),
+  );
+  return holds.flatMap(({ acquired: { instance }, claim, losses, startNs, endNs }) => {
+    const lease = leases.get(claim?.owned.lease ?? null);
+    const overdueNs = lease === undefined ? [] : [lease.renewedNs + lease.ttlMs * OVERDUE_SHARE * 1e6];
+    const atNs = Math.min(...losses.map(lossNs), ...overdueNs);
+    return atNs <= endNs ? { instance, atNs: Math.max(startNs, atNs) } : [];
+  });
 }
 
 /**

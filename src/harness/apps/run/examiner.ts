@@ -14,10 +14,11 @@ export class Examiner {
   readonly #probesEnded = new AbortController();
   #probing: Promise<void> | undefined;
 
-  constructor(context: AppContext, etcd: Etcd) {
+  /** `etcd` fails over among the members, and `members` has a client for each. */
+  constructor(context: AppContext, etcd: Etcd, members: readonly Etcd[]) {
     const { app, signal } = context;
     this.#context = { ...context, signal: AbortSignal.any([signal, this.#closed.signal]) };
-    this.views = app.view && new ViewObserver(this.#context, app.view, etcd);
+    this.views = app.view && new ViewObserver(this.#context, app.view, etcd, members);
   }
 
   /** Call once the instances have started. Rejects with `LaunchError` if one does not get ready. */

@@ -7,22 +7,29 @@ import { WatchError } from "../../../client/watch.ts";
 import { nodeClock } from "../../../env/node/clock.ts";
 import { pollUntil } from "../../../env/poll.ts";
 import { clientOptionsOf } from "../../cluster/client.ts";
-import type { Cluster } from "../../cluster/cluster.ts";
+import { type Cluster, initialMemberNames } from "../../cluster/cluster.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Registry } from "../../registry.ts";
 import type { Journal } from "../../run/journal.ts";
+import { electionTimeoutMsOf } from "../../run/observe/recovery.ts";
 import { unfinished } from "../checks/exits.ts";
 import type { Applications } from "../cluster/applications.ts";
 import { AppRecorder, displayText } from "../history/recorder.ts";
+import { AppIntervals } from "../metrics/intervals.ts";
+import type { MeasuredApp } from "../metrics/summary.ts";
 import type { App } from "../model/app.ts";
 import type { AppRecord } from "../model/checks.ts";
+import { measureCalls } from "./calls.ts";
 import { Examiner } from "./examiner.ts";
 import { awaitStepDown, outlastLease } from "./lease-expiry.ts";
+import { runSoFar } from "./summaries.ts";
 import { TrafficObserver } from "./traffic.ts";
 
 const POLL_MS = 100;
 
 interface Observed {
-  readonly plan: Pick<Plan, "apps">;
+  readonly plan: Plan;
+  readonly registry: Registry;
   readonly apps: Applications;
   readonly cluster: Cluster;
   readonly journal: Journal;
@@ -32,11 +39,16 @@ interface Observed {
 
 /** Create it before the applications start, and call `close` however the run ends. */
 export class AppObserver {
+  /** The applications that `finish` has finished measuring. */
+  readonly measured: MeasuredApp[] = [];
   readonly #context: Observed;
   readonly #recorders = new Map<string, AppRecorder>();
   readonly #examiners = new Map<string, Examiner>();
   /** It bypasses the proxies, so faults on links do not affect it. */
   readonly #etcd: Etcd;
+  /** One for each member, past the proxies too. */
+  readonly #members: readonly Etcd[];
+  readonly #calls: readonly Omit<MeasuredApp, "views">[];
   readonly #traffic: TrafficObserver;
   #watching = new AbortController();
 
@@ -44,11 +56,14 @@ export class AppObserver {
     const { plan, apps, cluster, journal, prng } = context;
     this.#context = context;
     const endpoints = cluster.members.map(({ directClientEndpoint }) => directClientEndpoint);
-    this.#etcd = new Etcd(clientOptionsOf(endpoints, { tls: cluster.tls, user: cluster.logins?.operator, prng }));
+    const settings = { tls: cluster.tls, user: cluster.logins?.operator, prng };
+    this.#etcd = new Etcd(clientOptionsOf(endpoints, settings));
+    this.#members = endpoints.map((endpoint) => new Etcd(clientOptionsOf([endpoint], settings)));
     for (const app of plan.apps ?? []) {
       const recorder = new AppRecorder(app, journal.nowNs);
       this.#recorders.set(app.name, recorder);
-      this.#examiners.set(app.name, new Examiner({ ...context, app, recorder, clock: nodeClock }, this.#etcd));
+      const examiner = new Examiner({ ...context, app, recorder, clock: nodeClock }, this.#etcd, this.#members);
+      this.#examiners.set(app.name, examiner);
       void this.#watchKeys(app, 1);
     }
     apps.holderOf = (app) => this.#recorders.get(app)?.holder ?? null;
@@ -71,6 +86,9 @@ export class AppObserver {
       else recorder?.add(event);
     });
     this.#traffic = new TrafficObserver(apps, this.#recorders, this.#etcd.client, journal.nowNs);
+    this.#calls = (plan.apps ?? [])
+      .filter(({ command }) => command !== undefined)
+      .map((app) => measureCalls(app, apps, journal.nowNs, () => this.#intervalsSoFar()));
   }
 
   /** Starts the applications, and waits until they are ready. Rejects with an `EnvironmentError`. */
@@ -102,6 +120,13 @@ export class AppObserver {
       recorder.end();
     });
     await Promise.all(finishing);
+    for (const calls of this.#calls) {
+      for (const meter of calls.meters) {
+        if (this.#traffic.isBypassed(meter.instance)) meter.whyHidden ??= "bypassed its proxies";
+        meter.finish();
+      }
+      this.measured.push({ ...calls, views: this.#examiners.get(calls.app.name)?.views?.measured });
+    }
     return [...this.#recorders.values()].flatMap(({ records }) => records).sort((a, b) => a.atNs - b.atNs);
   }
 
@@ -123,7 +148,15 @@ export class AppObserver {
   async close(): Promise<void> {
     await Promise.all([...this.#examiners.values()].map((examiner) => examiner.close()));
     this.#traffic.close();
-    await this.#etcd.close();
+    await Promise.all([this.#etcd, ...this.#members].map((etcd) => etcd.close()));
+  }
+
+  #intervalsSoFar(): AppIntervals {
+    const { plan, registry, cluster, journal } = this.#context;
+    const timing = { electionTimeoutMs: electionTimeoutMsOf(plan, registry), durationNs: journal.nowNs() };
+    return new AppIntervals(
+      runSoFar({ plan, members: initialMemberNames(cluster), events: journal.events, ...timing }),
+    );
   }
 
   async #watchKeys(app: App, firstRevision: number): Promise<void> {

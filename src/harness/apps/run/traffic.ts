@@ -20,6 +20,7 @@ export class TrafficObserver {
   readonly #nowNs: () => number;
   readonly #traffic: TrafficRecorder;
   readonly #bypasses = new Map<string, () => Promise<string | null>>();
+  readonly #bypassed = new Set<string>();
   readonly #closed = new AbortController();
   readonly #appOfInstance = new Map<string, string>();
   /** Until a lost cluster has been restored, the end of a lease would be taken for its expiry. */
@@ -48,9 +49,15 @@ export class TrafficObserver {
   async finish(app: App): Promise<void> {
     for (const instance of instanceNames(app)) {
       const bypass = await this.#bypasses.get(instance)?.();
+      if (bypass) this.#bypassed.add(instance);
       const reason = bypass ? `the proxies of ${instance} were bypassed: ${bypass}` : this.#whyUnread();
       if (reason !== null) this.#traffic.add({ kind: "unobserved", instance, reason });
     }
+  }
+
+  /** Whether `finish` has found that the instance reached a member past its gateway. */
+  isBypassed(instance: string): boolean {
+    return this.#bypassed.has(instance);
   }
 
   clusterLost(): void {

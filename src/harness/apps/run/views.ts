@@ -1,6 +1,5 @@
 /** Follows the store's keys under a view's prefix, makes the plan's writes there, and compares the views with them. */
 import type { Etcd } from "../../../client/app/etcd.ts";
-import type { Mirror } from "../../../client/app/mirror.ts";
 import { pause, pollUntil } from "../../../env/poll.ts";
 import { formatCount } from "../../model/format.ts";
 import { LagMeter } from "../history/lag.ts";
@@ -8,13 +7,21 @@ import { APP_LIMITS } from "../history/recorder.ts";
 import { StoredKeys } from "../history/stored-keys.ts";
 import { type Listing, type PrintedView, shortValue } from "../history/view.ts";
 import { faultEffects, faultTimes } from "../metrics/holds.ts";
+import type { MeasuredViews } from "../metrics/summary.ts";
 import { instanceNames } from "../model/app.ts";
 import { recordsOfKind, type View, type ViewChanges, type Writes } from "../model/checks.ts";
 import type { AppContext } from "./context.ts";
+import { type KeyChange, StoreFollower } from "./follower.ts";
 
 const POLL_MS = 100;
 /** Leaves room in a view for the application's own keys. */
 const WRITES_MAX = APP_LIMITS.viewKeys / 2;
+/** The next write waits no longer for this one, which may have gone to a faulted member. */
+const WRITE_PATIENCE_MS = 200;
+/** Changes that are closer together count as one period of changes. */
+const CHANGES_GAP_NS = 500e6;
+/** Beyond this number, the last period is prolonged. */
+const CHANGE_PERIODS_MAX = 50_000;
 /** Deleted keys count too. */
 const FOLLOWED_KEYS_MAX = 2 * APP_LIMITS.viewKeys;
 
@@ -35,46 +42,53 @@ export class ViewObserver {
   readonly #context: AppContext;
   readonly #settings: View;
   readonly #etcd: Etcd;
+  readonly #members: readonly Etcd[];
+  readonly #changes: { readonly startNs: number; endNs: number }[] = [];
   readonly #store = new StoredKeys();
   readonly #meters = new Map<string, LagMeter>();
   readonly #loadEnded = new AbortController();
   /** Null unless the store's keys are being followed. */
-  #mirror: Mirror | null = null;
+  #follower: StoreFollower | null = null;
   #writing: Promise<void> | undefined;
   #writes = 0;
   /** Aborted from the loss of the cluster until it has been restored. */
   #serving = new AbortController();
   #hasWriteFailed = false;
 
-  constructor(context: AppContext, settings: View, etcd: Etcd) {
+  constructor(context: AppContext, settings: View, etcd: Etcd, members: readonly Etcd[]) {
     this.#context = context;
     this.#settings = settings;
     this.#etcd = etcd;
+    this.#members = members;
     for (const instance of instanceNames(context.app))
       this.#meters.set(instance, new LagMeter(context.recorder.viewOf(instance), this.#store));
   }
 
+  /** Complete after `finish`. */
+  get measured(): MeasuredViews {
+    const instances = [...this.#meters].map(
+      ([name, { waits, isComplete }]) => [name, { lags: waits, isComplete }] as const,
+    );
+    return { changes: this.#changes, instances: new Map(instances) };
+  }
+
   /** Call before the instances start. Never rejects: the records say if the keys could not be followed. */
   async follow(): Promise<void> {
-    try {
-      const mirror = await this.#etcd.mirror(this.#settings.prefix, { signal: this.#context.signal });
-      this.#mirror = mirror;
-      mirror.signal.addEventListener("abort", () => {
-        if (this.#mirror === mirror) this.#stopFollowing((mirror.signal.reason as Error).message);
-      });
-      mirror.onChange((changes) => this.#apply(changes));
-      const listed = new Map(mirror);
-      const keys = new Set([...this.#store.keys(), ...listed.keys()]);
-      this.#apply([...keys].map((key) => ({ key, value: listed.get(key) ?? null })));
-    } catch (error) {
-      this.#stopFollowing((error as Error).message);
-    }
+    const follower = new StoreFollower({
+      changed: (changes) => this.#apply(changes),
+      listed: (listed) => {
+        const keys = new Set([...this.#store.keys(), ...listed.keys()]);
+        this.#apply([...keys].map((key) => ({ key, value: listed.get(key) ?? null })));
+      },
+      failed: (reason) => this.#stopFollowing(reason),
+    });
+    this.#follower = follower;
+    await follower.start(this.#members, this.#settings.prefix, this.#context.signal);
   }
 
   clusterLost(): void {
-    const mirror = this.#mirror;
-    this.#mirror = null;
-    mirror?.close();
+    this.#follower?.close();
+    this.#follower = null;
     this.#serving.abort();
   }
 
@@ -109,34 +123,53 @@ export class ViewObserver {
       for (const instance of recorder.views.keys()) recorder.add({ kind: "not-compared", instance, reason });
     }
     for (const [instance, meter] of this.#meters) {
-      meter.ended(journal.nowNs());
+      meter.finish(journal.nowNs());
       recorder.add({ kind: "lag-measured", instance, lags: meter.lags, isComplete: meter.isComplete });
     }
   }
 
-  #apply(changes: readonly { readonly key: string; readonly value: string | null }[]): void {
+  #apply(changes: readonly KeyChange[]): void {
     const atNs = this.#context.journal.nowNs();
-    for (const { key, value } of changes)
-      if (this.#store.set(key, value, atNs)) for (const meter of this.#meters.values()) meter.storeChanged(key, atNs);
+    for (const { key, value } of changes) {
+      if (!this.#store.set(key, value, atNs)) continue;
+      for (const meter of this.#meters.values()) meter.storeChanged(key, atNs);
+      this.#noteChange(atNs);
+    }
     if (this.#store.size > FOLLOWED_KEYS_MAX)
       this.#stopFollowing(`there have been more than ${formatCount(FOLLOWED_KEYS_MAX)}`);
   }
 
+  #noteChange(atNs: number): void {
+    const last = this.#changes.at(-1);
+    const isFull = this.#changes.length >= CHANGE_PERIODS_MAX;
+    if (last !== undefined && (isFull || atNs - last.endNs < CHANGES_GAP_NS)) last.endNs = atNs + 1;
+    else this.#changes.push({ startNs: atNs, endNs: atNs + 1 });
+  }
+
   #stopFollowing(reason: string): void {
     const { app, journal, signal } = this.#context;
-    const mirror = this.#mirror;
-    this.#mirror = null;
-    mirror?.close();
+    this.#follower?.close();
+    this.#follower = null;
     for (const meter of this.#meters.values()) meter.giveUp(journal.nowNs());
     if (!signal.aborted) journal.note(`stopped following the keys in the view of ${app.name}: ${reason}`);
   }
 
   async #keepWriting(writes: Writes): Promise<void> {
     const ended = AbortSignal.any([this.#loadEnded.signal, this.#context.signal]);
+    const { clock } = this.#context;
+    // The client's timeout limits their number.
+    const inFlight = new Set<Promise<void>>();
     while (!ended.aborted && this.#writes < WRITES_MAX) {
-      await this.#write(writes);
-      if (!ended.aborted) await pause(this.#context.clock, writes.everyMs, ended);
+      const done = new AbortController();
+      const write = this.#write(writes).then(() => {
+        inFlight.delete(write);
+        done.abort();
+      });
+      inFlight.add(write);
+      await pause(clock, WRITE_PATIENCE_MS, done.signal);
+      if (!ended.aborted) await pause(clock, writes.everyMs, ended);
     }
+    await Promise.all(inFlight);
   }
 
   /** A write may fail under a fault. That is harmless, because only changes that were seen in the store count. */
@@ -165,7 +198,7 @@ export class ViewObserver {
     const polling = { clock, intervalMs: POLL_MS, timeoutMs: this.#settings.withinMs, signal };
     const first = await this.#list();
     const revision = [...first.values()].reduce((latest, { modRevision }) => Math.max(latest, modRevision), 0);
-    await pollUntil(() => this.#mirror === null || this.#mirror.revision >= revision, polling);
+    await pollUntil(() => this.#follower === null || this.#follower.revision >= revision, polling);
     const changes = new Map([...this.#meters.keys()].map((instance) => [instance, this.#changesFor(instance)]));
     const startNs = journal.nowNs();
     const pending = new Map<string, readonly string[]>();
@@ -184,7 +217,7 @@ export class ViewObserver {
     const { recorder, journal } = this.#context;
     const { hasValues, reportedNs } = recorder.viewOf(instance);
     const hasChanged = (fromNs: number, toNs = Number.POSITIVE_INFINITY): boolean =>
-      this.#mirror !== null && this.#store.hasLastingChange(fromNs, toNs, hasValues);
+      this.#follower !== null && this.#store.hasLastingChange(fromNs, toNs, hasValues);
     const compactions = recordsOfKind(recorder.records, "watch-compacted");
     const faults = faultTimes(journal.events);
     // While TCP may be silent, a watch may or may not get a change, so that counts as neither during nor after a fault.

@@ -1,10 +1,12 @@
 /**
- * The near end of an instance's links. It ends TLS and reads along, so that faults know the instance's leases, watches
- * and writes whatever its transport. Behind it are the link's proxy, the member's client proxy, and the member.
+ * The near end of an instance's links. It ends TLS and reads along, so that the instance's calls are measured, and
+ * faults know its leases, watches and writes, whatever its transport. Behind it are the link's proxy, the member's
+ * client proxy, and the member.
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import type { GatewayPorts, InstanceTraffic } from "../cluster/applications.ts";
+import { type CallObserver, type ConnectionObserver, UNOBSERVED_CONNECTION } from "../model/calls.ts";
 import type { TrafficEvent, TrafficListener } from "../model/traffic-events.ts";
 import { Tap } from "./tap/tap.ts";
 import type { Transport } from "./transport.ts";
@@ -66,10 +68,11 @@ export class Gateway implements InstanceTraffic {
   opened = 0;
   watches = 0;
   listener: TrafficListener = () => undefined;
+  calls: CallObserver = { connect: () => UNOBSERVED_CONNECTION };
   readonly leases: Set<bigint> = new Set();
   readonly #transport: Transport;
   /** The open connections, each with the member that it leads to. */
-  readonly #sockets = new Map<Socket, string>();
+  readonly #sockets = new Map<Socket, { readonly to: string; readonly observer: ConnectionObserver }>();
   /** The faults that wait for a response to lose. */
   readonly #waiting = new Set<(isLost: boolean) => void>();
 
@@ -83,26 +86,35 @@ export class Gateway implements InstanceTraffic {
 
   /** Implements `GatewayPorts.connections`. */
   connectionsTo(member: string): GatewayPorts["connections"] {
-    return [...this.#sockets].flatMap(([{ remotePort, localPort }, to]) =>
+    return [...this.#sockets].flatMap(([{ remotePort, localPort }, { to }]) =>
       to === member && remotePort !== undefined && localPort !== undefined ? [[remotePort, localPort] as const] : [],
     );
   }
 
   /** Serves one of the instance's connections to `member` through the proxy at `port`. */
   serve(raw: Socket, member: string, port: number): void {
-    const tap = new Tap((event) => this.#read(event, raw));
+    const observer = this.calls.connect();
+    const tap = new Tap((event) => this.#read(event, raw), observer);
     this.opened++;
-    this.#sockets.set(raw, member);
+    this.#sockets.set(raw, { to: member, observer });
     this.listener({ kind: "connected", member });
     raw.once("close", () => {
       this.#sockets.delete(raw);
+      observer.ended("other");
       tap.close();
     });
-    this.#transport(raw, { host: HOST, port }, (client, server) => relay(raw, client, server, tap));
+    this.#transport(raw, { host: HOST, port }, (client, server) => {
+      // The calls end when either side closes. The socket stays open for as long as a frozen member does not follow.
+      for (const event of ["end", "error"]) {
+        client.once(event, () => observer.ended("instance"));
+        server.once(event, () => observer.ended("other"));
+      }
+      relay(raw, client, server, tap);
+    });
   }
 
   reset(): void {
-    for (const socket of this.#sockets.keys()) reset(socket);
+    for (const socket of this.#sockets.keys()) this.#reset(socket);
   }
 
   loseResponse(signal: AbortSignal): Promise<boolean> {
@@ -132,7 +144,13 @@ export class Gateway implements InstanceTraffic {
     const [first] = this.#waiting;
     if (first === undefined || socket.destroyed) return;
     this.#waiting.delete(first);
-    reset(socket);
+    this.#reset(socket);
     first(true);
+  }
+
+  /** The calls fail at once, although the tap may still read their responses in the bytes at hand. */
+  #reset(socket: Socket): void {
+    this.#sockets.get(socket)?.observer.ended("other");
+    reset(socket);
   }
 }

@@ -1,6 +1,6 @@
 /** Puts a metric and its change into words, for a reader who does not know the grammar of metrics' names. */
 
-import { measureOf } from "../../metrics/measures.ts";
+import { isOfApplication, measureOf } from "../../metrics/measures.ts";
 import { splitCostMetric } from "../../model/costs.ts";
 import { formatChange, formatMetric } from "../../model/format.ts";
 import { HEALTHY, type MetricUnit, splitMetricName, standardName, WHOLE_RUN } from "../../model/metric.ts";
@@ -28,6 +28,7 @@ export function metricWords(name: string): string {
   if (cost !== null)
     return `${row.label} ${cost.measure.endsWith("-latency") ? "beside" : "of"} ${cost.costCase.label}`;
   const { what, place, measure } = parts;
+  if (isOfApplication(name)) return `${what} ${row.label}`;
   const operation = OPERATION_CLASSES.find((known) => known === what);
   const subject = operation === undefined ? (SUBJECTS.get(what) ?? what) : OPERATIONS[operation].label;
   const words = row.isLatency

@@ -20,6 +20,8 @@ import { waive } from "../../policy/waivers.ts";
 import { measuredText, qualifiersOf } from "../../report/text/threshold.ts";
 
 const STALLED = "the host stalled";
+const UNSEEN_CALLS_ADVICE =
+  "Name an interval in which every instance was connected, or use a fault that leaves connections open, such as `as: drop`.";
 const KINDS = { met: "pass", missed: "threshold", inconclusive: "inconclusive" } as const;
 
 /**
@@ -108,7 +110,11 @@ export function thresholdEvidence(result: ThresholdResult): Evidence {
   const isUnmeasured = result.value === null && result.verdict === "inconclusive";
   return {
     ...about("threshold", result.text),
-    ...classified(KINDS[result.verdict], result.isLowerBound ? "lower-bound" : "too-few-samples"),
+    ...classified(
+      KINDS[result.verdict],
+      result.isLowerBound || result.isIncomplete ? "lower-bound" : "too-few-samples",
+    ),
+    ...(result.isIncomplete && { advice: UNSEEN_CALLS_ADVICE }),
     ...(result.lacksMetrics && { advice: NO_METRICS_ADVICE }),
     ...(isUnmeasured ? rephrased(measured, summaryWith) : { summary: summaryWith(measured.stored) }),
   };

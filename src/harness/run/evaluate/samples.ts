@@ -1,6 +1,7 @@
 /** Builds a run's history header and its samples.json. */
 
 import { failoversOf } from "../../apps/metrics/locks.ts";
+import { summarizeApps } from "../../apps/run/summaries.ts";
 import { disruptionsOf } from "../../checks/liveness/disruptions.ts";
 import { RECOVERY_ELECTIONS } from "../../checks/liveness/liveness.ts";
 import { Stalls } from "../../checks/liveness/stalls.ts";
@@ -24,6 +25,7 @@ import { hasProxyContainer, plannedPath } from "../../model/proxies.ts";
 import { withEnvironmentQualifiers } from "../../model/released.ts";
 import type { Environment, Samples } from "../../model/samples.ts";
 import type { ServerSamples } from "../../model/server.ts";
+import { isContention } from "../../model/starvation.ts";
 import { traitsField, traitsOf } from "../../model/store-traits.ts";
 import { inWording, worded } from "../../model/wording.ts";
 import { settingsOf } from "../../plan/workloads.ts";
@@ -117,7 +119,7 @@ export interface Measurements extends HostReadings, Omit<RunFacts, keyof HostRea
 
 export function measurementsOf(
   run: string,
-  recorded: Omit<Recorded, "load"> & { readonly load: Omit<LoadResult, "driver" | "appRecords"> },
+  recorded: Omit<Recorded, "load"> & { readonly load: Omit<LoadResult, "driver" | "appRecords" | "measuredApps"> },
 ): Measurements {
   const { plan, registry, command, subject, load, journal } = recorded;
   const { unsent, cpu, server, starvation, cpuSaturation, realTimeNs } = load;
@@ -175,5 +177,20 @@ export function samplesOfRun(run: string, recorded: Recorded): Samples {
   const [restore] = events
     .filter((event) => event.kind === "cluster-restored")
     .map(({ lostWrites, lostRevisions, downtimeNs }) => ({ lostWrites, lostRevisions, downtimeNs }));
-  return { ...samples, ...(failovers.length > 0 && { failovers }), ...(restore && { restore }) };
+  return {
+    ...samples,
+    ...applicationsOf(recorded, samples.durationNs),
+    ...(failovers.length > 0 && { failovers }),
+    ...(restore && { restore }),
+  };
+}
+
+function applicationsOf(recorded: Recorded, durationNs: number): Pick<Samples, "applications"> {
+  const { plan, registry, subject, load, journal } = recorded;
+  if (load.measuredApps.length === 0) return {};
+  const members = initialMemberNames(subject.cluster);
+  const electionTimeoutMs = electionTimeoutMsOf(plan, registry);
+  const run = { plan, members, electionTimeoutMs, events: journal.events, durationNs };
+  const stalls = load.starvation.filter((stall) => !isContention(stall));
+  return { applications: summarizeApps(load.measuredApps, load.appRecords, run, stalls) };
 }

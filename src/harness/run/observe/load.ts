@@ -8,6 +8,7 @@ import type { TlsOptions } from "../../../env/node/streams-tls.ts";
 import type { StreamNetwork } from "../../../env/streams.ts";
 import { ToxiproxyClient } from "../../../toxiproxy/client.ts";
 import type { Applications } from "../../apps/cluster/applications.ts";
+import type { MeasuredApp } from "../../apps/metrics/summary.ts";
 import type { AppRecord } from "../../apps/model/checks.ts";
 import { AppObserver } from "../../apps/run/observer.ts";
 import type { Cluster, ClusterMember, LaunchedCluster, SpareMember } from "../../cluster/cluster.ts";
@@ -108,6 +109,7 @@ export interface Session {
 export interface LoadResult extends ServerReadings, HostReadings {
   readonly driver: LoadDriver;
   readonly appRecords: readonly AppRecord[];
+  readonly measuredApps: readonly MeasuredApp[];
   readonly unsent: number;
   /** For how long the load generator had real-time priority. */
   readonly realTimeNs: number;
@@ -193,11 +195,11 @@ async function driveLoad(context: LoadContext): Promise<LoadResult> {
     const realTimeNs = await runPhases(context, opened, controller, observer, availability, runs);
     await driver.finish();
     await context.precautions?.finish();
-    const appRecords = await afterLoad(context, driver, observer, runs);
+    const ofApps = await afterLoad(context, driver, observer, runs);
     const unsent = runs.reduce((sum, run) => sum + run.unsent, 0);
     const hostReadings = await host.finish(driver.workerStarvation);
     const saturated = saturatedPhases(plan.phases, runs);
-    return { driver, ...(await meter.stop()), ...hostReadings, appRecords, unsent, realTimeNs, saturated };
+    return { driver, ...(await meter.stop()), ...hostReadings, ...ofApps, unsent, realTimeNs, saturated };
   } finally {
     clearInterval(display);
     watchingEnd.abort();
@@ -335,14 +337,14 @@ async function runSession(context: LoadContext, driver: LoadDriver, controller: 
 
 /**
  * Settles the cluster, cleans up after the workloads, examines the applications and probes recovery. Adds the final
- * reads to `runs`, and resolves with the applications' records.
+ * reads to `runs`, and resolves with what was observed of the applications.
  */
 async function afterLoad(
   context: LoadContext,
   driver: LoadDriver,
   observer: AppObserver | undefined,
   runs: PhaseRun[],
-): Promise<readonly AppRecord[]> {
+): Promise<Pick<LoadResult, "appRecords" | "measuredApps">> {
   const { plan, registry, journal, signal, progress } = context;
   await context.inStep?.();
   await awaitRetransmissions(context);
@@ -369,7 +371,7 @@ async function afterLoad(
   if (isExternal(plan.target) && hadErrors) await lateWrites(plan, progress);
   await verifyHealth(context);
   requestDumps(context, driver);
-  return appRecords;
+  return { appRecords, measuredApps: observer?.measured ?? [] };
 }
 
 async function runGroup(

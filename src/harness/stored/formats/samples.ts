@@ -2,6 +2,7 @@
 
 import { z } from "zod";
 import { ACCOUNT_OUTCOMES, type AccountEntry } from "../../model/account.ts";
+import { CALL_ERRORS, SYMPTOMS } from "../../model/app-samples.ts";
 import type { EpochFacts } from "../../model/epochs.ts";
 import { GROWTH_MEASURES } from "../../model/growth.ts";
 import { OPERATION_CLASSES } from "../../model/operations.ts";
@@ -202,6 +203,42 @@ const starvation = z.array(
   span.extend({ resource: z.enum(["cpu", "disk"]), cause: z.enum(STARVATION_CAUSES).optional() }),
 );
 
+const longestWait = z.object({ ns: number, isUnended: z.literal(true).optional() });
+
+const instanceSummary = z.object({
+  instance: text,
+  ok: number,
+  errors: number,
+  outage: longestWait,
+  unseen: z.object({ ns: number, reason: text }).optional(),
+  lag: longestWait.extend({ isComplete: z.boolean() }).optional(),
+  lostHolds: number.optional(),
+  symptoms: z.array(z.enum(SYMPTOMS)).optional(),
+});
+
+const application = z.object({
+  app: text,
+  intervals: z.array(
+    z.object({
+      name: text,
+      perSecond: number,
+      latency: z.object({ count: number, unanswered: number, latenciesNs: z.record(text, number) }),
+      hasChanges: z.boolean().optional(),
+      instances: z.array(instanceSummary),
+    }),
+  ),
+  buckets: z.array(span.extend({ ok: number, errors: z.partialRecord(z.enum(CALL_ERRORS), number), ...percentiles })),
+  periods: z.array(
+    z.object({
+      instance: text,
+      failures: z.array(span.extend({ count: number })),
+      outages: z.array(span),
+      unseen: z.array(span.extend({ reason: text })),
+      lags: z.array(span),
+    }),
+  ),
+});
+
 export const EPOCH_FACTS: Format<EpochFacts> = format(
   z.object({
     epoch: z.int(),
@@ -249,6 +286,7 @@ export const SAMPLES: Format<Samples> = format(
     electionsWithoutFault: number.optional(),
     restore: z.object({ lostWrites: number, lostRevisions: number, downtimeNs: number }).optional(),
     withoutMetrics: texts.optional(),
+    applications: z.array(application).optional(),
     failovers: z.array(z.object({ app: text, count: number, maxNs: number })).optional(),
   }),
 );

@@ -58,3 +58,32 @@ test("a change that is undone, or that a view cannot show, is not a lasting one"
   equal(isLasting(["a", "b", null], false), true);
   equal(isLasting(Array.from({ length: 50 }, (_, i) => String(i))), true);
 });
+
+test("for the metric, a view also lags until it is first reported, and until a probe shows a change", () => {
+  const waitsOf = (isProbed: boolean, report: (view: PrintedView) => void) => {
+    const view = new PrintedView({ prefix: "k", put: "(?<key>k)(?<value>.)", withinMs: 1 }, 10, isProbed);
+    const store = new StoredKeys();
+    const meter = new LagMeter(view, store);
+    view.restart(0);
+    store.set("k", "0", 1);
+    meter.storeChanged("k", 1);
+    report(view);
+    store.set("k", "1", 4e9);
+    meter.storeChanged("k", 4e9);
+    if (isProbed) view.readProbe(["k1"], 8e9, 8.1e9);
+    meter.finish(9e9);
+    return meter.waits;
+  };
+  deepEqual(
+    waitsOf(false, () => undefined),
+    [{ startNs: 1, endNs: 9e9, isUnended: true }],
+  );
+  deepEqual(waitsOf(false, (view) => view.read("k0", 2e9)).at(-1), { startNs: 4e9, endNs: 9e9, isUnended: true });
+  deepEqual(
+    waitsOf(true, (view) => view.readProbe(["k0"], 1.9e9, 2e9)),
+    [
+      { startNs: 1, endNs: 2e9 },
+      { startNs: 4e9, endNs: 8.1e9 },
+    ],
+  );
+});

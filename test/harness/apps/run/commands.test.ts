@@ -9,7 +9,7 @@ import { FIRST, gist, Rig, SECOND } from "./rig.ts";
 
 /** Only a view needs the store. */
 function examinerOf(rig: Rig): Examiner {
-  return new Examiner(rig.context, {} as Etcd);
+  return new Examiner(rig.context, {} as Etcd, []);
 }
 
 test("`ready` waits for every instance, and names one that is late", async () => {

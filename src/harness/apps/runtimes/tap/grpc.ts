@@ -3,13 +3,24 @@ import { unzipSync } from "node:zlib";
 import { Flag, FrameParser, FrameType, PREFACE } from "../../../../grpc/frames.ts";
 import { HeaderBlocks } from "../../../../grpc/header-blocks.ts";
 import { MessageReader } from "../../../../grpc/messages.ts";
+import { decodeMessage } from "../../../../grpc/status.ts";
+import { parseTimeout } from "../../../../grpc/timeout.ts";
+import type { CallEnding, ConnectionObserver } from "../../model/calls.ts";
 import type { TrafficListener } from "../../model/traffic-events.ts";
-import { type Call, MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
+import { MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
+import { endingOfStatus } from "./endings.ts";
+import { type MeasuredCall, measured } from "./measured.ts";
 
 const FRAME_MAX_BYTES = 2 ** 24;
+const JSON_OVER_HTTP2 = "JSON over HTTP/2";
+
+interface RequestHead {
+  readonly path: string;
+  readonly timeoutMs: number | null;
+}
 
 interface Stream {
-  readonly call: Call;
+  readonly call: MeasuredCall;
   readonly request: MessageReader;
   readonly response: MessageReader;
 }
@@ -17,29 +28,36 @@ interface Stream {
 /** `request` and `response` throw on bytes that they cannot parse. */
 export class GrpcTap {
   readonly #emit: TrafficListener;
+  readonly #observer: ConnectionObserver;
   readonly #streams = new Map<number, Stream>();
   #prefaceLeft = PREFACE.length;
-  readonly #blocks = new HeaderBlocks((fields) => fields[fields.indexOf(":path") + 1] ?? "", {
-    block: (id, _, path) => this.#open(id, path),
+  readonly #blocks = new HeaderBlocks(requestHeadOf, { block: (id, _, head) => this.#open(id, head) });
+  readonly #responseBlocks = new HeaderBlocks(endingOf, {
+    block: (id, isLast, ending) => isLast && this.#end(id, ending),
   });
   readonly #requests = new FrameParser(FRAME_MAX_BYTES, {
     frame: (type, flags, id, bytes, start, end) => {
       if (type === FrameType.HEADERS) this.#blocks.headers(flags, id, bytes, start, end);
       else if (type === FrameType.CONTINUATION) this.#blocks.continuation(flags, bytes, start, end);
       else if (type === FrameType.DATA) this.#data("request", id, flags, bytes.subarray(start, end));
-      else if (type === FrameType.RST_STREAM) this.#end(id);
+      else if (type === FrameType.RST_STREAM) this.#end(id, "cancelled");
     },
   });
   readonly #responses = new FrameParser(FRAME_MAX_BYTES, {
     frame: (type, flags, id, bytes, start, end) => {
-      if (type === FrameType.DATA) this.#data("response", id, flags, bytes.subarray(start, end));
-      if (type === FrameType.RST_STREAM || (type === FrameType.HEADERS && (flags & Flag.END_STREAM) !== 0))
-        this.#end(id);
+      if (type === FrameType.HEADERS) this.#responseBlocks.headers(flags, id, bytes, start, end);
+      else if (type === FrameType.CONTINUATION) this.#responseBlocks.continuation(flags, bytes, start, end);
+      else if (type === FrameType.DATA) this.#data("response", id, flags, bytes.subarray(start, end));
+      // Either way, the stream ends without a status.
+      if (type === FrameType.RST_STREAM || (type === FrameType.DATA && (flags & Flag.END_STREAM) !== 0))
+        this.#end(id, "unserved");
     },
   });
 
-  constructor(emit: TrafficListener) {
+  constructor(emit: TrafficListener, observer: ConnectionObserver) {
     this.#emit = emit;
+    this.#observer = observer;
+    observer.reached("handshake");
   }
 
   request(bytes: Buffer): void {
@@ -49,18 +67,24 @@ export class GrpcTap {
   }
 
   response(bytes: Buffer): void {
+    this.#observer.reached("grpc");
     this.#responses.push(bytes);
   }
 
   close(): void {
-    for (const id of this.#streams.keys()) this.#end(id);
+    for (const id of this.#streams.keys()) this.#end(id, "disconnected");
   }
 
-  #open(id: number, path: string): void {
-    if (/^\/v\d(alpha|beta)?\//.test(path)) this.#emit({ kind: "unreadable", reason: "JSON over HTTP/2" });
-    const call = openCall(path, this.#emit);
-    if (call === null) return;
+  #open(id: number, { path, timeoutMs }: RequestHead): void {
+    // Some clients send their calls without waiting for the member's first frame.
+    this.#observer.reached("grpc");
+    if (/^\/v\d(alpha|beta)?\//.test(path)) {
+      this.#emit({ kind: "unreadable", reason: JSON_OVER_HTTP2 });
+      this.#observer.hidesCalls(JSON_OVER_HTTP2);
+    }
     if (this.#streams.size >= PENDING_MAX) throw new Error("too many open calls");
+    const call = measured(path, openCall(path, this.#emit), timeoutMs, this.#observer);
+    if (call === null) return;
     this.#streams.set(id, { call, request: messageReader(), response: messageReader() });
   }
 
@@ -75,10 +99,29 @@ export class GrpcTap {
     stream[direction].push(data, 0, data.length, { message: (bytes) => read((codec) => codec.decode(bytes)) });
   }
 
-  #end(id: number): void {
-    this.#streams.get(id)?.call.end?.();
+  #end(id: number, ending: CallEnding): void {
+    const { call } = this.#streams.get(id) ?? {};
     this.#streams.delete(id);
+    call?.settle?.(ending);
+    call?.end?.();
   }
+}
+
+function requestHeadOf(fields: readonly string[]): RequestHead {
+  return { path: fieldOf(fields, ":path") ?? "", timeoutMs: parseTimeout(fieldOf(fields, "grpc-timeout") ?? "") };
+}
+
+/** What a response's headers mean if they are its last. */
+function endingOf(fields: readonly string[]): CallEnding {
+  const status = fieldOf(fields, "grpc-status");
+  if (status === undefined) return "unserved";
+  return endingOfStatus(Number(status), decodeMessage(fieldOf(fields, "grpc-message") ?? ""));
+}
+
+/** `fields` has names and values in turn. */
+function fieldOf(fields: readonly string[], name: string): string | undefined {
+  for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) return fields[i + 1];
+  return undefined;
 }
 
 function messageReader(): MessageReader {

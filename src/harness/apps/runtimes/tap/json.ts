@@ -2,12 +2,15 @@
 import { methodAt } from "../../../../proto/gateway-paths.ts";
 import { fromJson } from "../../../../proto/json.ts";
 import { JsonError } from "../../../../proto/json-scanner.ts";
+import type { CallEnding, ConnectionObserver } from "../../model/calls.ts";
 import type { TrafficListener } from "../../model/traffic-events.ts";
 import { type Call, MESSAGE_MAX_BYTES, openCall, PENDING_MAX } from "./calls.ts";
+import { endingOfHttpStatus, endingOfJsonError } from "./endings.ts";
 import { Http1Splitter } from "./http1.ts";
+import { type MeasuredCall, measured } from "./measured.ts";
 
 interface Exchange {
-  readonly call: Call | null;
+  readonly call: MeasuredCall | null;
   readonly isHead: boolean;
   /** Each message of the response is wrapped in `result` or `error`. */
   readonly isStream: boolean;
@@ -16,9 +19,12 @@ interface Exchange {
 /** `request` and `response` throw on bytes that are not HTTP. */
 export class JsonTap {
   readonly #emit: TrafficListener;
+  readonly #observer: ConnectionObserver;
   /** The requests whose response has not begun, oldest first. */
   readonly #pending: Exchange[] = [];
-  #responding: Call | null = null;
+  #responding: MeasuredCall | null = null;
+  /** What the response has said so far. */
+  #ending: CallEnding = "answered";
   #requestBody: ObjectSplitter | undefined;
   #responseBody: ObjectSplitter | undefined;
   readonly #requests = new Http1Splitter("request", {
@@ -29,11 +35,13 @@ export class JsonTap {
   readonly #responses = new Http1Splitter("response", {
     begin: (line) => this.#beginResponse(line),
     body: (text) => this.#responseBody?.push(text),
-    end: () => this.#endResponse(),
+    end: () => this.#endResponse(this.#ending),
   });
 
-  constructor(emit: TrafficListener) {
+  constructor(emit: TrafficListener, observer: ConnectionObserver) {
     this.#emit = emit;
+    this.#observer = observer;
+    observer.reached("http");
   }
 
   request(bytes: Buffer): void {
@@ -45,7 +53,7 @@ export class JsonTap {
   }
 
   close(): void {
-    this.#endResponse();
+    this.#endResponse("disconnected");
     for (const { call } of this.#pending.splice(0)) call?.end?.();
   }
 
@@ -55,7 +63,8 @@ export class JsonTap {
     if (this.#pending.length >= PENDING_MAX) throw new Error("too many open calls");
     const { pathname } = new URL(target, "http://member");
     const method = methodAt(pathname.replace(/^\/v3alpha\//, "/v3/"));
-    const call = openCall(method?.path ?? pathname, this.#emit);
+    const path = method?.path ?? pathname;
+    const call = measured(path, openCall(path, this.#emit), null, this.#observer);
     this.#pending.push({ call, isHead: verb === "HEAD", isStream: method?.responseStream === true });
     this.#requestBody = this.#bodyFor(call?.request, false);
     return true;
@@ -69,14 +78,20 @@ export class JsonTap {
     if (exchange === undefined || Number.isNaN(status) || status === 101) throw new Error("not an HTTP response");
     const { call, isHead, isStream } = exchange;
     this.#responding = call;
+    this.#ending = endingOfHttpStatus(status);
     if (status < 300) {
       call?.succeeded?.();
       this.#responseBody = this.#bodyFor(call?.response, isStream);
-    }
+    } else if (call?.settle !== undefined) this.#responseBody = new ObjectSplitter((object) => this.#readError(object));
     return !isHead && status !== 204 && status !== 304;
   }
 
-  #endResponse(): void {
+  #readError(object: string): void {
+    this.#ending = endingOfJsonError(object) ?? this.#ending;
+  }
+
+  #endResponse(ending: CallEnding): void {
+    this.#responding?.settle?.(ending);
     this.#responding?.end?.();
     this.#responding = null;
     this.#responseBody = undefined;
@@ -87,7 +102,8 @@ export class JsonTap {
     return new ObjectSplitter((object) => {
       const message = isWrapped ? /^\{\s*"result"\s*:(.*)\}$/s.exec(object)?.[1] : object;
       try {
-        if (message !== undefined) read((codec) => fromJson(codec, message));
+        if (message === undefined) this.#readError(object);
+        else read((codec) => fromJson(codec, message));
       } catch (error) {
         if (!(error instanceof JsonError)) throw error;
         // Some versions of etcd accept more than the standard mapping. The connection's framing is still intact.

@@ -1,0 +1,104 @@
+/** Finds the intervals in which an instance suffered more than the faults imply, and than a healthy failover shows. */
+import { getOrAdd } from "../../../base/get-or-add.ts";
+import { type Interval, lengthOf, type Span } from "../../metrics/intervals.ts";
+import { SpanSet } from "../../metrics/span-set.ts";
+import type { Symptom } from "../../model/app-samples.ts";
+import type { RunEvent } from "../../model/events.ts";
+import type { Failures } from "./call-tallies.ts";
+import { faultEffects } from "./holds.ts";
+import { overlapping } from "./intervals.ts";
+
+/** A cluster has a new leader, and a client has reconnected, this many election timeouts after a change. */
+const FAILOVER_ELECTIONS = 3;
+/**
+ * A write that a member has forwarded to a lost leader is never answered, and etcd gives it up after 5 s and two
+ * election timeouts. A client that waits for it has an outage this long after the new leader is known.
+ */
+const LOST_WRITE_NS = 6e9;
+/** Less than this, beyond what is expected, is no incident. */
+const FAILURES_MIN = 3;
+const WAIT_MIN_NS = 2e9;
+
+/** The facts of a run that explain the symptoms of any application. */
+export interface Circumstances {
+  readonly events: readonly RunEvent[];
+  /** When the store could not serve by design, as without a quorum. */
+  readonly down: readonly Span[];
+  /** When the host stalled. */
+  readonly stalls: readonly Span[];
+  readonly electionNs: number;
+  readonly recoveryNs: number;
+  /** The instances of all applications. A fault on anything else is a fault on the store. */
+  readonly instances: ReadonlySet<string>;
+}
+
+export interface InstanceHistory {
+  readonly instance: string;
+  readonly failures: readonly Failures[];
+  readonly outages: readonly Span[];
+  readonly unconnected: readonly Span[];
+  readonly lags: readonly Span[];
+  readonly lostHoldsNs: readonly number[];
+}
+
+/** The symptoms in each of the `intervals` that has any, by name. */
+export function symptomsOf(
+  history: InstanceHistory,
+  intervals: readonly Interval[],
+  circumstances: Circumstances,
+): ReadonlyMap<string, ReadonlySet<Symptom>> {
+  const symptoms = new Map<string, Set<Symptom>>();
+  const add = (symptom: Symptom, { name }: Interval): void =>
+    void getOrAdd(symptoms, name, () => new Set()).add(symptom);
+  const { implied, failovers, lostWrites } = excusesOf(history.instance, circumstances);
+
+  const counts = new Map<string, number>();
+  for (const period of history.failures.filter((one) => !failovers.overlaps(one)))
+    for (const interval of overlapping(intervals, period).slice(0, 1)) {
+      const count = (counts.get(interval.name) ?? 0) + period.count;
+      counts.set(interval.name, count);
+      if (count >= FAILURES_MIN) add("errors", interval);
+    }
+
+  const addWaits = (symptom: Symptom, waits: readonly Span[], excused: SpanSet): void => {
+    for (const part of waits.flatMap((wait) => excused.gapsIn(wait)))
+      if (lengthOf([part]) >= WAIT_MIN_NS) for (const interval of overlapping(intervals, part)) add(symptom, interval);
+  };
+  addWaits("outage", history.outages, lostWrites);
+  addWaits("unconnected", history.unconnected, failovers);
+  addWaits("lag", history.lags, failovers);
+
+  // A new leader extends all leases, so a healthy failover costs no hold.
+  for (const atNs of history.lostHoldsNs.filter((one) => !implied.touches(one, one)))
+    for (const interval of overlapping(intervals, { startNs: atNs, endNs: atNs + 1 })) add("lost-hold", interval);
+  return symptoms;
+}
+
+/** Each set contains the one before it. */
+function excusesOf(
+  instance: string,
+  { events, down, stalls, electionNs, recoveryNs, instances }: Circumstances,
+): Record<"implied" | "failovers" | "lostWrites", SpanSet> {
+  const faults = faultEffects(events);
+  const own = faults.filter(({ members }) => members.includes(instance));
+  const implied = [...down, ...own].map(({ startNs, endNs }) => ({ startNs, endNs: endNs + recoveryNs }));
+
+  const failoverNs = FAILOVER_ELECTIONS * electionNs;
+  const ofStore = faults.filter(({ members }) => !members.some((member) => instances.has(member)));
+  const steps = events.filter(({ kind }) => kind === "fault-stepped" || kind === "member-exited");
+  const changesNs = [...ofStore.flatMap(({ startNs, endNs }) => [startNs, endNs]), ...steps.map(({ atNs }) => atNs)];
+  // The first leader was elected before the run.
+  const leadersNs = events.flatMap(({ kind, atNs }) => (kind === "leader" ? atNs : [])).slice(1);
+  const failovers = [
+    ...implied,
+    ...stalls,
+    ...changesNs.filter(Number.isFinite).map((atNs) => ({ startNs: atNs, endNs: atNs + failoverNs })),
+    ...leadersNs.map((atNs) => ({ startNs: atNs - failoverNs, endNs: atNs + electionNs })),
+  ];
+  const lostWrites = leadersNs.map((atNs) => ({ startNs: atNs, endNs: atNs + LOST_WRITE_NS }));
+  return {
+    implied: new SpanSet(implied),
+    failovers: new SpanSet(failovers),
+    lostWrites: new SpanSet([...failovers, ...lostWrites]),
+  };
+}

@@ -1,0 +1,81 @@
+/** Finds the outages that the calls of an instance add up to. */
+import type { Span } from "../../metrics/intervals.ts";
+import type { Wait } from "../model/calls.ts";
+
+/** A shorter wait is ordinary. No chart marks it, and at the end of a run it is only a call or a change in flight. */
+export const NOTABLE_WAIT_NS = 1e9;
+
+/** The longest pause that is taken for the backoff before a retry, whatever becomes of that retry. */
+const RETRY_PAUSE_NS = 1e9;
+/** The longest pause between two failures in which an instance still counts as failing, and not as idle. */
+const FAILING_PAUSE_NS = 10e9;
+
+interface Outage {
+  startNs: number;
+  /** When the latest call ended. */
+  lastEndNs: number;
+  hasFailed: boolean;
+  /** A pause after a failure, which belongs to the outage only if another failure follows. */
+  pause: Span | null;
+}
+
+/**
+ * Finds the times in which an instance had a call unanswered or failing, and none succeeded. Even a successful call is
+ * such a time, until its response. Takes the starts and ends of the calls in order of time.
+ */
+export class OutageFinder {
+  readonly #found: (outage: Wait) => void;
+  #waiting = 0;
+  #outage: Outage | null = null;
+
+  constructor(found: (outage: Wait) => void) {
+    this.#found = found;
+  }
+
+  began(atNs: number): void {
+    const outage = this.#outage;
+    if (this.#waiting === 0 && outage !== null) {
+      const pauseNs = atNs - outage.lastEndNs;
+      // A pause must not make a long outage out of calls that each waited only briefly.
+      const isRetry = pauseNs <= Math.min(RETRY_PAUSE_NS, outage.lastEndNs - outage.startNs);
+      const mayBeFailing = outage.hasFailed && outage.pause === null && pauseNs <= FAILING_PAUSE_NS;
+      if (!isRetry && mayBeFailing) outage.pause = { startNs: outage.lastEndNs, endNs: atNs };
+      else if (!isRetry) this.#close(outage.lastEndNs);
+    }
+    this.#waiting++;
+    this.#outage ??= outageFrom(atNs);
+  }
+
+  ended(atNs: number, outcome: "ok" | "failed" | "cancelled"): void {
+    this.#waiting--;
+    if (outcome === "ok") {
+      this.#close(atNs);
+      if (this.#waiting > 0) this.#outage = outageFrom(atNs);
+    } else if (this.#outage !== null) {
+      this.#outage.lastEndNs = atNs;
+      if (outcome === "failed") Object.assign(this.#outage, { hasFailed: true, pause: null });
+    }
+  }
+
+  /** Ends the outage with the instance's process or with the observation. The open calls get no `ended`. */
+  stop(atNs: number, cause: "exit" | "end-of-run"): void {
+    const outage = this.#outage;
+    if (outage === null) return;
+    const endNs = this.#waiting > 0 ? atNs : outage.lastEndNs;
+    const goesOn = this.#waiting > 0 || (outage.hasFailed && atNs - endNs <= RETRY_PAUSE_NS);
+    this.#close(endNs, cause === "end-of-run" && goesOn && endNs - outage.startNs >= NOTABLE_WAIT_NS);
+    this.#waiting = 0;
+  }
+
+  #close(endNs: number, isUnended = false): void {
+    if (this.#outage === null) return;
+    const { startNs, pause } = this.#outage;
+    this.#outage = null;
+    if (pause !== null) this.#found({ startNs, endNs: pause.startNs });
+    this.#found({ startNs: pause?.endNs ?? startNs, endNs, ...(isUnended && { isUnended }) });
+  }
+}
+
+function outageFrom(atNs: number): Outage {
+  return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null };
+}

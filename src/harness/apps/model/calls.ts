@@ -1,0 +1,44 @@
+/** What a gateway tells about the connections and calls of one instance, as they happen. */
+import type { CallError } from "../../model/app-samples.ts";
+
+/** `answered` includes an answer such as "lease not found". `cancelled`: the instance reset the call's stream. */
+export type CallEnding = "answered" | "cancelled" | CallError;
+
+/** Ends a call. It has no effect on one that has ended, as all do with their connection. */
+export type EndCall = (ending: CallEnding) => void;
+
+/**
+ * `handshake`: a gRPC client waits for the member's first frame, and holds its calls back until then. `grpc` and `http`
+ * (version 1.1): its calls would be seen.
+ */
+export type ConnectionState = "handshake" | "grpc" | "http";
+
+export interface ConnectionObserver {
+  /** May be called repeatedly with the same state. */
+  reached(state: ConnectionState): void;
+  /** `timeoutMs` is the deadline that the call declares, if any. */
+  beginCall(timeoutMs: number | null): EndCall;
+  /** The instance makes calls that cannot be read. `what` names them, as in "the v2 API". */
+  hidesCalls(what: string): void;
+  /** Only the first call counts. */
+  ended(by: "instance" | "other"): void;
+}
+
+/** An outage, or the time for which a view differed from the store. */
+export interface Wait {
+  readonly startNs: number;
+  readonly endNs: number;
+  /** Set if it went on when the observation ended at `endNs`. */
+  readonly isUnended?: true;
+}
+
+export interface CallObserver {
+  connect(): ConnectionObserver;
+}
+
+export const UNOBSERVED_CONNECTION: ConnectionObserver = {
+  reached: () => undefined,
+  beginCall: () => () => undefined,
+  hidesCalls: () => undefined,
+  ended: () => undefined,
+};

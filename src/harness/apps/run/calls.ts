@@ -1,0 +1,26 @@
+/** Connects the gateways of a run's instances to the meters of their calls. */
+import type { Applications } from "../cluster/applications.ts";
+import { CallMeter } from "../metrics/call-meter.ts";
+import { CallTallies } from "../metrics/call-tallies.ts";
+import type { AppIntervals } from "../metrics/intervals.ts";
+import type { MeasuredApp } from "../metrics/summary.ts";
+import { type App, instanceNames } from "../model/app.ts";
+
+/** Call before the application starts. Its meters must be finished. */
+export function measureCalls(
+  app: App,
+  apps: Pick<Applications, "onEvent" | "clusterOf">,
+  nowNs: () => number,
+  intervalsSoFar: () => AppIntervals,
+): Omit<MeasuredApp, "views"> {
+  const tallies = new CallTallies(intervalsSoFar);
+  const meters = instanceNames(app).map((instance) => new CallMeter(instance, nowNs, tallies));
+  apps.onEvent(({ kind, instance }) => {
+    if (kind !== "started" && kind !== "exited") return;
+    const meter = meters.find((one) => one.instance === instance);
+    if (kind === "exited") meter?.exited();
+    // The traffic before the first start is that of `prepare`.
+    else if (meter !== undefined) apps.clusterOf(app.name).trafficOf(instance).calls = meter;
+  });
+  return { app, tallies, meters };
+}

@@ -1,0 +1,147 @@
+/** The rows of the table of measures for an application's calls, views and holds. */
+
+import { sum } from "../../base/sum.ts";
+import type { AppIntervalSummary, InstanceSummary, LongestWait } from "../model/app-samples.ts";
+import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
+import { percentileOf } from "../model/metric.ts";
+import type { Plan } from "../model/plan.ts";
+import type { Measure, PlannedScope } from "./measure.ts";
+import { rankOf, samplesNeeded } from "./percentiles.ts";
+import { shareOf } from "./readings.ts";
+import type { Scope } from "./scopes.ts";
+
+/** No other subject has these measures, because an application may be named like one, such as `request` or `put`. */
+export type AppMeasureName =
+  | "call-rate"
+  | "call-errors"
+  | "call-outage"
+  | "call-p50"
+  | "call-p99"
+  | "call-max"
+  | "view-lag"
+  | "lost-holds";
+
+/** Whether the plan's application of the scope has this setting. */
+export function hasSetting(setting: keyof NonNullable<Plan["apps"]>[number]): (scope: PlannedScope) => boolean {
+  return ({ plan, what }) => plan.apps?.find(({ name }) => name === what)?.[setting] !== undefined;
+}
+
+const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, onlyIfNamed: true } as const;
+const OF_CALLS = { ...OF_APP, isPlanned: hasSetting("command"), whyIncomplete: unseenText } as const;
+const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst" } as const;
+
+export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
+  "call-rate": {
+    ...OF_CALLS,
+    label: "call rate",
+    definition: "The calls of all instances that succeeded in the interval, per second.",
+    unit: "per-second",
+    better: "higher",
+    aggregation: "rate",
+    read: ({ app }) => app && { value: app.perSecond, samples: total(app, "ok") },
+  },
+  "call-errors": {
+    ...OF_CALLS,
+    label: "call error rate",
+    definition:
+      "The share of the calls of all instances that the store could not serve, that reached their deadline, or whose connection ended first. Each retry is a call.",
+    unit: "share",
+    aggregation: "ratio",
+    isIncident: true,
+    read: ({ app }) => (app && callsIn(app) > 0 ? shareOf(total(app, "errors"), callsIn(app)) : undefined),
+    whyNoValue: () => "no call of the application ended in a success or an error",
+  },
+  "call-outage": {
+    ...OF_CALLS,
+    ...LONGEST,
+    label: "call outage",
+    definition:
+      "The longest time in which one instance had a call unanswered or failing, and none succeeded. An idle instance has none.",
+    read: ({ app }) =>
+      app && { value: Math.max(...app.instances.map(({ outage }) => outage.ns)), samples: callsIn(app) },
+    whyLowerBound: (scope) => unendedText(scope, "outage", "had not recovered") ?? unseenText(scope),
+  },
+  "call-p50": callLatency("p50", "median call latency"),
+  "call-p99": callLatency("p99", "p99 call latency"),
+  "call-max": { ...callLatency("max", "max call latency"), ...LONGEST },
+  "view-lag": {
+    ...OF_APP,
+    ...LONGEST,
+    label: "view lag",
+    definition: "The longest time for which one instance's view differed from the store on a key, also during faults.",
+    isPlanned: hasSetting("view"),
+    read({ app }) {
+      const lagsNs = app?.instances.flatMap(({ lag }) => lag?.ns ?? []) ?? [];
+      // Without a change to miss, a dead watch would have no lag.
+      if (app?.hasChanges !== true && lagsNs.every((ns) => ns === 0)) return undefined;
+      return { value: Math.max(...lagsNs), samples: lagsNs.length };
+    },
+    whyLowerBound: (scope) => unendedText(scope, "lag", "had not caught up") ?? partialLagText(scope),
+    whyNoValue: (scope) => partialLagText(scope) ?? "no key under `view.prefix` changed (see `view.writes`)",
+  },
+  "lost-holds": {
+    ...OF_APP,
+    label: "lost holds",
+    definition:
+      "The holds of a lock or leadership whose lease or key was taken from the holder, or whose lease it could not renew for a whole TTL.",
+    unit: "count",
+    aggregation: "sum",
+    overRuns: "worst",
+    isIncident: true,
+    isPlanned: hasSetting("leads"),
+    read({ app }) {
+      const counts = app?.instances.flatMap(({ lostHolds }) => lostHolds ?? []) ?? [];
+      return counts.length === 0 ? undefined : { value: sum(counts) };
+    },
+    whyNoValue: () => "it needs a hold, and all of the application's output and traffic",
+  },
+};
+
+function callLatency(measure: "p50" | "p99" | "max", label: string): Measure {
+  const which = { p50: "The median", p99: "The p99", max: "The highest" }[measure];
+  return {
+    ...OF_CALLS,
+    label,
+    definition: `${which} latency of the calls of all instances. A timeout counts with the time that it waited.`,
+    unit: "ns",
+    aggregation: "percentile",
+    read: ({ app }) => app && { value: app.latency.latenciesNs[measure], samples: app.latency.count },
+    whyLowerBound({ app }) {
+      if (app === undefined) return null;
+      const { count, unanswered } = app.latency;
+      // An unanswered call might have taken longer than any other.
+      if (unanswered > 0 && rankOf(percentileOf(measure) ?? 100, count) > count - unanswered)
+        return `${plural(unanswered, "call")} got no response`;
+      const errors = total(app, "errors");
+      return errors > callsIn(app) / 2 ? `${formatCount(errors)} of ${plural(callsIn(app), "call")} failed` : null;
+    },
+    whyNoValue: ({ app }) =>
+      `too few samples (${formatCount(app?.latency.count ?? 0)} of ${formatCount(samplesNeeded(measure))})`,
+  };
+}
+
+function total({ instances }: AppIntervalSummary, outcome: "ok" | "errors"): number {
+  return sum(instances.map((instance) => instance[outcome]));
+}
+
+function callsIn(app: AppIntervalSummary): number {
+  return total(app, "ok") + total(app, "errors");
+}
+
+function unseenText({ app }: Scope): string | null {
+  const unseenNs = ({ unseen }: InstanceSummary): number => unseen?.ns ?? 0;
+  const [worst] = app?.instances.toSorted((a, b) => unseenNs(b) - unseenNs(a)) ?? [];
+  if (worst?.unseen === undefined) return null;
+  const { instance, unseen } = worst;
+  return `the calls of ${instance} could not be seen for ${formatRoughDuration(unseen.ns)}, since it ${unseen.reason}`;
+}
+
+function unendedText({ app }: Scope, wait: "outage" | "lag", predicate: string): string | null {
+  const unended = app?.instances.find((instance) => (instance[wait] as LongestWait | undefined)?.isUnended);
+  return unended === undefined ? null : `${unended.instance} ${predicate} by the end of the run`;
+}
+
+function partialLagText({ app }: Scope): string | null {
+  const partial = app?.instances.find(({ lag }) => lag?.isComplete === false);
+  return partial === undefined ? null : `${partial.instance} had its lag measured for only part of the run`;
+}

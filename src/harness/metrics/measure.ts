@@ -1,0 +1,79 @@
+/** The description of one measure: a row of the table in measures.ts. */
+
+import type { MetricName, MetricUnit } from "../model/metric.ts";
+import type { Phase, Plan } from "../model/plan.ts";
+import type { Span } from "./intervals.ts";
+import type { Reading } from "./readings.ts";
+import type { MeasureSubject, Scope } from "./scopes.ts";
+
+/** One subject in one interval of a plan. */
+export interface PlannedScope extends Omit<MetricName, "measure"> {
+  readonly subject: MeasureSubject;
+  readonly plan: Pick<Plan, "phases" | "faults" | "apps">;
+  /** The measured phases of the interval in which the subject occurs. */
+  readonly phases: readonly Phase[];
+  /** Whether a fault is active in any part of the interval, so that it may have sides. */
+  readonly hasFaults: boolean;
+}
+
+export interface Measure {
+  /** The heading of a column or a chart. */
+  readonly label: string;
+  /** Full sentences of plain text. */
+  readonly definition: string;
+  readonly unit: MetricUnit;
+  readonly better: "lower" | "higher";
+  /** How the observations of an interval become one value. A longer interval can only raise a maximum or a sum. */
+  readonly aggregation: "rate" | "ratio" | "percentile" | "mean" | "maximum" | "sum" | "slope" | "single value";
+  readonly subjects: readonly MeasureSubject[];
+  /** Set if only the whole run has the measure, or only a comparison. Default: every interval has it too. */
+  readonly only?: "run" | "comparisons";
+  /** Set if it is also measured for the requests to each member and site, and on each side of a fault. */
+  readonly byPlace?: true;
+  /** Set if it summarizes the latencies of requests or events, so that timeouts count as the slowest ones. */
+  readonly isLatency?: true;
+  /** Set if it follows a quantity through a long phase of constant load, between restarts. */
+  readonly isGrowth?: true;
+  /** Set if a slow host makes it worse, so that a stall is a caveat, and a shared node excuses a missed threshold. */
+  readonly isTimed?: true;
+  /** For a timed measure, reads the part of the value that a slow host cannot explain. Default: there is none. */
+  readonly readUntimed?: (scope: Scope) => number | undefined;
+  /** Set if a run weighs a missed threshold against the measured stalls of its host, so that it holds on any node. */
+  readonly isWeighedAgainstStalls?: true;
+  /** Set if a healthy store has none of it, whichever path the requests take. */
+  readonly isIncident?: true;
+  /**
+   * Set if etcd's guarantees allow any value, and healthy runs differ widely in it. No suite, comparison or tracker
+   * compares it with other runs unless the user names it.
+   */
+  readonly onlyIfNamed?: true;
+  /** Set if it is read from a gauge that only etcd's own members export. */
+  readonly isEtcdGauge?: true;
+  /** Set if it is read from the members' /metrics: always, or only if the OS does not report on their processes. */
+  readonly scraped?: "always" | "without-os";
+  /** Whether a comparison can limit its ratio. That takes a value above zero which the request rate does not set. */
+  readonly isComparable?: boolean;
+  /**
+   * Reads the value, which is undefined if the run did not measure it. `measure` is the last part of the metric's name.
+   * With `timeoutNs`, a latency counts each timeout as a request that took this long.
+   */
+  readonly read: (scope: Scope, measure: string, timeoutNs?: number) => Reading | undefined;
+  /** Why the true value may be higher than the one that was read, and so meets no upper limit; otherwise null. */
+  readonly whyLowerBound?: (scope: Scope) => string | null;
+  /** Why the value covers only a part of what happened, and so meets no limit of either kind; otherwise null. */
+  readonly whyIncomplete?: (scope: Scope) => string | null;
+  /** Why the scope has no value, for a threshold's result. */
+  readonly whyNoValue?: (scope: Scope) => string;
+  /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
+  readonly isPlanned?: (scope: PlannedScope) => boolean;
+  /** Why these spans, timed from the start of the load, cannot have a value; null if they can. */
+  readonly whyTooShort?: (spans: readonly Span[]) => string | null;
+  /** If set, any plan may have a threshold on it, which is inconclusive for this reason if there is no value. */
+  readonly whyMissing?: string;
+  /** Which of several runs decides a threshold: the worst, if a single event sets the value. Default: median. */
+  readonly overRuns?: "median" | "worst";
+  /** Values below this are noise, and count as equal when runs are compared. Default: the floor of its unit. */
+  readonly floor?: number;
+  /** Raised when a correction changes the values, so that a suite does not compare them with older ones. Default: 1. */
+  readonly revision?: number;
+}

@@ -1,0 +1,88 @@
+/** The measurements of a run's applications in samples.json: their calls, their views and their holds. */
+
+/**
+ * `unserved`: a member responded that it could not serve the call. `timeout`: the call reached its deadline, or the
+ * instance closed the connection to give it up. `disconnected`: the connection ended first in any other way.
+ */
+export const CALL_ERRORS = ["unserved", "timeout", "disconnected"] as const;
+export type CallError = (typeof CALL_ERRORS)[number];
+
+/** What an instance can suffer: failing calls, an outage, a lack of connections, a lagging view, and a lost hold. */
+export const SYMPTOMS = ["errors", "outage", "unconnected", "lag", "lost-hold"] as const;
+export type Symptom = (typeof SYMPTOMS)[number];
+
+interface Period {
+  readonly startNs: number;
+  readonly endNs: number;
+}
+
+/** The longest outage or lag of an instance. */
+export interface LongestWait {
+  readonly ns: number;
+  /** Set if one had not ended when the run did, so that the true value may be higher. */
+  readonly isUnended?: true;
+}
+
+/** One instance in one interval. */
+export interface InstanceSummary {
+  readonly instance: string;
+  readonly ok: number;
+  readonly errors: number;
+  readonly outage: LongestWait;
+  /** The time in which the gateway could not see its calls, and why it first could not. Absent if there was none. */
+  readonly unseen?: { readonly ns: number; readonly reason: string };
+  /** Absent without `view`. Unless it `isComplete`, some lags were not measured. */
+  readonly lag?: LongestWait & { readonly isComplete: boolean };
+  /** Absent without `leads`, or if output was dropped. */
+  readonly lostHolds?: number;
+  /** What it suffered beyond all that the faults imply and that a healthy failover shows. Absent if nothing. */
+  readonly symptoms?: readonly Symptom[];
+}
+
+/** The latencies of the successful calls, and the time that the `unanswered` ones had waited. */
+export interface CallLatencies {
+  readonly count: number;
+  /** The calls that timed out, or were still waiting when the run ended. */
+  readonly unanswered: number;
+  /** By measure: "p50", "p99" and "max". One that has too few samples is absent. */
+  readonly latenciesNs: Readonly<Record<string, number>>;
+}
+
+export interface AppIntervalSummary {
+  /** As in a metric's name, so `run`, `healthy` and `open-loop` are among them. */
+  readonly name: string;
+  /** The calls that succeeded in the interval, per second. */
+  readonly perSecond: number;
+  readonly latency: CallLatencies;
+  /** Whether a key under the view's prefix changed in it. Absent without `view`. */
+  readonly hasChanges?: boolean;
+  readonly instances: readonly InstanceSummary[];
+}
+
+/** The calls of all instances that ended in one slice of the run. */
+export interface CallBucket extends Period {
+  readonly ok: number;
+  readonly errors: Readonly<Partial<Record<CallError, number>>>;
+  /** Of the successful calls; null if there were none. With under 100 of them, the p99 is their maximum. */
+  readonly p50Ns: number | null;
+  readonly p99Ns: number | null;
+}
+
+/** The longest periods of each kind, in order of time. */
+interface InstancePeriods {
+  readonly instance: string;
+  /** The times in which calls began that then failed. */
+  readonly failures: readonly (Period & { readonly count: number })[];
+  /** Only those of a second or more. */
+  readonly outages: readonly Period[];
+  readonly unseen: readonly (Period & { readonly reason: string })[];
+  /** Only those of a second or more. */
+  readonly lags: readonly Period[];
+}
+
+export interface AppSummary {
+  readonly app: string;
+  readonly intervals: readonly AppIntervalSummary[];
+  readonly buckets: readonly CallBucket[];
+  readonly periods: readonly InstancePeriods[];
+}

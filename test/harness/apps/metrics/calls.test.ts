@@ -1,0 +1,277 @@
+/** The metrics of an application's calls and views, and their thresholds, on scripts whose truth is known. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { HELD_MAX } from "../../../../src/harness/apps/metrics/call-tallies.ts";
+import { AppIntervals } from "../../../../src/harness/apps/metrics/intervals.ts";
+import type { MeasuredViews } from "../../../../src/harness/apps/metrics/summary.ts";
+import { runSoFar, summarizeApps } from "../../../../src/harness/apps/run/summaries.ts";
+import { metricsOf } from "../../../../src/harness/metrics/metrics.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/metrics/thresholds.ts";
+import type { RunEvent } from "../../../../src/harness/model/events.ts";
+import { parsePlan } from "../../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { measuredText } from "../../../../src/harness/report/text/threshold.ts";
+import { thresholdWarnings } from "../../../../src/harness/run/threshold-warnings.ts";
+import { SAMPLES } from "../../../../src/harness/stored/formats/samples.ts";
+import { simulate, UNIFORM } from "../../metrics/simulated-store.ts";
+import { CallScript, ns } from "./script.ts";
+
+const VIEW = { prefix: "k/", put: "(?<key>k.*)" };
+const NO_STALENESS = { staleness: [] };
+
+function planOf(name: string, app: object = { view: VIEW }) {
+  const plan = {
+    name: "p",
+    apps: [{ name, command: ["a"], count: 2, ...app }],
+    phases: [{ name: "steady", duration: "60s", open: { ratePerSecond: 300 }, mix: { put: 1 } }],
+    faults: [{ name: "cut", pause: { member: "n2" }, phase: "steady", at: "10s", duration: "20s" }],
+  };
+  return parsePlan(JSON.stringify(plan), "p.yaml", () => 1, BUILT_IN);
+}
+
+interface Options {
+  readonly name?: string;
+  /** Replaces fields of the events of the fault `cut`, which lasts from 10 s to 30 s of 60 s. */
+  readonly injected?: object;
+  readonly healed?: object;
+  readonly events?: readonly RunEvent[];
+  readonly views?: MeasuredViews;
+}
+
+/** Evaluates the script as a run does, from samples that have been stored and read again. */
+function run(write: (script: CallScript) => unknown, { name = "w", views, ...changes }: Options = {}) {
+  const plan = planOf(name);
+  const hit = { members: ["n2"], consequence: { members: ["n2"] } };
+  const events = [
+    { atNs: 0, kind: "phase-started", phase: "steady" },
+    { atNs: 0, kind: "leader", member: "n1", term: 2 },
+    { atNs: ns(10), kind: "fault-injected", fault: "cut", description: "", ...hit, ...changes.injected },
+    { atNs: ns(30), kind: "fault-healed", fault: "cut", ...changes.healed },
+    { atNs: ns(60), kind: "phase-ended", phase: "steady" },
+    ...(changes.events ?? []),
+  ].sort((a, b) => a.atNs - b.atNs);
+  const facts = { plan, members: ["n1", "n2", "n3"], electionTimeoutMs: 1000 };
+  const script = new CallScript(plan.apps[0], (durationNs) => {
+    const known = events.filter(({ atNs }) => atNs <= durationNs);
+    return new AppIntervals(runSoFar({ ...facts, events: known, durationNs }));
+  });
+  write(script);
+  const measured = script.play(62, views);
+  const applications = summarizeApps([measured], [], { ...facts, events, durationNs: ns(62) }, []);
+  const samples = SAMPLES.parse(JSON.parse(JSON.stringify({ ...simulate(UNIFORM).samples, ...HOST, applications })));
+  const metrics = new Map(metricsOf(samples, NO_STALENESS).map((metric) => [metric.name, metric.value]));
+  return {
+    samples,
+    value: (metric: string) => metrics.get(`${name}.${metric}`),
+    seconds: (metric: string) => Number(((metrics.get(`${name}.${metric}`) ?? Number.NaN) / 1e9).toFixed(2)),
+    threshold(text: string): string {
+      const { thresholds, errors } = readThresholds({ ...plan, thresholds: [`${name}.${text}`] });
+      deepEqual(errors, []);
+      const [result] = evaluateRunThresholds(thresholds, samples, NO_STALENESS);
+      return `${result.verdict}: ${measuredText(result)}`;
+    },
+    symptoms: () =>
+      applications[0].intervals.flatMap(({ name: where, instances }) =>
+        instances.flatMap(({ instance, symptoms = [] }) => symptoms.map((one) => `${where} ${instance} ${one}`)),
+      ),
+  };
+}
+
+const HOST = {
+  run: "r",
+  command: "c",
+  unsent: 0,
+  realTimeNs: 0,
+  environment: { node: "", platform: "", cpu: "", cores: 1, filesystem: "", fsyncP99Ns: null, warnings: [] },
+};
+Object.assign(HOST.environment, { faultlineVersion: "", target: "", proxy: "" });
+
+/** Ten calls a second with a deadline of 2 s, of which every third goes to a frozen member during the fault. */
+function roundRobin(script: CallScript): void {
+  let count = 0;
+  script.every(0.1, 0.05, 60, (at) => {
+    const isLost = at > 10 && at < 28 && count++ % 3 === 0;
+    script.call(at, isLost ? 1.99 : 0.004, isLost ? "cancelled" : "answered", { timeoutMs: 2000 });
+  });
+}
+
+test("calls that time out beside others that succeed are errors, and no outage", () => {
+  const { value, seconds, threshold, symptoms } = run(roundRobin);
+  deepEqual([value("steady.call-errors"), value("cut.call-errors"), value("run.call-errors")], [0, 0.3, 0.1]);
+  deepEqual([value("healthy.call-errors"), value("open-loop.call-errors")], [0, 0.1]);
+  deepEqual([value("steady.call-rate"), value("cut.call-rate"), seconds("cut.call-outage")], [10, 7, 0.2]);
+  match(threshold("cut.call-errors < 5%"), /^missed: 30 % \(n = 200\)/);
+  deepEqual(symptoms(), ["cut w-n1 errors"]);
+});
+
+test("a timeout makes a latency worse, and a latency that falls on one meets no limit", () => {
+  const { threshold } = run(roundRobin);
+  match(threshold("cut.call-p50 < 10ms"), /^met/);
+  match(threshold("cut.call-max < 1s"), /^missed: 1.99 s/);
+  match(threshold("cut.call-max < 5s"), /^inconclusive: .*60 calls got no response/);
+  match(threshold("cut.call-p99 < 5s"), /^inconclusive: too few samples \(200 of 1,000\)/);
+});
+
+test("an application may have the name of another subject", () => {
+  for (const name of ["request", "put", "cluster", "watch", "list"]) {
+    const { threshold } = run((script) => script.call(12, 1, "unserved").call(40, 0, null), { name });
+    match(threshold("cut.call-errors < 5%"), /^missed: 100 %/, name);
+    match(threshold("run.call-outage < 90s"), /^inconclusive: 22.0 s .* had not recovered/, name);
+    deepEqual(thresholdWarnings({ ...planOf(name), thresholds: [`${name}.run.call-max < 1s`] }, BUILT_IN), []);
+  }
+  match(run(() => undefined, { name: "put" }).threshold("cut.errors < 5%"), /^met: 0 % \(n = 1,\d{3}\)/);
+});
+
+test("a threshold is refused if the application lacks what its measure needs", () => {
+  const errorOf = (text: string, app: object): string =>
+    readThresholds({ ...planOf("w", app), thresholds: [text] }).errors[0]?.message ?? "";
+  equal(errorOf("w.after-cut.call-outage < 1s", {}), "");
+  match(errorOf("w.cut.view-lag < 1s", {}), /unknown metric/);
+  match(errorOf("w.run.failover < 1s", {}), /unknown metric/);
+  match(errorOf("w.run.call-errors < 1%", { command: undefined }), /unknown metric/);
+  match(errorOf("w.run.call-error < 1%", {}), /did you mean w.run.call-errors/);
+  match(errorOf("w.run.call-errors < 1s", {}), /not a percentage/);
+});
+
+test("a cancellation and the instance's end are no errors, but a connection that ends first is one", () => {
+  const errors = (write: (script: CallScript) => unknown) =>
+    run((s) => write(s.call(11, 0.1))).value("cut.call-errors");
+  const waiting = (script: CallScript): CallScript => script.call(12, 0, null);
+  const close = (by: "instance" | "other") => (_, connection) => connection.ended(by);
+  const exit = (meter) => meter.exited();
+  deepEqual(
+    [
+      errors((script) => script.call(12, 1, "cancelled", { timeoutMs: 5000 })),
+      errors((script) => script.call(12, 9, "cancelled")),
+      errors((script) => waiting(script).at(13, close("instance")).at(13.5, exit)),
+      errors((script) => waiting(script).at(13, exit).at(13.1, close("other"))),
+      errors((script) => waiting(script).at(13, close("instance")).at(20, exit)),
+      errors((script) => waiting(script).at(13, close("other")).at(13.5, exit)),
+    ],
+    [0, 0, 0, 0, 0.5, 0.5],
+  );
+});
+
+test("an outage lasts while calls wait or fail, and neither idle time nor another instance changes it", () => {
+  const outage = (write: (script: CallScript) => unknown) => run(write).seconds("run.call-outage");
+  const failing = (step: number) => (script: CallScript) =>
+    script.every(step, 11, 21.01, (at) => script.call(at, 0.01, "unserved")).call(40, 0.01);
+  deepEqual(
+    [
+      outage(() => undefined),
+      outage((script) => script.call(11, 0.01).call(50, 0.01)),
+      outage((script) => script.call(11, 0.5, "unserved").call(19, 0.01)),
+      outage((script) => script.call(11, 0.5, "unserved").call(29, 0.01, "unserved")),
+      outage(failing(0.2)),
+      outage(failing(5)),
+      outage((script) => script.call(11, 2, "timeout").call(13.1, 3)),
+      outage((script) => script.every(2, 11, 21, (at) => script.call(at, 1.99, "cancelled"))),
+      outage((script) => script.every(0.1, 11, 21, (at) => script.call(at, 0.01, "cancelled"))),
+      outage((script) => script.call(11, 12).call(15, 0.01)),
+      outage((script) => script.call(11, 0, null).at(14, (meter) => meter.exited())),
+      outage((script) =>
+        script.call(11, 7).every(0.1, 0, 60, (at) => script.call(at, 0.01, "answered", { instance: 1 })),
+      ),
+    ],
+    [0, 0.01, 0.5, 0.5, 10.01, 10.01, 5.1, 9.99, 0.01, 7.99, 3, 7],
+  );
+});
+
+test("a wait belongs to the fault in full, and to the time before and after it only in part", () => {
+  const { seconds, value } = run((script) => script.call(1, 0.001).call(9.9, 25.1, "timeout"));
+  const outages = ["steady", "cut", "after-cut", "healthy", "run"].map((where) => seconds(`${where}.call-outage`));
+  deepEqual(outages, [0.1, 25, 5, 0.1, 25.1]);
+  deepEqual([value("steady.call-errors"), value("cut.call-errors")], [0, 1]);
+});
+
+test("no threshold on calls passes for a time in which an instance had no connection", () => {
+  const lost = (until: number) => (script: CallScript) =>
+    script
+      .every(1, 0.5, 60, (at) => script.call(at, 0.01, "answered", { instance: 1 }))
+      .at(11, (_, connection) => connection.ended("other"))
+      .dial(11.01, "handshake")
+      .at(until, (_, connection) => connection.reached("grpc"));
+  const { threshold, symptoms } = run(lost(25));
+  for (const text of ["call-errors < 1%", "call-outage < 60s", "call-rate > 0.5/s", "call-max < 1s"]) {
+    match(threshold(`cut.${text}`), /^inconclusive: .*w-n1 could not be seen for 14.0 s, since it had no connection/);
+    match(threshold(`steady.${text}`), /^met/);
+    match(run(lost(11.1)).threshold(`cut.${text}`), /^met/);
+  }
+  match(threshold("cut.call-rate > 5/s"), /^missed/);
+  deepEqual(symptoms(), ["cut w-n1 unconnected"]);
+});
+
+test("an instance that has closed its connections, or dials for each call, is idle and not unseen", () => {
+  const { threshold } = run((script) =>
+    script
+      .at(1, (_, connection) => connection.ended("instance"))
+      .dial(11, "http")
+      .call(11, 0.01)
+      .at(11.1, (_, connection) => connection.ended("other")),
+  );
+  match(threshold("run.call-outage < 1s"), /^met/);
+});
+
+test("a blackhole on an instance and the silence after it hide its calls, as does an unreadable protocol", () => {
+  const hole = { injected: { members: ["w-n2"], consequence: {} }, healed: { silenceNs: ns(20) } };
+  const { threshold } = run(() => undefined, hole);
+  match(
+    threshold("cut.call-errors < 1%"),
+    /^inconclusive: .*w-n2 could not be seen for 20.0 s, since it had its packets/,
+  );
+  match(threshold("after-cut.call-outage < 1s"), /^inconclusive/);
+  match(threshold("steady.call-outage < 1s"), /^met/);
+  match(run(() => undefined, { healed: hole.healed }).threshold("cut.call-outage < 1s"), /^met/);
+  const hidden = run((script) => script.at(50, (_, connection) => connection.hidesCalls("the v2 API")));
+  match(hidden.threshold("steady.call-outage < 1s"), /^inconclusive: .*since it used the v2 API/);
+});
+
+test("what the fault implies and what a healthy failover shows are no symptoms", () => {
+  const failing = (from: number, to: number) => (script: CallScript) =>
+    script.every(0.1, from, to, (at) => script.call(at, 0.05, "unserved"));
+  deepEqual(run(failing(10, 30)).symptoms(), ["cut w-n1 errors", "cut w-n1 outage"]);
+  deepEqual(run(failing(10, 32), { injected: { members: ["w-n1"], consequence: {} } }).symptoms(), []);
+  deepEqual(run(failing(10, 32), { injected: { consequence: { members: ["n1", "n2"] } } }).symptoms(), []);
+  equal(run(failing(10, 30), { injected: { members: ["w-n2"], consequence: {} } }).symptoms().length, 2);
+  const election = { events: [{ atNs: ns(12), kind: "leader", member: "n3", term: 3 }] } as const;
+  deepEqual(run((script) => failing(10, 12.5)(script).call(10, 7, "timeout"), election).symptoms(), []);
+});
+
+function viewsWith(lags: readonly (readonly [number, number, true?])[], changes = [0, 60], isComplete = true) {
+  const waits = lags.map(([start, end, isUnended]) => ({ startNs: ns(start), endNs: ns(end), isUnended }));
+  const instances = new Map([
+    ["w-n1", { lags: [], isComplete: true }],
+    ["w-n2", { lags: waits, isComplete }],
+  ]);
+  return run(() => undefined, { views: { changes: [{ startNs: ns(changes[0]), endNs: ns(changes[1]) }], instances } });
+}
+
+test("a view's lag counts during faults, and one that never ends meets no limit", () => {
+  const silent = viewsWith([[10.2, 30.5]]);
+  deepEqual(
+    ["steady", "cut", "after-cut"].map((where) => silent.seconds(`${where}.view-lag`)),
+    [0, 20.3, 0.5],
+  );
+  deepEqual(silent.symptoms(), ["cut w-n2 lag"]);
+  const dead = viewsWith([[29, 62, true]]);
+  match(dead.threshold("cut.view-lag < 5s"), /^missed: 33.0 s/);
+  match(dead.threshold("cut.view-lag < 50s"), /^inconclusive: .*w-n2 had not caught up by the end/);
+  match(viewsWith([], [0, 5]).threshold("cut.view-lag < 5s"), /^inconclusive: no key under `view.prefix` changed/);
+  match(viewsWith([], [0, 60], false).threshold("cut.view-lag < 5s"), /^inconclusive: .*only part of the run/);
+});
+
+test("calls that are counted while the run goes on give the same metrics, and the samples do not grow", () => {
+  const busy = (count: number) => {
+    const step = 60 / count;
+    return run((script) =>
+      script.every(step, step / 4, 60, (at) => script.call(at, step / 2, at > 10 && at < 20 ? "unserved" : "answered")),
+    );
+  };
+  const [few, many] = [busy(600), busy(1.5 * HELD_MAX)];
+  deepEqual(
+    [many.value("steady.call-errors"), many.value("cut.call-errors"), many.seconds("cut.call-outage")],
+    [0, 0.5, 10],
+  );
+  const [small, large] = [few, many].map(({ samples }) => JSON.stringify(samples.applications).length);
+  ok(large < 1.1 * small, `${large} and ${small} characters`);
+});

@@ -1,0 +1,151 @@
+/** How the gateway sees calls end, between Node's own HTTP/2 and HTTP/1.1 clients and servers. */
+import { deepEqual } from "node:assert/strict";
+import { once } from "node:events";
+import { createServer as createHttpServer, request } from "node:http";
+import { connect, constants, createServer, type ServerHttp2Stream } from "node:http2";
+import type { AddressInfo, Server } from "node:net";
+import { type TestContext, test } from "node:test";
+import { CallMeter } from "../../../../src/harness/apps/metrics/call-meter.ts";
+import { Gateway, Listeners } from "../../../../src/harness/apps/runtimes/gateway.ts";
+import { PLAIN } from "../../../../src/harness/apps/runtimes/transport.ts";
+import { eventually } from "../../cluster/support.ts";
+
+/** An empty gRPC message. */
+const MESSAGE = Buffer.alloc(5);
+
+/** The meter's clock stands still unless a test advances it. */
+async function gatewayTo(t: TestContext, server: Server) {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const outcomes: string[] = [];
+  const clock = { nowNs: 0 };
+  const sink = { addCall: ({ outcome }) => outcomes.push(outcome), addOutage: () => undefined };
+  const meter = new CallMeter("w-n1", () => clock.nowNs, sink);
+  const gateway = Object.assign(new Gateway(PLAIN), { calls: meter });
+  const listeners = new Listeners();
+  const port = await listeners.add((socket) => gateway.serve(socket, "n1", (server.address() as AddressInfo).port));
+  t.after(() => {
+    listeners.close();
+    server.close();
+  });
+  return { gateway, meter, clock, outcomes, url: `http://127.0.0.1:${port}` };
+}
+
+async function grpc(t: TestContext) {
+  const server = createServer().on("sessionError", () => undefined);
+  const rig = await gatewayTo(t, server);
+  const session = connect(rig.url).on("error", () => undefined);
+  t.after(() => session.destroy());
+  /** Resolves when the member has the call. */
+  async function call(path: string, headers: object = {}) {
+    const client = session.request({ ":method": "POST", ":path": path, ...headers }).on("error", () => undefined);
+    client.resume().write(MESSAGE);
+    const [member] = (await once(server, "stream")) as [ServerHttp2Stream];
+    await once(
+      member.on("error", () => undefined),
+      "data",
+    );
+    return { client, member };
+  }
+  async function respond(path: string, code: number, message = ""): Promise<void> {
+    const { client, member } = await call(path);
+    const status = { "grpc-status": code, "grpc-message": encodeURIComponent(message) };
+    if (code !== 0) member.respond(status, { endStream: true });
+    else {
+      member.respond({}, { waitForTrailers: true });
+      member.once("wantTrailers", () => member.sendTrailers(status)).end(MESSAGE);
+    }
+    await new Promise((resolve) => client.once("end", resolve).once("close", resolve));
+  }
+  return { ...rig, call, respond };
+}
+
+const PUT = "/etcdserverpb.KV/Put";
+
+test("a gRPC status is an error only if the store could not serve the call", async (t) => {
+  const { respond, outcomes } = await grpc(t);
+  const cases = [
+    [0, "", "ok"],
+    [5, "etcdserver: requested lease not found", "ok"],
+    [11, "etcdserver: mvcc: required revision has been compacted", "ok"],
+    [7, "etcdserver: permission denied", "ok"],
+    [2, "election: no leader", "ok"],
+    [14, "etcdserver: no leader", "unserved"],
+    [2, "etcdserver: too many requests", "unserved"],
+    [8, "etcdserver: mvcc: database space exceeded", "unserved"],
+    [9, "etcdserver: rpc not supported for learner", "unserved"],
+    [13, "a store's own words", "unserved"],
+    [14, "etcdserver: request timed out", "timeout"],
+  ] as const;
+  for (const [code, message] of cases) await respond(PUT, code, message);
+  deepEqual(
+    outcomes,
+    cases.map(([, , outcome]) => outcome),
+  );
+});
+
+test("watches, Lock, Campaign and a library's probes are no calls, but a login is", async (t) => {
+  const { respond, outcomes } = await grpc(t);
+  const waits = ["etcdserverpb.Watch/Watch", "v3lockpb.Lock/Lock", "v3electionpb.Election/Campaign"];
+  for (const path of [...waits, "etcdserverpb.Maintenance/Status", "grpc.health.v1.Health/Check"])
+    await respond(`/${path}`, 14);
+  deepEqual(outcomes, []);
+  for (const path of ["etcdserverpb.Auth/Authenticate", "v3lockpb.Lock/Unlock"]) await respond(`/${path}`, 14);
+  deepEqual(outcomes, ["unserved", "unserved"]);
+});
+
+test("a reset of a stream is a timeout at the call's deadline, and a cancellation before it", async (t) => {
+  const { call, clock, outcomes } = await grpc(t);
+  for (const waitedNs of [0.5e9, 1.99e9]) {
+    const { client, member } = await call(PUT, { "grpc-timeout": "1999876u" });
+    clock.nowNs += waitedNs;
+    client.close(constants.NGHTTP2_CANCEL);
+    await once(member, "close");
+  }
+  deepEqual(outcomes, ["timeout"]);
+});
+
+test("each keepalive is a call, and those without a response fail with their connection", async (t) => {
+  const { call, gateway, outcomes } = await grpc(t);
+  const { client, member } = await call("/etcdserverpb.Lease/LeaseKeepAlive");
+  client.write(Buffer.concat([MESSAGE, MESSAGE]));
+  await once(member, "data");
+  member.respond();
+  member.write(MESSAGE);
+  await once(client, "data");
+  gateway.reset();
+  deepEqual(outcomes, ["ok", "disconnected", "disconnected"]);
+});
+
+test("a response that a fault has kept from the instance is no success", async (t) => {
+  const { respond, gateway, outcomes } = await grpc(t);
+  await Promise.all([gateway.loseResponse(new AbortController().signal), respond(PUT, 0)]);
+  deepEqual(outcomes, ["disconnected"]);
+});
+
+test("the JSON gateway's errors count alike, and a client that hangs up on its call has timed out", async (t) => {
+  const server = createHttpServer();
+  const { url, meter, gateway, outcomes } = await gatewayTo(t, server);
+  const post = (path: string) => request(`${url}/v3/${path}`, { method: "POST", agent: false }).end("{}");
+  const cases = [
+    ["kv/put", 200, "{}", "ok"],
+    ["lease/revoke", 404, '{"code":5,"message":"etcdserver: requested lease not found"}', "ok"],
+    ["election/leader", 500, '{"error":"election: no leader","code":2}', "ok"],
+    ["kv/put", 503, '{"code":14,"message":"etcdserver: no leader"}', "unserved"],
+    ["kv/put", 502, "Bad Gateway", "unserved"],
+    ["lease/keepalive", 200, '{"result":{}}', "ok"],
+    ["lease/keepalive", 200, '{"error":{"grpc_code":14,"message":"etcdserver: no leader"}}', "unserved"],
+  ] as const;
+  for (const [path, status, body] of cases) {
+    server.once("request", (incoming, response) =>
+      incoming.resume().once("end", () => response.writeHead(status).end(body)),
+    );
+    const [response] = await once(post(path), "response");
+    await once(response.resume(), "end");
+  }
+  const hanging = post("kv/range").on("error", () => undefined);
+  await once(server, "request");
+  hanging.destroy();
+  await eventually(() => gateway.open === 0);
+  meter.finish();
+  deepEqual(outcomes, [...cases.map(([, , , outcome]) => outcome), "timeout"]);
+});
