@@ -372,7 +372,13 @@ const MAY_IMPORT: Readonly<Record<Module, readonly Module[] | typeof ANY>> = {
     "src/harness/plan",
     "src/harness/metrics",
   ],
-  "src/harness/metrics": ["src/harness/stats", "src/base", "src/harness/model", "src/harness/history"],
+  "src/harness/metrics": [
+    "src/harness/stats",
+    "src/base",
+    "src/harness/model",
+    "src/harness/history",
+    "src/harness/policy",
+  ],
   "src/harness/diagnosis": [
     "src/base",
     "src/harness/model",

@@ -244,6 +244,17 @@ export function overlapNs(a: Span, b: Span): number {
   return Math.max(0, Math.min(a.endNs, b.endNs) - Math.max(a.startNs, b.startNs));
 }
 
+/** Names the interval that has most of the span. One with faults takes precedence, since it may have the cause. */
+export function mainInterval(span: Span, intervals: readonly Interval[]): { readonly interval?: string } {
+  const touched = intervals.filter((interval) => overlapNs(interval, span) > 0);
+  const faulted = touched.filter(({ faults }) => faults.length > 0);
+  const sharedNs = new Map<string, number>();
+  for (const one of faulted.length > 0 ? faulted : touched)
+    sharedNs.set(one.name, (sharedNs.get(one.name) ?? 0) + overlapNs(one, span));
+  const [[interval] = []] = [...sharedNs].sort((a, b) => b[1] - a[1]);
+  return interval === undefined ? {} : { interval };
+}
+
 /** The condition of the cluster in an interval. */
 export function conditionOf(
   { faults, startNs }: Pick<Interval, "faults" | "startNs">,

@@ -68,6 +68,12 @@ export function intervalsByName(
   return byName.set(WHOLE_RUN, intervals);
 }
 
+/** The names of the intervals that a threshold can have. */
+export function plannedIntervalNames(plan: Pick<Plan, "phases" | "faults">): readonly string[] {
+  const schedules = [plan.faults, ...possibleSchedules(plan)];
+  return [...new Set(schedules.flatMap((faults) => [...intervalsByName({ ...plan, faults }, true).keys()]))];
+}
+
 function plannedScopes(
   plan: Pick<Plan, "phases" | "faults" | "apps">,
   withPooled: boolean,

@@ -66,6 +66,8 @@ export interface Measure {
   readonly whyNoValue?: (scope: Scope) => string;
   /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */
   readonly isPlanned?: (scope: PlannedScope) => boolean;
+  /** What `isPlanned` asks of a plan, for the message that refuses a threshold. */
+  readonly needs?: string;
   /** Why these spans, timed from the start of the load, cannot have a value; null if they can. */
   readonly whyTooShort?: (spans: readonly Span[]) => string | null;
   /** If set, any plan may have a threshold on it, which is inconclusive for this reason if there is no value. */

@@ -53,6 +53,10 @@ export type MeasureName =
   | "latency-growth"
   | "elections"
   | "elections-without-fault"
+  | "leader-overlap"
+  | "lease-overrun"
+  | "lost-leases"
+  | "catch-up"
   | "recovery"
   | "degradation"
   | "lost-writes"
@@ -93,6 +97,18 @@ const TERMS = {
   isIncident: true,
   overRuns: "worst",
 } as const;
+
+const EPISODE = {
+  unit: "ns",
+  better: "lower",
+  aggregation: "maximum",
+  subjects: ["cluster"],
+  only: "run",
+  isTimed: true,
+  onlyIfNamed: true,
+  overRuns: "worst",
+} as const;
+const OF_LEASES = { isPlanned: ({ plan }: PlannedScope) => holdsLeases(plan), needs: "the workload `leases`" } as const;
 
 const OF_RESTORE = {
   better: "lower",
@@ -327,6 +343,45 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     isWeighedAgainstStalls: true,
     read: ({ run }) => ({ value: run.electionsWithoutFault }),
   },
+  "leader-overlap": {
+    ...EPISODE,
+    label: "overlap of leaders",
+    definition:
+      "The longest time in which two members both reported that they were the leader. Each is read every 2 s, so the true time can be up to 4 s longer.",
+    isEtcdGauge: true,
+    scraped: "always",
+    read: ({ run }) => ({ value: run.leaderOverlap?.durationNs }),
+    whyLowerBound: ({ run }) => (run.leaderOverlap?.isCoarse ? "the members' roles were recorded too rarely" : null),
+  },
+  "lease-overrun": {
+    ...EPISODE,
+    ...OF_LEASES,
+    label: "lease overrun",
+    definition:
+      "The longest time after its TTL at which a lease that was never renewed was still found alive. It needs the abandoned leases of the workload `leases`.",
+    read: ({ run }) => ({ value: run.leaseOverrun?.durationNs }),
+  },
+  "lost-leases": {
+    ...EPISODE,
+    ...OF_LEASES,
+    label: "lost leases",
+    definition: "The leases that expired because their keepalives failed or were not answered in time.",
+    unit: "count",
+    aggregation: "sum",
+    read: ({ run }) => ({ value: run.lostLeases?.count }),
+  },
+  "catch-up": {
+    ...EPISODE,
+    label: "catch-up",
+    definition:
+      "The longest time from a heal until a member had applied what the others had, to within 1 s. Time in which another fault was active does not count.",
+    subjects: ["member"],
+    isPlanned: ({ plan }) => plan.faults.length > 0,
+    needs: "a fault",
+    read: ({ run }) => ({ value: run.catchUp?.durationNs }),
+    whyLowerBound: ({ run }) =>
+      run.catchUp?.stillBehind === undefined ? null : `${run.catchUp.stillBehind} was still behind when the load ended`,
+  },
   recovery: {
     ...TIME,
     label: "recovery",
@@ -437,6 +492,10 @@ export function measuresOf(
     const names = new Set([...otherPercentiles, ...STANDARD_PERCENTILES.map((percentile) => `p${percentile}`)]);
     return [...names].map((percentile) => [percentile, row] as const);
   });
+}
+
+function holdsLeases(plan: object): boolean {
+  return "leases" in plan && Boolean(plan.leases);
 }
 
 function hasReads({ mix }: Phase): boolean {

@@ -14,6 +14,7 @@ import { DivisionTallies } from "./division-tallies.ts";
 import { forEachFanOut } from "./fan-outs.ts";
 import { HealthyTime } from "./healthy.ts";
 import type { Span } from "./intervals.ts";
+import { LeaseTallies } from "./lease-tallies.ts";
 import { Periods } from "./periods.ts";
 import type { RecentPuts } from "./puts.ts";
 import { Recovery } from "./recovery.ts";
@@ -42,6 +43,8 @@ export interface SamplesSettings {
   readonly hasHealthyInterval?: boolean;
   /** Whether to measure the interval `open-loop`. Default: false. */
   readonly hasOpenLoopInterval?: boolean;
+  /** The intervals that a threshold can name. Default: all. */
+  readonly plannedIntervals?: readonly string[];
   /** The scheduling delay that latencies leave out. Default: `TIMER_GRANULARITY_NS`. */
   readonly granularityNs?: number;
 }
@@ -65,6 +68,7 @@ export class RunTallies {
   readonly timeline: TimelineTallies = new TimelineTallies();
   readonly successes: SuccessCounts = new SuccessCounts();
   readonly recovery: Recovery = new Recovery();
+  readonly leases: LeaseTallies = new LeaseTallies();
   /** Absent in runs of earlier versions, which have no account. */
   account: readonly ShapeTotal[] | undefined;
   /** The start of the latest operation. */
@@ -130,9 +134,12 @@ export class RunTallies {
   }
 
   /** The history has all keepalives, so they need no timings of their own. Probes of permissions are not load. */
-  addKeepalives(leases: readonly LeaseRecord[]): void {
-    for (const { action, member, startNs, endNs, outcome, isProbe } of leases)
+  addLeases(leases: readonly LeaseRecord[]): void {
+    for (const record of leases) {
+      const { action, member, startNs, endNs, outcome, isProbe } = record;
+      this.leases.add(record);
       if (action === "keepalive" && !isProbe) this.addTiming({ subject: action, member, startNs, endNs, outcome });
+    }
   }
 
   addTiming(timing: Timing): void {

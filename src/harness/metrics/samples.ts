@@ -27,7 +27,7 @@ interface MeasuredSegment extends Disturbances {
   readonly watchers?: readonly WatcherRecord[] | undefined;
   /** The account of requests. Absent in runs of earlier versions. */
   readonly entries?: readonly AccountEntry[] | undefined;
-  /** Without them, keepalives are not measured. */
+  /** Without them, keepalives and the lives of leases are not measured. */
   readonly leases?: readonly LeaseRecord[] | undefined;
   /** None may end after the segment. Only a live run has them. */
   readonly timings?: readonly Timing[] | undefined;
@@ -94,7 +94,7 @@ export class SamplesAccumulator {
       this.#tallies.addOperations(operations);
       this.#tallies.addWatchEvents(watchEvents, this.#puts);
       this.#watchLag.replay(segment);
-      this.#tallies.addKeepalives(leases);
+      this.#tallies.addLeases(leases);
       for (const timing of timings) this.#tallies.addTiming(timing);
       if (entries !== undefined) this.#tallies.addEntries(entries);
       this.#puts.release(untilNs);

@@ -20,8 +20,10 @@ import type { ServerSamples } from "../model/server.ts";
 import { comparisonsOf } from "./comparisons.ts";
 import { type CpuReading, cpuIn, memoryIn } from "./cpu.ts";
 import { degradationNsOf } from "./degradation.ts";
+import { DisabledMembers } from "./disabled.ts";
 import type { DivisionTallies } from "./division-tallies.ts";
 import { countElections, type Elections, electionsOf } from "./elections.ts";
+import { episodesOf } from "./episodes.ts";
 import { growthOf } from "./growth.ts";
 import { isIndicativeOnly, withIndicative } from "./indicative.ts";
 import { conditionOf, type Interval, isWithin, lengthOf, type Span, type TimedPhase } from "./intervals.ts";
@@ -41,7 +43,7 @@ const DISTRIBUTION_PER_OCTAVE = 8;
 /** The facts about a run that neither its plan nor its history contains. */
 export interface RunFacts
   extends Disturbances,
-    Pick<Samples, "run" | "command" | "startedAt" | "durationNs" | "environment" | "unsent"> {
+    Pick<Samples, "run" | "command" | "startedAt" | "durationNs" | "environment" | "unsent" | "electionTimeoutNs"> {
   /** Sorted by time. */
   readonly events: readonly RunEvent[];
   readonly cpu: readonly CpuReading[];
@@ -86,6 +88,7 @@ class Summarizer {
   readonly #percentiles: readonly number[];
   readonly #elections: readonly Elections[] | null;
   readonly #server: ServerSamples;
+  readonly #disabled: DisabledMembers;
   readonly #warmUp: WarmUp;
   readonly #stalled: SpanSet;
   readonly #cpuSaturated: SpanSet;
@@ -101,6 +104,7 @@ class Summarizer {
     this.#percentiles = [...new Set([...STANDARD_PERCENTILES, ...percentiles])].sort((a, b) => a - b);
     this.#elections = electionsOf(events, this.#periods.timed);
     this.#server = server;
+    this.#disabled = new DisabledMembers(members ?? [], events);
     this.#warmUp = new WarmUp(server, events, tallies.successes);
     this.#stalled = new SpanSet(facts.stalled ?? []);
     this.#cpuSaturated = new SpanSet(facts.cpuSaturation ?? []);
@@ -127,6 +131,7 @@ class Summarizer {
       startedAt,
       durationNs,
       environment,
+      ...this.#cluster(),
       stretches: this.#summaries(),
       total: this.#summarize(intervals, { byPlace: true }),
       ...this.#healthy(),
@@ -155,6 +160,26 @@ class Summarizer {
     };
   }
 
+  /** Empty unless the members are known. */
+  #cluster(): Partial<Samples> {
+    const { settings, leases } = this.#tallies;
+    const { members } = settings;
+    const { events, electionTimeoutNs } = this.#facts;
+    if (members === undefined) return {};
+    return {
+      initialMembers: members,
+      ...(electionTimeoutNs !== undefined && { electionTimeoutNs }),
+      ...episodesOf({
+        members,
+        events,
+        leases,
+        periods: this.#periods,
+        server: this.#server,
+        disabled: this.#disabled,
+      }),
+    };
+  }
+
   #sum(isChosen: (interval: Interval) => boolean): PeriodTally {
     return this.#tallies.named.total.sum(this.#periods.intervals.filter(isChosen));
   }
@@ -163,6 +188,10 @@ class Summarizer {
   #summaries(): readonly NamedIntervalSummary[] {
     return [...groupBy(this.#periods.intervals, ({ name }) => name)].map(([name, spans]) => {
       const [{ phase, faults, isRelist, startNs }] = spans as [Interval];
+      const disabled = this.#disabled.in(spans);
+      const memberPeaks = serverUsageIn(this.#server, spans).flatMap(({ member, peakResidentBytes: bytes }) =>
+        bytes === null ? [] : { member, bytes },
+      );
       return {
         name,
         phase: phase.name,
@@ -170,6 +199,10 @@ class Summarizer {
         faults,
         ...(isRelist && { isRelist }),
         startNs,
+        ...(spans.length > 1 && { occurrences: spans.length }),
+        ...(this.#tallies.settings.plannedIntervals?.includes(name) === false && { isUnplanned: true }),
+        ...(disabled.length > 0 && { disabled }),
+        ...(memberPeaks.length > 0 && { memberPeaks }),
         ...this.#summarize(spans, { byPlace: true }),
       };
     });

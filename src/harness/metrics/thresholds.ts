@@ -97,6 +97,9 @@ function hintFor(name: string, known: KnownMetrics): string {
   const parts = splitMetricName(standardName(name));
   if (parts === null) return "; a name is SUBJECT.INTERVAL.MEASURE, such as put.steady.p99";
   const { measure } = parts;
+  const needs = measureOf(name)?.needs;
+  if (needs !== undefined && ![...known.keys()].some((one) => one.endsWith(`.${measure}`)))
+    return `; ${measure} needs ${needs}`;
   const workloadHint = workloadHintFor(parts, known);
   if (workloadHint !== null) return workloadHint;
   const placeHint = placeHintFor(parts, known);

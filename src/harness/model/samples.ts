@@ -4,6 +4,7 @@ import type { ShapeTotal } from "./account.ts";
 import type { AppSummary } from "./app-samples.ts";
 import type { BuildIdentity } from "./build.ts";
 import type { MeasuredRoundTrip } from "./delays.ts";
+import type { Episodes } from "./episodes.ts";
 import type { Growth } from "./growth.ts";
 import type { OperationClass } from "./operations.ts";
 import type { NetworkPath } from "./proxies.ts";
@@ -221,6 +222,14 @@ export interface NamedIntervalSummary extends IntervalSummary {
   readonly isRelist?: true;
   /** Start of the first interval with this name. */
   readonly startNs: number;
+  /** The number of intervals with this name. Absent if there is one, and up to 0.8.0, like the fields below. */
+  readonly occurrences?: number;
+  /** Set if the plan does not foresee the name, as for the faults of a nemesis, so that no threshold can have it. */
+  readonly isUnplanned?: true;
+  /** The members that a fault took out, cut off or singled out for any part of the time. Absent if there are none. */
+  readonly disabled?: readonly string[];
+  /** The largest resident set of each member that reported one. */
+  readonly memberPeaks?: readonly { readonly member: string; readonly bytes: number }[];
 }
 
 /** The results of one closed-loop phase, which measures maximum throughput. */
@@ -429,13 +438,17 @@ export interface Environment extends MachineEnvironment {
   readonly latencyRevision?: number;
 }
 
-export interface Samples {
+export interface Samples extends Episodes {
   readonly run: string;
   readonly command: string;
   /** The wall-clock time of the time 0: when the load began, or up to release e8000bac when the command did. */
   readonly startedAt: string;
   readonly durationNs: number;
   readonly environment: Environment;
+  /** The members that served clients at the start. Absent up to 0.8.0. */
+  readonly initialMembers?: readonly string[];
+  /** The members' election timeout. Absent up to 0.8.0. */
+  readonly electionTimeoutNs?: number;
   /** The measurements of each named interval. Absent in runs of earlier versions. */
   readonly stretches?: readonly NamedIntervalSummary[];
   /** All measured phases together. Absent in runs of earlier versions. */

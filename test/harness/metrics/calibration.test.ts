@@ -23,6 +23,7 @@ import {
   FALLS_BEHIND,
   FROZEN,
   HANDOVER,
+  LEASES,
   leaking,
   MS,
   PLAN,
@@ -34,6 +35,7 @@ import {
   SECOND,
   SLOW_FOR_GOOD,
   simulate,
+  TWO_LEADERS,
   UNIFORM,
   WATCHED,
   warmingUp,
@@ -111,6 +113,10 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
   "latency-growth": [[LEAKING, { "member.run.latency-growth": 60 * MS }]],
   elections: [[CAMPAIGNS, { "cluster.cut.elections": 9, "cluster.after-cut.elections": 1 }]],
   "elections-without-fault": [[CAMPAIGNS, { "cluster.run.elections-without-fault": 1 }]],
+  "leader-overlap": [[TWO_LEADERS, { "cluster.run.leader-overlap": 3 * SECOND }]],
+  "lease-overrun": [[LEASES, { "cluster.run.lease-overrun": 7 * SECOND }]],
+  "lost-leases": [[LEASES, { "cluster.run.lost-leases": 1 }]],
+  "catch-up": [[TWO_LEADERS, { "member.run.catch-up": 3 * SECOND }]],
   recovery: [[N2_REFUSES, { "request.run.recovery": 2 * SECOND }]],
   degradation: [
     // The rise of 400 ms, less three round trips between the sites.
@@ -135,6 +141,7 @@ const CASES: Readonly<Record<MeasureName, readonly Case[]>> = {
 
 const RESTORING_PLAN = {
   ...PLAN,
+  leases: { count: 1, keepAliveEveryMs: 1000 },
   faults: PLAN.faults.map((planned) => ({
     ...planned,
     fault: { kind: "restore", from: "backup", member: "leader", bump: false },

@@ -54,6 +54,8 @@ export interface Scenario {
   /** A key that is read after each put of the key "written". During the cut, n2 serves its state from before it. */
   readonly reads?: string;
   readonly events?: readonly RunEvent[];
+  /** The lease requests. Default: none. */
+  readonly leases?: readonly object[];
   /** What the run observed besides its requests. */
   readonly load?: object;
   /** What is known of the host. Default: nothing. */
@@ -150,7 +152,7 @@ function evaluate(scenario: Scenario) {
     { atNs: endNs, kind: "recovery-probed", startNs: endNs, members: MEMBERS, failures: [], latency },
     ...(scenario.events ?? []),
   ].sort((a, b) => a.atNs - b.atNs);
-  const recorder = { operations, watchEvents, account: { entries: [] } };
+  const recorder = { operations, watchEvents, leases: scenario.leases, account: { entries: [] } };
   const recorded = {
     plan: {
       ...PLAN,
@@ -257,6 +259,41 @@ export const CAMPAIGNS: Scenario = {
     { atNs: 16 * SECOND, kind: "leader", member: "n1", term: 11 },
     { atNs: 29 * SECOND, kind: "election", member: "n3", term: 12 },
   ],
+};
+
+/** n2 leads until the heal, and n1 from 12 s on. After the heal, n2 takes 3 s to catch up. */
+export const TWO_LEADERS: Scenario = {
+  events: [{ atNs: 18 * SECOND, kind: "caught-up", members: MEMBERS }],
+  load: {
+    server: {
+      members: MEMBERS.map((member) => ({
+        member,
+        process: [],
+        metrics: Array.from({ length: END_NS / SECOND }, (_, second) => {
+          const leads = member === "n1" ? second + 1 >= 12 : member === "n2" && second + 1 <= 15;
+          return { startNs: second * SECOND, endNs: (second + 1) * SECOND, role: leads ? "leader" : "follower" };
+        }),
+      })),
+    },
+  },
+};
+
+/** Of two leases of 2 s, the abandoned one lives for 9 s, and the keepalives of the other fail until it is gone. */
+export const LEASES: Scenario = {
+  leases: [
+    ["a", "grant", 9, 2],
+    ["b", "grant", 9, 2],
+    ["b", "keepalive", 10.5, null],
+    ["b", "keepalive", 12, 0],
+    ["a", "time-to-live", 18, 0],
+  ].map(([lease, action, second, ttlSeconds]) => ({
+    lease,
+    action,
+    member: "n2",
+    startNs: second * SECOND,
+    endNs: second * SECOND,
+    outcome: ttlSeconds === null ? { kind: "failed", reason: "no leader" } : { kind: "ok", ttlSeconds },
+  })),
 };
 
 /** The cut costs an instance its lock, and another one has it 3 s after the cut began. */

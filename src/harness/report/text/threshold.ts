@@ -51,6 +51,14 @@ function whyNotMeasured(figure: string): string {
       return "no serializable read succeeded in that interval";
     case "failover":
       return "the application got no new holder in this run";
+    case "leader-overlap":
+      return "it needs every member to report its role";
+    case "lease-overrun":
+      return "no abandoned lease could be queried after its TTL";
+    case "lost-leases":
+      return "no keepalive was sent";
+    case "catch-up":
+      return "no member was seen to catch up between a heal and the end of the load";
     case "cpu":
     case "warm-cpu":
       return "it needs successful requests, and the CPU time of every member without a restart";

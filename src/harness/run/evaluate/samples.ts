@@ -8,6 +8,7 @@ import { Stalls } from "../../checks/liveness/stalls.ts";
 import { initialMemberNames } from "../../cluster/cluster.ts";
 import type { LoadDriver } from "../../load/driver.ts";
 import { hasHealthyInterval } from "../../metrics/healthy.ts";
+import { plannedIntervalNames } from "../../metrics/known.ts";
 import { withSaturationCauses } from "../../metrics/limits.ts";
 import { LATENCY_REVISION } from "../../metrics/method.ts";
 import { hasOpenLoopInterval } from "../../metrics/open-loop.ts";
@@ -107,6 +108,7 @@ export function samplesSettingsOf(plan: Plan): SamplesSettings {
     placesOf: (member) => placesOf(plan, member),
     hasHealthyInterval: hasHealthyInterval(plan),
     hasOpenLoopInterval: hasOpenLoopInterval(plan),
+    plannedIntervals: plannedIntervalNames(plan),
     percentiles: percentilesIn(readThresholds(plan).thresholds),
   };
 }
@@ -124,7 +126,8 @@ export function measurementsOf(
   const { plan, registry, command, subject, load, journal } = recorded;
   const { unsent, cpu, server, starvation, cpuSaturation, realTimeNs } = load;
   const { events } = journal;
-  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutMsOf(plan, registry) * 1e6;
+  const electionTimeoutNs = electionTimeoutMsOf(plan, registry) * 1e6;
+  const recoveryNs = RECOVERY_ELECTIONS * electionTimeoutNs;
   const members = initialMemberNames(subject.cluster);
   // Members with a CPU limit of their own may be slow because of that, whatever the host's quota does.
   const throttled = plan.resources.cpus === null ? starvation.filter(({ cause }) => cause === "throttling") : [];
@@ -135,6 +138,7 @@ export function measurementsOf(
     durationNs: journal.nowNs(),
     environment: environmentOf(recorded, load.saturated),
     events,
+    electionTimeoutNs,
     disrupted: disruptionsOf(events, members, plan.faults, recoveryNs).spans.spans,
     stalled: new Stalls(starvation, recoveryNs).all.spans,
     throttled,

@@ -97,7 +97,24 @@ const namedInterval = interval.extend({
   faults: texts,
   isRelist: z.literal(true).optional(),
   startNs: number,
+  occurrences: number.optional(),
+  isUnplanned: z.literal(true).optional(),
+  disabled: texts.optional(),
+  memberPeaks: z.array(z.object({ member: text, bytes: number })).optional(),
 });
+
+const episode = z.object({ durationNs: number, interval: text.optional() });
+
+const episodes = {
+  leaderOverlap: episode.extend({ members: texts, isCoarse: z.literal(true).optional() }).optional(),
+  leaseOverrun: episode.extend({ ttlSeconds: number, withoutQuorumNs: number }).optional(),
+  lostLeases: z
+    .object({ count: number, unexpected: z.object({ member: text, interval: text.optional() }).optional() })
+    .optional(),
+  catchUp: z
+    .object({ durationNs: number, member: text, fault: text, silenceNs: number, stillBehind: text.optional() })
+    .optional(),
+};
 
 const overview = interval.extend({
   loop,
@@ -259,6 +276,9 @@ export const SAMPLES: Format<Samples> = format(
     startedAt: timestamp,
     durationNs: number,
     environment,
+    initialMembers: texts.optional(),
+    electionTimeoutNs: number.optional(),
+    ...episodes,
     stretches: z.array(namedInterval).optional(),
     total: interval.optional(),
     healthy: interval.optional(),

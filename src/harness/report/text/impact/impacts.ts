@@ -3,10 +3,17 @@
 import type { Samples } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import type { Fact } from "../../document/result.ts";
+import { clusterImpacts } from "./cluster.ts";
 import type { Impact } from "./impact.ts";
+import { memoryImpacts } from "./memory.ts";
+import { serviceImpacts } from "./service.ts";
 
 /** Each source returns only its worst case of each kind, which keeps the list short however large the run is. */
-const SOURCES: readonly ((samples: Samples, verdict: Verdict) => readonly Impact[])[] = [];
+const SOURCES: readonly ((samples: Samples, verdict: Verdict) => readonly Impact[])[] = [
+  serviceImpacts,
+  clusterImpacts,
+  memoryImpacts,
+];
 
 export function impactsOf(samples: Samples, verdict: Verdict): readonly Impact[] {
   return SOURCES.flatMap((source) => source(samples, verdict));

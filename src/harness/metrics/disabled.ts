@@ -1,0 +1,78 @@
+/** Finds when the faults disabled each member, so that its errors are no news, and when they left no quorum. */
+import { getOrAdd } from "../../base/get-or-add.ts";
+import { CLIENTS } from "../model/consequence.ts";
+import type { RunEvent } from "../model/events.ts";
+import { Availability } from "../policy/availability.ts";
+import { Network } from "../policy/network.ts";
+import { overlapNs, type Span } from "./intervals.ts";
+import { SpanSet } from "./span-set.ts";
+
+type Injection = Extract<RunEvent, { kind: "fault-injected" }>;
+
+export class DisabledMembers {
+  readonly #times: ReadonlyMap<string, SpanSet>;
+
+  /** `members` are those at the start of the run. `events` must be sorted by time. */
+  constructor(members: readonly string[], events: readonly RunEvent[]) {
+    const spans = new Map(members.map((member) => [member, absencesOf(member, events)]));
+    const active = new Map<string, Injection>();
+    const changes = events.filter((event) => event.kind === "fault-injected" || event.kind === "fault-healed");
+    for (const [i, event] of changes.entries()) {
+      if (event.kind === "fault-injected") active.set(event.fault, event);
+      else active.delete(event.fault);
+      const span = { startNs: event.atNs, endNs: changes[i + 1]?.atNs ?? Infinity };
+      for (const member of disabledBy([...active.values()], members)) getOrAdd(spans, member, () => []).push(span);
+    }
+    this.#times = new Map([...spans].map(([member, own]) => [member, new SpanSet(own)]));
+  }
+
+  /** The members that were disabled for any part of the spans. */
+  in(spans: readonly Span[]): readonly string[] {
+    return [...this.#times].flatMap(([member, time]) => (spans.some((span) => time.overlaps(span)) ? member : []));
+  }
+}
+
+/**
+ * A fault disables the members that it takes out or singles out. One on links does that only to a member that is left
+ * without sound links to its clients or to a majority: both ends of one cut link could still serve.
+ */
+function disabledBy(faults: readonly Injection[], members: readonly string[]): readonly string[] {
+  const named = faults.flatMap(({ members: selected, consequence = {} }) => {
+    const { members: takenOut = [], clients = [], impaired = [], links } = consequence;
+    const singlesOut = links === undefined && !members.every((member) => selected.includes(member));
+    return [...takenOut, ...clients, ...impaired, ...(singlesOut ? selected : [])];
+  });
+  const linkFaults = faults.flatMap(({ consequence }) => consequence?.links ?? []);
+  const network = new Network(linkFaults, null);
+  const able = members.filter((member) => !named.includes(member));
+  const isCutOff = (member: string): boolean =>
+    network.stateOf(CLIENTS, member) !== "sound" || network.soundlyReachedBy(member, able).length <= members.length / 2;
+  return members.filter((member) => named.includes(member) || isCutOff(member));
+}
+
+/** When the member had no process, or had left the cluster. A fault on all members may restart them one by one. */
+export function absencesOf(member: string, events: readonly RunEvent[]): Span[] {
+  const absences: Span[] = [];
+  let sinceNs: number | undefined;
+  for (const event of events) {
+    if (!("member" in event) || event.member !== member) continue;
+    if (event.kind === "member-exited" || event.kind === "member-removed") sinceNs ??= event.atNs;
+    if (event.kind !== "member-started") continue;
+    const startNs = sinceNs ?? event.downSinceNs;
+    if (startNs !== undefined) absences.push({ startNs, endNs: event.atNs });
+    sinceNs = undefined;
+  }
+  return sinceNs === undefined ? absences : [...absences, { startNs: sinceNs, endNs: Infinity }];
+}
+
+/** How much of the span the faults kept the cluster from having a quorum. */
+export function withoutQuorumNs(span: Span, members: readonly string[], events: readonly RunEvent[]): number {
+  const availability = new Availability(members);
+  let totalNs = 0;
+  for (const [i, event] of events.entries()) {
+    availability.advance(event);
+    const sharedNs = overlapNs(span, { startNs: event.atNs, endNs: events[i + 1]?.atNs ?? Infinity });
+    if (sharedNs > 0 && availability.lacksQuorum) totalNs += sharedNs;
+  }
+  return totalNs;
+}

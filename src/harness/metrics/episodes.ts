@@ -1,0 +1,53 @@
+/** Collects a run's episodes, and places each among the faults. */
+import type { Episodes, LeaseOverrun, LostLeases } from "../model/episodes.ts";
+import type { RunEvent } from "../model/events.ts";
+import type { ServerSamples } from "../model/server.ts";
+import { catchUpOf } from "./catch-up.ts";
+import { type DisabledMembers, withoutQuorumNs } from "./disabled.ts";
+import { lengthOf, mainInterval } from "./intervals.ts";
+import { leaderOverlapOf } from "./leader-overlap.ts";
+import type { LeaseTallies } from "./lease-tallies.ts";
+import type { Periods } from "./periods.ts";
+
+interface ObservedRun {
+  /** The members at the start. */
+  readonly members: readonly string[];
+  readonly events: readonly RunEvent[];
+  readonly periods: Periods;
+  readonly server: ServerSamples;
+  readonly leases: LeaseTallies;
+  readonly disabled: DisabledMembers;
+}
+
+export function episodesOf(run: ObservedRun): Episodes {
+  const { members, events, periods, server } = run;
+  const leaderOverlap = leaderOverlapOf(server, events, periods.intervals);
+  const leaseOverrun = leaseOverrunOf(run);
+  const lostLeases = lostLeasesOf(run);
+  const catchUp = catchUpOf(members, events, periods.timed.at(-1)?.endNs ?? 0);
+  return {
+    ...(leaderOverlap && { leaderOverlap }),
+    ...(leaseOverrun && { leaseOverrun }),
+    ...(lostLeases && { lostLeases }),
+    ...(catchUp && { catchUp }),
+  };
+}
+
+function leaseOverrunOf({ leases, members, events, periods }: ObservedRun): LeaseOverrun | undefined {
+  const { longestOverrun: overrun } = leases;
+  if (overrun === undefined) return undefined;
+  return {
+    durationNs: lengthOf([overrun]),
+    ttlSeconds: overrun.ttlSeconds,
+    withoutQuorumNs: withoutQuorumNs(overrun, members, events),
+    ...mainInterval(overrun, periods.intervals),
+  };
+}
+
+function lostLeasesOf({ leases, disabled, periods }: ObservedRun): LostLeases | undefined {
+  const { lossCount: count, losses } = leases;
+  if (count === undefined) return undefined;
+  const loss = losses.find((one) => !disabled.in([one]).includes(one.member));
+  if (loss === undefined) return { count };
+  return { count, unexpected: { member: loss.member, ...mainInterval(loss, periods.intervals) } };
+}

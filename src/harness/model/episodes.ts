@@ -1,0 +1,50 @@
+/** The worst case in a run of each condition that no guarantee forbids, and that no request's latency shows. */
+
+interface Episode {
+  /** 0 if the run looked for the condition and never found it. */
+  readonly durationNs: number;
+  /** The name of the interval in which most of it fell, preferably one with faults. Absent if it fell in none. */
+  readonly interval?: string;
+}
+
+/** Two members reported at the same time that they led. */
+export interface LeaderOverlap extends Episode {
+  /** The one that led first comes first. Empty if there was no overlap. */
+  readonly members: readonly string[];
+  /** Set if the readings were too far apart to rule out a longer overlap. */
+  readonly isCoarse?: true;
+}
+
+/** A lease that was never renewed was still alive after its TTL. */
+export interface LeaseOverrun extends Episode {
+  readonly ttlSeconds: number;
+  /** The part of the duration in which the faults left no quorum, so that no lease could expire. */
+  readonly withoutQuorumNs: number;
+}
+
+/** Leases expired although their clients kept sending keepalives. */
+export interface LostLeases {
+  readonly count: number;
+  /** The first whose keepalives went to a member that no fault had disabled. Absent if there was none. */
+  readonly unexpected?: { readonly member: string; readonly interval?: string };
+}
+
+/** After a heal, a member had not yet applied what the others had. */
+export interface CatchUp {
+  readonly durationNs: number;
+  readonly member: string;
+  /** The fault that had healed last. */
+  readonly fault: string;
+  /** How long TCP may have kept the member's connections silent after the heal. */
+  readonly silenceNs: number;
+  /** A member that was still behind when the load ended, which makes the duration a lower bound. */
+  readonly stillBehind?: string;
+}
+
+/** Each is absent if the run could not observe it, and up to 0.8.0. */
+export interface Episodes {
+  readonly leaderOverlap?: LeaderOverlap;
+  readonly leaseOverrun?: LeaseOverrun;
+  readonly lostLeases?: LostLeases;
+  readonly catchUp?: CatchUp;
+}

@@ -1,0 +1,34 @@
+/** What the sources of impacts share: how long a healthy failover may take, and how an interval is named. */
+
+import { WHOLE_RUN } from "../../../model/metric.ts";
+import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
+
+/** Raft campaigns within two election timeouts, a split vote costs two more, and the clients need time to notice. */
+const FAILOVER_ELECTIONS = 5;
+/** A short election timeout speeds up neither a restart nor the clients' deadlines. */
+const FAILOVER_MIN_NS = 5e9;
+
+/** The longest that a healthy failover disturbs the clients. Anything shorter is no impact. */
+export function failoverNs({ electionTimeoutNs = 0 }: Samples): number {
+  return Math.max(FAILOVER_MIN_NS, FAILOVER_ELECTIONS * electionTimeoutNs);
+}
+
+/** " during cut", " after cut" or " in steady", with its leading space. Empty without an interval. */
+export function whenText(name: string | undefined, { stretches = [] }: Samples): string {
+  const interval = stretches.find((one) => one.name === name);
+  if (interval === undefined) return "";
+  if (interval.faults.length > 0) return ` during ${interval.faults.join(" and ")}`;
+  const healed = stretches.flatMap(({ faults }) => faults).find((fault) => name === `after-${fault}`);
+  return healed === undefined ? ` in ${name}` : ` after ${healed}`;
+}
+
+/** The interval's name if a threshold can have it, and otherwise that of the whole run, which includes it. */
+export function nameForThresholds({ name, isUnplanned }: NamedIntervalSummary): string {
+  return isUnplanned ? WHOLE_RUN : name;
+}
+
+/** The intervals from the first fault on. */
+export function disturbedIntervals({ stretches = [] }: Samples): readonly NamedIntervalSummary[] {
+  const first = stretches.findIndex(({ faults }) => faults.length > 0);
+  return first < 0 ? [] : stretches.slice(first);
+}

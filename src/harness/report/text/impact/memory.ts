@@ -1,0 +1,61 @@
+/** The impact on memory: from the first fault on, a member's rose far above its peers' or its own earlier level. */
+
+import { formatBytes } from "../../../model/format.ts";
+import { joinMetricName } from "../../../model/metric.ts";
+import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
+import { disturbedIntervals, nameForThresholds, whenText } from "./context.ts";
+import type { Impact } from "./impact.ts";
+
+/** A garbage collector lets a healthy heap wander by tens of megabytes, and up to twice its size. */
+const OVER_PEERS = { factor: 2, bytes: 64e6 } as const;
+/** All members also grow while they warm up. */
+const OVER_EARLIER = { factor: 3, bytes: 128e6 } as const;
+/** A member maps its database, and keeps an index and recent entries besides. */
+const BYTES_PER_DB_BYTE = 3;
+/** Memory is returned late, so the peak may come after the fault. The first interval that comes this close has it. */
+const NEAR_PEAK = 0.8;
+
+interface Peak {
+  readonly member: string;
+  readonly bytes: number;
+}
+
+export function memoryImpacts(samples: Samples): readonly Impact[] {
+  const rises = disturbedIntervals(samples).flatMap((interval) => riseIn(interval, samples) ?? []);
+  const highest = Math.max(...rises.map(({ bytes }) => bytes));
+  return rises.filter(({ bytes }) => bytes >= NEAR_PEAK * highest).slice(0, 1);
+}
+
+function riseIn(interval: NamedIntervalSummary, samples: Samples): (Impact & Pick<Peak, "bytes">) | null {
+  const { stretches = [] } = samples;
+  const [top] = peaksIn([interval]);
+  if (top === undefined || interval.memory === undefined) return null;
+  const bytes = Math.max(top.bytes, interval.memory.peakBytes);
+  const before = stretches.slice(0, -disturbedIntervals(samples).length);
+  const earlier = peaksIn(before).find(({ member }) => member === top.member);
+  // A peer that has just been restarted is small, so each counts with its highest level so far.
+  const peers = peaksIn(stretches.slice(0, stretches.indexOf(interval) + 1)).filter((one) => one.member !== top.member);
+  const exceeds = (level: number, { factor, bytes: margin }: { factor: number; bytes: number }): boolean =>
+    bytes >= factor * level && bytes - level >= margin;
+  // A member that was already large before the faults owes that to the load.
+  const hasRisen = earlier === undefined || bytes - earlier.bytes >= OVER_PEERS.bytes;
+  const isOverPeers = hasRisen && peers[0] !== undefined && exceeds(peers[0].bytes, OVER_PEERS);
+  const dbGrowth = Math.max(0, (interval.dbBytes ?? 0) - (before.at(-1)?.dbBytes ?? 0));
+  const isOverEarlier = earlier !== undefined && exceeds(earlier.bytes + BYTES_PER_DB_BYTE * dbGrowth, OVER_EARLIER);
+  if (!isOverPeers && !isOverEarlier) return null;
+  const from = earlier === undefined ? "" : ` from ${formatBytes(earlier.bytes)}`;
+  const others = peers[0] === undefined ? "" : `, and no other member above ${formatBytes(peers[0].bytes)}`;
+  return {
+    label: "memory",
+    text: `${top.member} rose${from} to ${formatBytes(bytes)}${whenText(interval.name, samples)}${others}`,
+    // The metric of the largest member holds whichever one is the leader in the next run.
+    metric: joinMetricName({ what: "member", where: nameForThresholds(interval), measure: "memory" }),
+    bytes,
+  };
+}
+
+/** Each member's largest resident set in the intervals, the largest first. */
+function peaksIn(intervals: readonly NamedIntervalSummary[]): readonly Peak[] {
+  const all = intervals.flatMap(({ memberPeaks = [] }) => memberPeaks).sort((a, b) => b.bytes - a.bytes);
+  return all.filter(({ member }, i) => all.findIndex((one) => one.member === member) === i);
+}

@@ -1,0 +1,369 @@
+/** The lines that state what the faults did to the store, from simulated runs whose true values are known. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { exportedOfRun, resultOf } from "../../../src/commands/run/result.ts";
+import { terminalText } from "../../../src/commands/shared/outcome-text.ts";
+import { Operations } from "../../../src/harness/history/operations.ts";
+import { WatchEvents } from "../../../src/harness/history/watch-events.ts";
+import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { OPERATIONS } from "../../../src/harness/model/operations.ts";
+import { parsePlan } from "../../../src/harness/plan/plan.ts";
+import { BUILT_IN } from "../../../src/harness/registry.ts";
+import { firstScreen } from "../../../src/harness/report/run/first-screen.ts";
+import { impactFacts, impactsOf } from "../../../src/harness/report/text/impact/impacts.ts";
+import { samplesOfRun } from "../../../src/harness/run/evaluate/samples.ts";
+import { SAMPLES } from "../../../src/harness/stored/formats/samples.ts";
+import { serviceLevelsOf } from "../../../src/harness/suite/previous/service-levels.ts";
+import { verdictOf } from "../reproduce/failures.ts";
+import { partitionedRun } from "./partitioned-run.ts";
+
+const S = 1e9;
+const MEMBERS = ["n1", "n2", "n3"];
+const END = 60;
+const PLAN_TEXT = `name: p
+leases: { count: 1, ttl: 10s, keepAliveEvery: 1s }
+phases: [{ name: steady, open: { ratePerSecond: 30 }, duration: ${END}s, mix: { put: 1 } }]
+faults: [{ name: cut, cut-link: { between: n1/n3 }, phase: steady, at: 10s, duration: 20s }]`;
+const PLAN = parsePlan(PLAN_TEXT, "p", () => 1, BUILT_IN);
+const PASS = verdictOf({});
+const ENVIRONMENT = partitionedRun([]).samples.environment;
+
+function cutOf(...pairs: string[][]) {
+  const receivers = Object.fromEntries(
+    MEMBERS.map((member) => [member, pairs.flatMap((pair) => (pair.includes(member) ? pair : []))]).map(
+      ([member, ends]) => [member, ends.filter((end) => end !== member)],
+    ),
+  );
+  return { demands: "floor", links: { effect: "cut", receivers } };
+}
+
+const LINK = { members: ["n1", "n3"], consequence: cutOf(["n1", "n3"]) };
+
+function takingOut(...members: string[]) {
+  return { members, consequence: { members } };
+}
+
+/** The events of one fault. All times in this file are in seconds. */
+function fault(effect: object, from = 10, to = 30, name = "cut") {
+  return [
+    { atNs: from * S, kind: "fault-injected", fault: name, description: "", ...effect },
+    { atNs: to * S, kind: "fault-healed", fault: name },
+  ];
+}
+
+function within(at: number, from: number, to: number): boolean {
+  return at >= from && at < to;
+}
+
+/** A member's readings, one every `step` seconds. A role of null is a reading that it did not answer. */
+function readings(member: string, { role, megabytes, dbMegabytes, step }) {
+  const spans = Array.from({ length: END / step }, (_, i) => ({ startNs: i * step * S, endNs: (i + 1) * step * S }));
+  return {
+    member,
+    process: spans.map((span) => ({
+      ...span,
+      cpuSeconds: 0,
+      residentBytes: megabytes(member, span.startNs / S) * 1e6,
+    })),
+    metrics: spans.flatMap(({ startNs, endNs }) => {
+      const own = role(member, endNs / S);
+      const from = role(member, startNs / S) === null ? endNs : startNs;
+      return own === null ? [] : { startNs: from, endNs, role: own, dbBytes: dbMegabytes(endNs / S) * 1e6 };
+    }),
+  };
+}
+
+/** `serve` returns when a put succeeds, or null if it fails. `deliver` returns when n2's watcher gets its event. */
+function run({
+  events = fault(LINK),
+  serve = (_member, at) => at,
+  deliver = (at) => at,
+  role = (member, _at) => (member === "n1" ? "leader" : "follower"),
+  megabytes = (_member, _at) => 79,
+  dbMegabytes = (_at) => 1,
+  step = 2,
+  leases = [],
+  plan = PLAN,
+} = {}) {
+  const operations = new Operations();
+  const watchEvents = new WatchEvents(operations.texts);
+  const { members, phases, keys } = operations.texts;
+  for (let i = 0; i < END * 30; i++) {
+    const member = MEMBERS[i % 3];
+    const dueNs = Math.round((i * S) / 30);
+    const key = keys.code("k");
+    const row = operations.begin(0, members.code(member), phases.code("steady"), key, dueNs, dueNs, OPERATIONS.put);
+    operations.value.set(row, row);
+    const served = serve(member, i / 30);
+    if (served === null) {
+      operations.fail(row, dueNs + 1e6, "failed", "no leader");
+      continue;
+    }
+    operations.complete(row, Math.round(served * S) + 1e6, i + 2);
+    const event = { kind: "put", key, value: row, revision: i + 2, version: i + 1 };
+    watchEvents.write(0, members.code("n2"), Math.round(deliver(served) * S) + 1e6, event);
+  }
+  const all = [
+    { atNs: 0, kind: "phase-started", phase: "steady" },
+    { atNs: 0, kind: "leader", member: "n1", term: 2 },
+    ...events,
+    { atNs: END * S, kind: "phase-ended", phase: "steady" },
+  ].sort((a, b) => a.atNs - b.atNs);
+  const server = { members: MEMBERS.map((member) => readings(member, { role, megabytes, dbMegabytes, step })) };
+  const cpu = Array.from({ length: END }, (_, at) => ({
+    atNs: (at + 0.5) * S,
+    members: {},
+    clientMicros: 0,
+    residentBytes: MEMBERS.map((member) => megabytes(member, at) * 1e6),
+  }));
+  const recorder = { operations, watchEvents, leases, account: { entries: [] } };
+  const measured = samplesOfRun("r", {
+    plan,
+    registry: BUILT_IN,
+    command: "faultline run p",
+    subject: { plan, cluster: { members: MEMBERS.map((name) => ({ name })) }, machine: { warnings: [] } },
+    load: {
+      driver: { recorder },
+      saturated: [],
+      starvation: [],
+      cpu,
+      server,
+      appRecords: [],
+      measuredApps: [],
+      unsent: 0,
+    },
+    journal: { events: all, startedAt: new Date(0), nowNs: () => END * S },
+  });
+  return SAMPLES.parse(JSON.parse(JSON.stringify({ ...measured, environment: ENVIRONMENT })));
+}
+
+function decide(samples, text: string) {
+  const { thresholds, errors } = readThresholds({ ...PLAN, thresholds: [text] });
+  assert.deepEqual(errors, []);
+  return evaluateRunThresholds(thresholds, samples, PASS)[0];
+}
+
+const LIMITS = { errors: "1%", memory: "100MB", "lost-leases": "1" };
+
+/** The run's lines. A threshold must accept the metric of each, and fail the run. */
+function lines(scenario): string[] {
+  const samples = run(scenario);
+  for (const { metric } of impactsOf(samples, PASS))
+    assert.equal(decide(samples, `${metric} < ${LIMITS[metric.split(".").at(-1)] ?? "2s"}`).verdict, "missed", metric);
+  return impactFacts(samples, PASS).map((fact) => fact.join(": "));
+}
+
+function failing(members: string[], from = 10, to = 30) {
+  return (member, at) => (members.includes(member) && within(at, from, to) ? null : at);
+}
+
+test("the end of a cut link that fails is named, with the members that do not", () => {
+  assert.deepEqual(lines({ serve: failing(["n3"], 11, 30) }), [
+    "errors: 95.0 % of put requests through n3 failed during cut, against 0 % through n1, n2 (put@n3.cut.errors)",
+  ]);
+});
+
+test("the errors of a member that a fault has disabled are no impact", () => {
+  const restart = [
+    { atNs: 10.5 * S, kind: "member-exited", member: "n3", planned: true, crashed: false },
+    { atNs: 29 * S, kind: "member-started", member: "n3", pid: 1 },
+  ];
+  const cases = {
+    "taken out": fault(takingOut("n3")),
+    "singled out": fault({ members: ["n3"] }),
+    "without clients": fault({ members: ["n3"], consequence: { clients: ["n3"] } }),
+    "cut off in one direction": fault({ members: ["n3"], consequence: cutOf(["n1", "n3"], ["n2", "n3"]) }),
+    "cut off by two faults": [...fault(LINK), ...fault({ members: [], consequence: cutOf(["n2", "n3"]) }, 10, 30, "b")],
+    "restarted by a fault on all": [...fault({ members: MEMBERS, consequence: { demands: "floor" } }), ...restart],
+  };
+  for (const [name, events] of Object.entries(cases))
+    assert.deepEqual(lines({ events, serve: failing(["n3"]) }), [], name);
+});
+
+test("the errors of a failover, or of all members alike, are no impact", () => {
+  assert.deepEqual(lines({ serve: failing(["n3"], 10, 14) }), []);
+  assert.deepEqual(lines({ serve: failing(MEMBERS) }), []);
+});
+
+test("a longer election timeout allows a longer failover", () => {
+  const plan = parsePlan(`${PLAN_TEXT}\nflags: { election-timeout: 5000 }`, "p", () => 1, BUILT_IN);
+  assert.deepEqual(lines({ plan, serve: failing(["n3"]) }), []);
+});
+
+test("a bystander that fails beside a disabled member is named", () => {
+  assert.deepEqual(lines({ events: fault(takingOut("n1")), serve: failing(["n1", "n2"]) }), [
+    "errors: 100 % of put requests through n2 failed during cut, against 0 % through n3 (put@n2.cut.errors)",
+  ]);
+});
+
+test("errors that continue after the heal are an impact, unless they only add up over many heals", () => {
+  assert.deepEqual(lines({ events: fault(takingOut("n3")), serve: failing(["n3"], 10, 39) }), [
+    "errors: 30.0 % of put requests through n3 failed after cut, against 0 % through n1, n2 (put@n3.after-cut.errors)",
+  ]);
+  const events = [10, 20, 30, 40, 50].flatMap((from) => fault(takingOut("n3"), from, from + 5));
+  assert.deepEqual(
+    lines({ events, serve: (member, at) => (member === "n3" && at >= 10 && at % 10 < 7 ? null : at) }),
+    [],
+  );
+});
+
+test("an interval that no threshold can name gives way to the whole run", () => {
+  assert.deepEqual(lines({ events: fault(LINK, 10, 30, "drawn"), serve: failing(["n3"]) }), [
+    "errors: 100 % of put requests through n3 failed during drawn, against 0 % through n1, n2; 33.3 % over the run (put@n3.run.errors)",
+  ]);
+});
+
+test("requests that wait for the heal instead of failing are an impact", () => {
+  assert.deepEqual(lines({ serve: (member, at) => (member === "n3" && within(at, 10, 30) ? 30 : at) }), [
+    "stalled: no put through n3 succeeded for 20.0 s during cut, while other members served (put@n3.cut.outage)",
+  ]);
+});
+
+test("watchers that lag on a member that no fault hit are an impact, unless the cluster was down", () => {
+  const deliver = (at) => (within(at, 12, 24) ? 24 : at);
+  assert.deepEqual(lines({ deliver }), [
+    "lag: watchers on members that no fault hit were up to 12.0 s behind during cut (watch-lag@others.cut.max)",
+  ]);
+  assert.deepEqual(lines({ deliver, serve: failing(MEMBERS, 12.5, 24) }), []);
+});
+
+function caughtUp(at: number, ...members: string[]) {
+  return { atNs: at * S, kind: "caught-up", members };
+}
+
+test("a member that takes long to catch up is named, but not for the time of another fault", () => {
+  const cut = fault(takingOut("n3"));
+  assert.deepEqual(lines({ events: [...cut, caughtUp(44, "n3")] }), [
+    "catch-up: n3 caught up only 14.0 s after cut healed (member.run.catch-up)",
+  ]);
+  assert.deepEqual(lines({ events: [...cut, caughtUp(33, "n3")] }), []);
+  assert.deepEqual(lines({ events: [...cut, ...fault(takingOut("n3"), 31, 50, "b"), caughtUp(51, "n3")] }), []);
+});
+
+test("a member that never catches up meets no limit", () => {
+  const events = [...fault(LINK), caughtUp(31, "n1", "n2")];
+  assert.deepEqual(lines({ events }), [
+    "catch-up: n3 was still behind the others 30.0 s after cut healed (member.run.catch-up)",
+  ]);
+  assert.equal(decide(run({ events }), "member.run.catch-up < 1m").verdict, "inconclusive");
+  assert.equal(decide(run(), "member.run.catch-up < 1m").verdict, "inconclusive");
+});
+
+/** n2 leads from 12 s on, and n1 has `ofFirst(at)`. */
+function succession(ofFirst) {
+  const events = [...fault(takingOut("n1")), { atNs: 11.9 * S, kind: "leader", member: "n2", term: 3 }];
+  const role = (member, at) => (member === "n1" ? ofFirst(at) : member === "n2" && at >= 12 ? "leader" : "follower");
+  return { events, role };
+}
+
+const TWO_LEADERS = succession((at) => (at <= 30 ? "leader" : "follower"));
+const UNREAD = succession((at) => (within(at, 11, 30) ? null : at <= 30 ? "leader" : "follower"));
+
+test("two members that claim to lead are named", () => {
+  assert.deepEqual(lines(TWO_LEADERS), [
+    "leaders: n1 and n2 both claimed to lead for 18.0 s during cut (cluster.run.leader-overlap)",
+  ]);
+});
+
+test("a leader that steps down late, wakes up from a pause, or is elected again is no second leader", () => {
+  assert.deepEqual(lines(succession((at) => (at <= 14 ? "leader" : "leaderless"))), []);
+  const paused = { ...UNREAD, events: UNREAD.events.map((event) => ({ ...event, pauses: true })) };
+  assert.equal(decide(run(paused), "cluster.run.leader-overlap < 1ms").verdict, "met");
+  const turns = Array.from({ length: END }, (_, i) => ({
+    atNs: (i + 0.5) * S,
+    kind: "leader",
+    member: MEMBERS[i % 2],
+  }));
+  const events = turns.map((turn, i) => ({ ...turn, term: i + 3 }));
+  assert.deepEqual(lines({ events, role: (member) => (member === "n3" ? "follower" : "leader") }), []);
+});
+
+test("no limit on two leaders is met if a member's role is unknown, or was read too rarely", () => {
+  const silent = run({ role: (member) => (member === "n3" ? null : "follower") });
+  assert.equal(decide(silent, "cluster.run.leader-overlap < 5s").verdict, "inconclusive");
+  assert.equal(decide(run(UNREAD), "cluster.run.leader-overlap < 5s").verdict, "inconclusive");
+  assert.equal(decide(run({ step: 10 }), "cluster.run.leader-overlap < 5s").verdict, "inconclusive");
+});
+
+/** A request about the lease "a". A TTL of null is a timeout. */
+function request(action: string, at: number, ttlSeconds: number | null, member = "n3") {
+  const outcome = ttlSeconds === null ? { kind: "unknown", reason: "timeout" } : { kind: "ok", ttlSeconds };
+  return { type: "lease", lease: "a", action, member, startNs: at * S, endNs: at * S, outcome };
+}
+
+function livingUntil(at: number) {
+  return [request("grant", 9, 2), request("time-to-live", at, 0), request("time-to-live", at + 0.5, -1)];
+}
+
+test("a lease that outlives its TTL by more than a failover explains is an impact", () => {
+  assert.deepEqual(lines({ leases: livingUntil(40) }), [
+    "leases: a lease of 2 s that was never renewed lived for 31.0 s during cut, 29.0 s beyond its TTL (cluster.run.lease-overrun)",
+  ]);
+  assert.deepEqual(lines({ leases: livingUntil(18) }), []);
+  assert.deepEqual(lines({ leases: livingUntil(35), events: fault(takingOut("n1", "n2")) }), []);
+});
+
+test("only a lease that was never renewed, and was queried after its TTL, has an overrun", () => {
+  const overrun = (leases) => decide(run({ leases }), "cluster.run.lease-overrun < 1s");
+  const [grant, ...queries] = livingUntil(40);
+  assert.equal(overrun([grant, queries[1]]).value, 0);
+  assert.equal(overrun([grant, request("time-to-live", 40, null)]).verdict, "inconclusive");
+  assert.equal(overrun([grant, request("keepalive", 10, null), ...queries]).verdict, "inconclusive");
+  assert.equal(overrun([grant, request("grant", 20, null), ...queries]).verdict, "inconclusive");
+  const { errors } = readThresholds({ ...PLAN, leases: null, thresholds: ["cluster.run.lease-overrun < 1s"] });
+  assert.match(errors[0].message, /lease-overrun needs the workload `leases`$/);
+});
+
+test("a lease that is lost despite its keepalives is an impact, unless they went to a disabled member", () => {
+  const kept = [request("grant", 1, 10), request("keepalive", 9, 10)];
+  const failures = [14, 19, 24].map((at) => request("keepalive", at, null));
+  const gone = request("keepalive", 30, 0);
+  const leases = [...kept, ...failures, gone, gone];
+  assert.deepEqual(lines({ leases }), [
+    "leases: 1 lease expired despite keepalives through n3 during cut (cluster.run.lost-leases)",
+  ]);
+  assert.deepEqual(lines({ leases, events: fault(takingOut("n3")) }), []);
+  const lost = (scenario) => decide(run(scenario), "cluster.run.lost-leases < 1").value;
+  assert.equal(lost({ leases, events: fault(takingOut("n3")) }), 1);
+  assert.equal(lost({ leases: [...kept, gone] }), 0, "its client had given it up");
+  assert.equal(lost({ leases: [...kept, ...failures, request("revoke", 25, null), gone] }), 0);
+});
+
+test("a member whose memory rises far above its peers' or its own earlier level is named", () => {
+  assert.deepEqual(lines({ megabytes: (member, at) => (member === "n1" && at >= 20 ? 277 : 79) }), [
+    "memory: n1 rose from 79.0 MB to 277 MB during cut, and no other member above 79.0 MB (member.cut.memory)",
+  ]);
+  assert.match(
+    lines({ megabytes: (_, at) => (at >= 40 ? 400 : 79) })[0],
+    /to 400 MB after cut.*member.after-cut.memory/,
+  );
+});
+
+test("memory that was high before, that follows the database, or that only a restart lowered is no impact", () => {
+  assert.deepEqual(lines({ megabytes: (member) => (member === "n1" ? 277 : 79) }), []);
+  assert.deepEqual(lines({ megabytes: (_, at) => 50 + 10 * at, dbMegabytes: (at) => 5 * at }), []);
+  assert.deepEqual(lines({ megabytes: (member, at) => (at < 10 ? 200 : member === "n1" ? 280 : 60) }), []);
+});
+
+test("the terminal and the page state an impact whether the run passes or is inconclusive", () => {
+  const samples = run(TWO_LEADERS);
+  for (const verdict of [PASS, verdictOf({ doubts: [{ cause: "fault-unverified", text: "unverified" }] })]) {
+    const document = resultOf({ samples, verdict, leases: null, reportPath: "r/report.html" }, null);
+    for (const verbose of [false, true]) assert.match(terminalText(document, { verbose }), /^leaders +n1 and n2 both/m);
+    const { header } = firstScreen({ plan: PLAN, samples, verdict, events: [] }, { figure: null });
+    assert.match(header.markup, /n1 and n2 both claimed.*<code>cluster.run.leader-overlap<\/code>/);
+  }
+});
+
+test("a tracker gets a new metric only if a threshold names it, and a suite compares none", () => {
+  const samples = run({ ...TWO_LEADERS, leases: livingUntil(40) });
+  const isNew = ({ name }) => /leader-overlap|lease-overrun/.test(name);
+  const exported = (verdict) => exportedOfRun({ samples, verdict }, PLAN).filter(isNew);
+  assert.deepEqual(exported(PASS), []);
+  const thresholds = [decide(samples, "cluster.run.leader-overlap < 5s")];
+  assert.deepEqual(
+    exported({ ...PASS, thresholds }).map(({ name }) => name),
+    ["cluster.run.leader-overlap"],
+  );
+  assert.deepEqual(serviceLevelsOf(samples, PLAN).filter(isNew), []);
+});
