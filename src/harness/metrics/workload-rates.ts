@@ -18,6 +18,7 @@ interface LeaseSettings {
   readonly through: string;
   readonly replaceEveryMs?: number;
   readonly abandon?: boolean | number;
+  readonly abandonedTtlSeconds?: number;
 }
 
 interface LockSettings {
@@ -76,8 +77,9 @@ function leaseRates(settings: LeaseSettings, members: number): Rates {
   const { count, keepAliveEveryMs, through, replaceEveryMs = Infinity, abandon = true } = settings;
   const replacements = (count * 1000) / replaceEveryMs;
   const renewals = (count * (through === "every" ? members : 1) * 1000) / keepAliveEveryMs;
-  // An abandoned lease lives for a second or more, and a revoked one gets a last keepalive.
-  return { grant: replacements + Number(abandon), keepalive: renewals + replacements, revoke: replacements };
+  // An abandoned lease lives for its TTL or more, and a revoked one gets a last keepalive.
+  const abandoned = Number(abandon) / (settings.abandonedTtlSeconds ?? 1);
+  return { grant: replacements + abandoned, keepalive: renewals + replacements, revoke: replacements };
 }
 
 function lockRates({ clients, names, ttlSeconds, holdMs }: LockSettings): Rates {

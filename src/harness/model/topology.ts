@@ -24,10 +24,18 @@ export function isSiteChoice(choice: unknown): choice is SiteChoice {
   return typeof choice === "object" && choice !== null && "site" in choice && typeof choice.site === "string";
 }
 
-/** The two ends of a link's name, "A/B". Each is a site or a member. */
+/** The two ends of a link's name, "A/B". Each is a site, a member, or one of `CHOSEN_ENDS`. */
 export function endsOf(link: string): readonly [string, string] {
   const [a = "", b = ""] = link.split("/");
   return [a, b];
+}
+
+/** The ends of a link whose member is chosen when the fault starts. */
+export const CHOSEN_ENDS: readonly string[] = ["leader", "follower", "trigger"];
+
+/** A site may have the name of a role, and is then what the end means. */
+export function isChosenEnd(end: string, topology: Topology | undefined): boolean {
+  return CHOSEN_ENDS.includes(end) && topology?.sites.includes(end) !== true;
 }
 
 /** The site of a member, of a spare, or of another role's process, such as "database-n1". */

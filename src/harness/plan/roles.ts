@@ -13,6 +13,7 @@ import {
   SNAPSHOT,
 } from "../model/plan.ts";
 import type { Role } from "../model/roles.ts";
+import { endsOf, isChosenEnd, type Topology } from "../model/topology.ts";
 import { suggestion } from "./advice.ts";
 import type { FaultSpec } from "./faults.ts";
 
@@ -61,6 +62,12 @@ function whyNoRaftRoles(fault: Fault, { name, hasLeader }: Role): string | null 
   return `${name} has no leader and no followers; select a member by its name, such as n1`;
 }
 
+function whyNoRaftEnds({ between }: Fault, { name, hasLeader }: Role, topology: Topology | undefined): string | null {
+  if (hasLeader || typeof between !== "string" || !between.includes("/")) return null;
+  if (!endsOf(between).some((end) => isRaftRole(end) && isChosenEnd(end, topology))) return null;
+  return `${name} has no leader and no followers; name the link by its members, such as n1/n2`;
+}
+
 /** The reason to refuse a fault on the links among the role's members; null if it has such links. */
 export function whyNoPeers({ name, hasPeers }: Role): string | null {
   return hasPeers ? null : `the members of ${name} do not connect to each other`;
@@ -96,7 +103,7 @@ export function whyNotOnRoles(
 
 function whyNotPlanned(
   { fault, role: name, after, until }: PlannedFault,
-  { target, apps }: Pick<Plan, "target" | "apps">,
+  { target, apps, topology }: Pick<Plan, "target" | "apps" | "topology">,
   kinds: readonly FaultSpec[],
 ): string | null {
   if (fault["app"] !== undefined && apps !== undefined)
@@ -111,5 +118,5 @@ function whyNotPlanned(
     return `\`until: ${until}\` needs etcd's own flags, so it does not work on a target file`;
   if (until !== undefined && roleOf(target)?.hasLeader !== true)
     return `${names.at(-1)} has no leader, so \`until: ${until}\` never happens`;
-  return whyNotOnRole(fault, role, kinds);
+  return whyNotOnRole(fault, role, kinds) ?? whyNoRaftEnds(fault, role, topology);
 }

@@ -1,14 +1,16 @@
 /** The plan's `topology`, and the names of sites and links in faults: their schemas and their validation. */
 import { z } from "zod";
-import { isExternal, isFileTarget, memberNames, type Plan } from "../model/plan.ts";
-import { endsOf, membersAt, type SiteChoice, type Topology } from "../model/topology.ts";
+import { isExternal, isFileTarget, memberNames, type Plan, TRIGGER_MEMBER } from "../model/plan.ts";
+import { CHOSEN_ENDS, endsOf, isChosenEnd, membersAt, type SiteChoice, type Topology } from "../model/topology.ts";
 import { suggestion } from "./advice.ts";
 import { linkDuration } from "./duration.ts";
+import { NEEDS_TRIGGER } from "./faults.ts";
 import type { ValidationError } from "./text.ts";
 
 const SITES_MAX = 8;
 const RTT_MAX_MS = 10_000;
 const NAME = "[a-z][a-z0-9-]{0,19}";
+const LINK = new RegExp(`^${NAME}/${NAME}$`);
 const MEMBER = /^(?:(.+)-)?n[1-9]\d?$/;
 
 const NO_TOPOLOGY_OUTSIDE = "cannot be set for an external cluster, whose links have no proxies";
@@ -20,10 +22,10 @@ const siteName = z
 
 const rtt = linkDuration.refine((ms) => ms <= RTT_MAX_MS, `must be at most ${RTT_MAX_MS / 1000}s`);
 
-/** The schema of a link's name. Its error also names the `words` that the setting takes instead. */
+/** The schema of a link's name in a fault. Its error also names the `words` that the setting takes instead. */
 export function linkName(words: readonly string[] = []): z.ZodString {
-  const expected = `expected ${words.map((word) => `${word}, `).join("")}two sites or members, such as east/west or n1/n3`;
-  return z.string().regex(new RegExp(`^${NAME}/${NAME}$`), expected);
+  const others = words.map((word) => `${word}, `).join("");
+  return z.string().regex(LINK, `expected ${others}two sites, members or roles, such as n1/n3 or leader/follower`);
 }
 
 export const siteChoice: z.ZodType<SiteChoice> = z.strictObject({
@@ -38,7 +40,10 @@ export const topologySchema: z.ZodType<Topology> = z
       .max(SITES_MAX)
       .describe("The sites' names. Members are placed in them round-robin."),
     rtt: rtt.describe("The round-trip time between any two sites."),
-    links: z.record(linkName(), rtt).describe("Other round-trip times, such as `east/west: 70ms`.").optional(),
+    links: z
+      .record(z.string().regex(LINK, "expected two sites, such as east/west"), rtt)
+      .describe("Other round-trip times, such as `east/west: 70ms`.")
+      .optional(),
     members: z
       .record(z.string().regex(MEMBER, "expected a member's name, such as n2"), z.string())
       .describe("The sites of the members that are not placed round-robin, such as `n2: east`.")
@@ -87,14 +92,30 @@ export function whyEmptySite(site: string, { topology, members }: Plan): string 
   return whyNoSite(site, topology) ?? (isEmpty ? `none of the ${members} members is in ${site}` : null);
 }
 
-/** Returns why the plan has no link of this name, or null if it has. */
+/** Returns why the plan has no link of this name, or null if it has. The message may be `NEEDS_TRIGGER`. */
 export function whyNoLink(link: string, plan: Plan): string | null {
-  const [ends, names] = [endsOf(link), memberNames(plan.members)];
-  const [a = [], b = []] = ends.map((end) => membersAt(end, names, plan.topology));
-  const [unknown] = ends.flatMap((end) => {
-    if (!MEMBER.test(end)) return whyEmptySite(end, plan) ?? [];
-    return names.some((name) => name === end) ? [] : `no member is named ${end}; the members are ${names.join(", ")}`;
-  });
+  const { topology, members } = plan;
+  const [ends, names] = [endsOf(link), memberNames(members)];
+  const chosen = ends.filter((end) => isChosenEnd(end, topology));
+  const [unknown] = ends.flatMap((end) => (chosen.includes(end) ? [] : (whyNoEnd(end, plan) ?? [])));
+  if (unknown !== undefined) return unknown;
+  const [a = [], b = []] = ends.map((end) => membersAt(end, names, topology));
   const shared = a.find((member) => b.includes(member));
-  return unknown ?? (shared === undefined ? null : `${shared} is at both ends`);
+  if (shared !== undefined) return `${shared} is at both ends`;
+  if (chosen.length === 2 && chosen[0] === chosen[1]) {
+    if (chosen[0] !== "follower") return `the ${chosen[0]} is at both ends`;
+    if (members < 3) return "two followers need at least 3 members";
+  }
+  return chosen.includes(TRIGGER_MEMBER) ? NEEDS_TRIGGER : null;
+}
+
+function whyNoEnd(end: string, plan: Plan): string | null {
+  const names = memberNames(plan.members);
+  if (MEMBER.test(end))
+    return names.some((name) => name === end) ? null : `no member is named ${end}; the members are ${names.join(", ")}`;
+  const reason = whyEmptySite(end, plan);
+  const meant = suggestion(end, CHOSEN_ENDS);
+  return reason !== null && meant !== "" && plan.topology?.sites.includes(end) !== true
+    ? `no role or site is named "${end}"${meant}`
+    : reason;
 }

@@ -90,6 +90,14 @@ test("a plan with leases and pauses parses, and invalid lease settings are rejec
     "keepAliveEvery: 3s",
     /leases\.keepAliveEvery: must be at least 10ms and less than the ttl/,
   );
+  wrong("abandon: false", "abandon: false, abandonedTtl: 5s", /leases\.abandonedTtl: has no effect with/);
+  for (const ttl of ["1500ms", "11m"])
+    wrong("abandon: false", `abandonedTtl: ${ttl}`, /leases\.abandonedTtl: must be whole seconds, from 1s to 10m/);
+  const longLived = parsePlan(text.replace("abandon: false", "abandonedTtl: 1m"), "b.yaml", () => 7, BUILT_IN);
+  assert.deepEqual(
+    parsePlan(JSON.stringify(longLived), "plan.json", () => 7, BUILT_IN),
+    longLived,
+  );
   wrong("via: every", "via: all", /leases\.via/);
   const alone = text.replace("members: 3", "members: 1").replace("via: every", "via: followers");
   assert.throws(() => parsePlan(alone, "b.yaml", () => 7, BUILT_IN), /leases\.via: a single member has no follow/);

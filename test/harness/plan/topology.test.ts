@@ -61,12 +61,35 @@ test("a site or link that does not exist is refused at its setting", () => {
     [/isolate: must leave at least one/, "members: { n2: east, n3: east }", "partition: { isolate: { site: east } }"],
     [/cut-link\.between: n1 is at both ends/, "", "cut-link: { between: east/n1 }"],
     [/cut-link\.between: no member is named n4/, "", "cut-link: { between: n1/n4 }"],
+    [/cut-link\.between: the leader is at both ends/, "", "cut-link: { between: leader/leader }"],
+    [/no role or site is named "folower".*did you mean follower/, "", "cut-link: { between: leader/folower }"],
+    [/packet-loss\.between: no member is named n4/, "", "packet-loss: { between: leader/n4, percent: 1 }"],
+    [/latency\.between: `trigger` requires `after`/, "", "latency: { between: trigger/leader, delay: 1ms }"],
     [/latency\.between: expected members, clients, two sites/, "", "latency: { between: peers, delay: 1ms }"],
     [/latency\.member: cannot be set for one link/, "", "latency: { between: n1/n2, member: n1, delay: 1ms }"],
   ];
   for (const [error, topology, ...faults] of refused) assert.throws(() => planOf(topology, ...faults), error);
   const withoutSites = `name: p\n${PHASES}\nfaults: [{ cut-link: { between: east/west }, phase: steady }]`;
   assert.throws(() => parse(withoutSites), /the plan has no `topology`/);
+});
+
+test("every fault that takes a link takes roles as its ends, and two followers need three members", () => {
+  const faults = [
+    "{ cut-link: { between: follower/follower } }",
+    "{ latency: { between: leader/follower, delay: 5ms } }",
+    "{ packet-loss: { between: n1/follower, percent: 1 } }",
+    "{ cut-link: { between: trigger/follower }, after: leader-change, duration: 1s }",
+  ];
+  const plan = parse(`name: p\n${PHASES}\nfaults: [${faults}]`);
+  assert.deepEqual(
+    plan.faults.slice(0, 3).map(({ name }) => name),
+    ["cut-link-follower-follower", "latency-leader-follower", "packet-loss-n1-follower"],
+  );
+  assert.deepEqual(parse(planText(plan, BUILT_IN)), plan);
+  assert.throws(
+    () => withOverrides(plan, { scale: { members: 2 } }, BUILT_IN, "p"),
+    /two followers need at least 3 members/,
+  );
 });
 
 test("overrides cannot empty a site that a fault names, nor take the sites to an external cluster", () => {

@@ -1,14 +1,14 @@
-/** The fault `cut-link`: cuts one link between two sites or members. */
+/** The fault `cut-link`: cuts one link between two members or sites. */
 
 import { z } from "zod";
 import { PARTIAL_PARTITION } from "../../model/activities.ts";
-import { endsOf } from "../../model/topology.ts";
 import { linkName } from "../../plan/topology.ts";
 import { EXPLAINS } from "../explanations.ts";
 import type { BuiltInFault } from "../fault.ts";
 import { cutMode, isBlackhole } from "../network/cut.ts";
 import { drawCut, every, withEvery } from "../network/flap.ts";
-import { namedLink, selectionErrors } from "../network/selection.ts";
+import { namedLink } from "../network/named-link.ts";
+import { selectionErrors } from "../network/selection.ts";
 import { injectPartition, type PartitionSettings } from "../network/separation.ts";
 
 interface CutLink extends PartitionSettings {
@@ -20,7 +20,8 @@ const settings: z.ZodType<CutLink> = z
     between: linkName().meta({
       title: "a link",
       examples: ["n1/n2"],
-      description: "The two ends, each a [site](plans.md#topology) or a member: `east/west`, `n1/n3`.",
+      description:
+        "The [two ends](#naming-a-link), each a role, a member or a site: `leader/follower`, `n1/n3`, `east/west`.",
     }),
     as: cutMode,
     every,
@@ -45,6 +46,8 @@ export const CUT_LINK: BuiltInFault<CutLink> = {
   },
   minMembers: () => 2,
   validate: selectionErrors,
-  inject: ({ between, ...how }, context) =>
-    injectPartition(namedLink(between, context), how, endsOf(between).join(" cut off from "), context),
+  async inject({ between, ...how }, context) {
+    const link = await namedLink(between, context);
+    return await injectPartition(link, how, link.texts.join(" cut off from "), context);
+  },
 };

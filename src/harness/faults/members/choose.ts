@@ -104,7 +104,7 @@ export function membersText(choice: string | SiteChoice, members: readonly strin
   return choice === "all" ? "all members" : memberText(choice, members.join(", "));
 }
 
-interface ChoiceContext extends Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember"> {
+export interface ChoiceContext extends Pick<FaultContext, "cluster" | "prng" | "interrupted" | "triggerMember"> {
   /** @internal Not picked, because the published `FaultContext` lacks it. */
   readonly storeSettings?: FaultContext["storeSettings"];
 }
@@ -122,16 +122,15 @@ export async function chooseMembers(
 }
 
 /**
- * Resolves a role or name to a member. For a role, all members are shuffled and the first that fits is taken, so that
- * the PRNG's later output does not depend on who leads; members in `preferred` come first. Rejects if no leader emerges
- * or no member fits. A name needs no leader, and is returned even if that member is down.
+ * Resolves a role or name to a member. Followers in `preferred` come first. Rejects if no leader emerges or no member
+ * fits. A name needs no leader, and is returned even if that member is down.
  */
 export async function chooseMember(
   choice: MemberChoice,
   context: ChoiceContext,
   preferred: readonly string[] = [],
 ): Promise<string> {
-  const { cluster, prng, interrupted, storeSettings, triggerMember } = context;
+  const { cluster, prng, interrupted, triggerMember } = context;
   if (isAppCluster(cluster)) return await chooseInstance(choice, cluster, prng, interrupted);
   if (isMemberName(choice) || choice === TRIGGER_MEMBER) {
     const name = choice === TRIGGER_MEMBER ? triggerMember : `${cluster.namePrefix ?? ""}${choice}`;
@@ -139,20 +138,34 @@ export async function chooseMember(
     if (!isMember(cluster, name)) throw new Error(`the cluster has no member ${name}`);
     return name;
   }
+  const { leader, followers } = await currentRoles(choice, context, preferred);
+  const chosen = choice === "leader" ? leader : followers[0];
+  if (chosen === undefined || !isMember(cluster, chosen)) throw new Error(`there is no ${choice}`);
+  return chosen;
+}
+
+/**
+ * The leader, and the followers in the order in which to choose them. All members are shuffled, so that the PRNG's
+ * later output does not depend on who leads. Rejects if no leader emerges, and names the role `wanted` then.
+ */
+export async function currentRoles(
+  wanted: string,
+  { cluster, prng, interrupted, storeSettings }: ChoiceContext,
+  preferred: readonly string[] = [],
+): Promise<{ readonly leader: string; readonly followers: readonly string[] }> {
   const order = shuffled(
     cluster.members.map(({ name }) => name),
     prng,
   );
   const leader = await waitForLeader(cluster, interrupted, storeSettings);
-  if (leader === null) throw new Error(`cannot choose the ${choice}: there is no leader`);
-  const fitting = order
-    .filter((name) => (name === leader.member) === (choice === "leader"))
-    .toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)));
-  // Prefer a running member: one that another fault has taken down would be unaffected.
+  if (leader === null) throw new Error(`cannot choose the ${wanted}: there is no leader`);
+  // Running members come first: one that another fault has taken down would be unaffected.
   const runs = (member: string): boolean => cluster.members.some(({ name, pid }) => name === member && pid !== null);
-  const chosen = fitting.find(runs) ?? fitting[0];
-  if (chosen === undefined) throw new Error(`there is no ${choice}`);
-  return chosen;
+  const followers = order
+    .filter((name) => name !== leader.member)
+    .toSorted((a, b) => Number(preferred.includes(b)) - Number(preferred.includes(a)))
+    .toSorted((a, b) => Number(runs(b)) - Number(runs(a)));
+  return { leader: leader.member, followers };
 }
 
 /** Returns a shuffled copy (Fisher-Yates). */

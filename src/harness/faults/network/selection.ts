@@ -5,14 +5,14 @@ import { isAppCluster } from "../../apps/cluster/applications.ts";
 import { allMemberNames } from "../../cluster/cluster.ts";
 import { MEMBER_ROLES, type MemberChoice, type Plan } from "../../model/plan.ts";
 import type { Role } from "../../model/roles.ts";
-import { endsOf, membersAt, type SiteChoice } from "../../model/topology.ts";
+import type { SiteChoice } from "../../model/topology.ts";
 import { whyNoPeers } from "../../plan/roles.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { linkName, whyNoLink } from "../../plan/topology.ts";
 import type { FaultContext } from "../fault.ts";
 import { chooseMembers, membersText, unknownMember, wordMemberOrSite } from "../members/choose.ts";
-import type { Isolation } from "./isolate.ts";
 import { clientLinks, type DirectedLink, linksIn, peerLinks, reachableNames } from "./links.ts";
+import { namedLink } from "./named-link.ts";
 
 const ALL_LINKS = ["members", "clients"];
 
@@ -33,7 +33,7 @@ export const SELECTION_FIELDS: {
   between: z.union([linkName(ALL_LINKS), z.enum(ALL_LINKS)]).meta({
     examples: ALL_LINKS,
     description:
-      "All peer links (`members`), all client links (`clients`), or one link between sites or members, such as `east/west`.",
+      "All peer links (`members`), all client links (`clients`), or [one link](#naming-a-link), such as `leader/follower` or `east/west`.",
   }),
   member: wordMemberOrSite(MEMBER_ROLES)
     .nullable()
@@ -73,19 +73,6 @@ export function selectionErrors(
   return message === null ? unknownMember(of, plan, "member") : [{ path: ["between"], message }];
 }
 
-/** The members at both ends of a named link, and the pairs that it joins. Spares are cut off like their site. */
-export function namedLink(link: string, { cluster, topology }: FaultContext): Isolation {
-  const at = (end: string): readonly string[] => [
-    ...membersAt(end, allMemberNames(cluster), topology),
-    ...membersAt(`${cluster.namePrefix ?? ""}${end}`, allMemberNames(cluster)),
-  ];
-  const [a = [], b = []] = endsOf(link).map((end) => [...new Set(at(end))]);
-  return {
-    members: cluster.members.flatMap(({ name }) => (a.includes(name) || b.includes(name) ? name : [])),
-    pairs: a.flatMap((one) => b.flatMap((other) => [[one, other] as const, [other, one] as const])),
-  };
-}
-
 interface SelectedLinks {
   readonly links: readonly DirectedLink[];
   /** The members that the fault reports as affected. */
@@ -98,12 +85,12 @@ interface SelectedLinks {
 export async function selectLinks({ between, of, way }: LinkSelection, context: FaultContext): Promise<SelectedLinks> {
   const { cluster } = context;
   if (isOneLink(between)) {
-    const { members, pairs } = namedLink(between, context);
+    const { members, pairs, texts } = await namedLink(between, context);
     const links = pairs.flatMap(([from, to]) => peerLinks(from, to));
     return {
       links: linksIn(cluster, links),
       members,
-      text: `between ${endsOf(between).join(" and ")}, each direction`,
+      text: `between ${texts.join(" and ")}, each direction`,
     };
   }
   const members = await chooseMembers(of ?? "all", context);

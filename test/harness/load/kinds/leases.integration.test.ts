@@ -275,6 +275,33 @@ test("an abandoned lease gets no keepalives, and the load ends only once one has
   });
 });
 
+test("an abandoned lease with a TTL of the plan's is queried before its end, and the load waits for it", async () => {
+  const manualClock = new ManualClock();
+  const plan = { count: 1, keepAliveEveryMs: 3_600_000, abandon: true, abandonedTtlSeconds: 60 };
+  await withLeases({ plan, manualClock }, async ({ servers, leases, records, until }) => {
+    const grants = () => records().filter(({ action }) => action === "grant");
+    await until(() => grants().length === 2);
+    const { lease, outcome, endNs: grantedNs } = grants()[1] as LeaseRecord;
+    assert.deepEqual(outcome, { kind: "ok", ttlSeconds: 60 });
+    const queries = () => records().filter((record) => record.lease === lease && record.action === "time-to-live");
+    const ending = leases.end();
+    manualClock.advance(59_000);
+    await until(() => queries().length === 1);
+    servers[0]?.gone.add(BigInt(`0x${lease}`));
+    manualClock.advance(1000);
+    await until(() => queries().length === 2);
+    manualClock.advance(50);
+    await ending;
+    assert.deepEqual(
+      queries().map(({ startNs, outcome }) => [(startNs - grantedNs) / 1e9, outcome]),
+      [
+        [59, { kind: "ok", ttlSeconds: 4 }],
+        [60, { kind: "ok", ttlSeconds: -1 }],
+      ],
+    );
+  });
+});
+
 test("several leases can be abandoned at a time, and the clean-up revokes them all", async () => {
   await withLeases({ plan: { count: 1, abandon: 4 } }, async ({ servers, leases, until }) => {
     const queried = (all: readonly LeaseRecord[]) => all.filter(({ action }) => action === "time-to-live");

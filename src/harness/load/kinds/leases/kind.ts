@@ -10,6 +10,8 @@ import { type LeasePlan, Leases } from "./workload.ts";
 
 const LEASES_MAX = 100_000;
 const ABANDONED_MAX = 100;
+/** A run may wait this long for the first expiry. */
+const ABANDONED_TTL_MAX_MINUTES = 10;
 const KEEPALIVE_MIN_MS = 10;
 /** A revocation, the queries before and after it, a last keepalive, and the new grant. */
 const RECORDS_PER_REPLACEMENT = 5;
@@ -31,12 +33,17 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
     abandon: z
       .union([z.boolean(), z.int().min(1).max(ABANDONED_MAX)])
       .describe(
-        "Also grant short leases that get no keepalives and must expire: one at a time (`true`), or this many. Default: true.",
+        "Also grant leases that get no keepalives and must expire: one at a time (`true`), or this many. Default: true.",
+      )
+      .optional(),
+    abandonedTtl: duration
+      .describe(
+        `TTL of those leases, in whole seconds, up to ${ABANDONED_TTL_MAX_MINUTES}m. If none has expired when the load ends, the run waits for one. Default: the store's minimum.`,
       )
       .optional(),
   }),
   { via: "through" },
-).transform(({ count, ttl, keepAliveEvery, through, replaceEvery, abandon }, context): LeasePlan => {
+).transform(({ count, ttl, keepAliveEvery, through, replaceEvery, abandon, abandonedTtl }, context): LeasePlan => {
   if (ttl < 1000 || ttl % 1000 !== 0)
     context.addIssue({ code: "custom", path: ["ttl"], message: "must be whole seconds, at least 1s" });
   if (keepAliveEvery >= ttl || keepAliveEvery < KEEPALIVE_MIN_MS)
@@ -45,6 +52,8 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
       path: ["keepAliveEvery"],
       message: `must be at least ${KEEPALIVE_MIN_MS}ms and less than the ttl`,
     });
+  const refusal = abandonedTtl === undefined ? null : whyNotAbandonedTtl(abandonedTtl, abandon);
+  if (refusal !== null) context.addIssue({ code: "custom", path: ["abandonedTtl"], message: refusal });
   const replaced = replaceEvery === undefined ? {} : { replaceEveryMs: replaceEvery };
   return {
     count,
@@ -53,8 +62,15 @@ const settings: z.ZodType<LeasePlan> = withKeyAliases(
     through,
     ...replaced,
     ...(abandon === undefined ? {} : { abandon }),
+    ...(abandonedTtl === undefined ? {} : { abandonedTtlSeconds: abandonedTtl / 1000 }),
   };
 });
+
+function whyNotAbandonedTtl(ttlMs: number, abandon: LeasePlan["abandon"]): string | null {
+  if (abandon === false) return "has no effect with `abandon: false`";
+  const isValid = ttlMs % 1000 === 0 && ttlMs <= ABANDONED_TTL_MAX_MINUTES * 60_000;
+  return isValid ? null : `must be whole seconds, from 1s to ${ABANDONED_TTL_MAX_MINUTES}m`;
+}
 
 function drawSettings(draw: Draw): object {
   return {
@@ -106,7 +122,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
     const leases = await Leases.open({ ...context, plan, leader: await context.leader() });
     return {
       async finish() {
-        await leases.end();
+        await leases.end((text) => onEvent({ atNs: nowNs(), kind: "note", text }));
         const counts = countedBetween(revokedBefore, await readLeaseCounters(metrics, context.tls));
         onEvent({ atNs: nowNs(), kind: "leases-revoked", counts });
       },

@@ -34,10 +34,15 @@ const STREAMS_PER_MEMBER = 8;
 const LANES = 64;
 const TICK_MS = 10;
 const RETRY_MS = 50;
-/** The TTL of an abandoned lease. etcd raises it to its minimum of 1.5 election timeouts. */
+/** The default TTL of an abandoned lease. etcd raises it to its minimum of 1.5 election timeouts. */
 const ABANDONED_TTL_SECONDS = 1;
 const ABANDONED_POLL_MS = 500;
-/** How long `end` waits for a first expiry: longer than liveness allows by default, even right after a fault. */
+/** An abandoned lease with a TTL of the plan's is also queried this long before its end, to show an early expiry. */
+const EARLY_QUERY_MS = 1000;
+/**
+ * How long `end` waits for a first expiry, beyond a TTL of the plan's: longer than liveness allows by default, even
+ * right after a fault.
+ */
 const FIRST_EXPIRY_TIMEOUT_MS = 25_000;
 /** Granting or revoking all leases gives up after this long without a success. */
 const IDLE_TIMEOUT_MS = 10_000;
@@ -56,6 +61,8 @@ export interface LeasePlan {
   readonly replaceEveryMs?: number;
   /** How many extra leases at a time are left to expire. `true`, the default, means one. */
   readonly abandon?: boolean | number;
+  /** Their TTL. Default: the store's minimum. */
+  readonly abandonedTtlSeconds?: number;
 }
 
 export interface LeasesOptions {
@@ -118,7 +125,10 @@ export class Leases {
   #abandoning: Promise<void> = Promise.resolve();
   readonly #stopped = new AbortController();
   #hasSeenExpiry = false;
-  /** Whether the last query of an abandoned lease, which came after its TTL, found it alive. */
+  /**
+   * Whether the last query of an abandoned lease, which came after its TTL, found it alive. A TTL of the plan's may
+   * outlast the load, so the expiry of such a lease is pending from its grant.
+   */
   #isExpiryPending = false;
   #timer: Timer | null = null;
   #closed = false;
@@ -177,12 +187,17 @@ export class Leases {
 
   /**
    * Stops the keepalives and queries each lease's remaining TTL once, through the members in turn. If an abandoned
-   * lease is overdue and none has expired yet, it first waits for that, so that a short run shows it too.
+   * lease's expiry is pending and none has expired yet, it first waits for that, so that a short run shows it too.
    */
-  async end(): Promise<void> {
-    const { clock, signal } = this.#options;
-    const polling = { clock, intervalMs: RETRY_MS, timeoutMs: FIRST_EXPIRY_TIMEOUT_MS, signal };
-    await pollUntil(() => this.#hasSeenExpiry || !this.#isExpiryPending, polling);
+  async end(note: (text: string) => void = () => undefined): Promise<void> {
+    const { plan, clock, signal } = this.#options;
+    const { abandonedTtlSeconds: ttl = 0 } = plan;
+    // A new leader gives every lease its whole TTL again, and the last fault may just have caused an election.
+    const timeoutMs = ttl * 1000 + FIRST_EXPIRY_TIMEOUT_MS;
+    const isSettled = (): boolean => this.#hasSeenExpiry || !this.#isExpiryPending;
+    if (ttl > 0 && !isSettled() && !signal.aborted)
+      note(`waiting up to ${timeoutMs / 1000} s for an abandoned lease to expire (TTL ${ttl} s)`);
+    await pollUntil(isSettled, { clock, intervalMs: RETRY_MS, timeoutMs, signal });
     this.#stopKeeping();
     await Promise.all([...this.#replacing, this.#abandoning]);
     let next = 0;
@@ -278,20 +293,29 @@ export class Leases {
   /** Keeps `count` leases waiting to expire. They are staggered, so that one is alive whenever the leader fails. */
   async #abandonLeases(count: number): Promise<void> {
     const pauses = new Pauses(this.#options.clock, this.#stopped.signal);
+    const { abandonedTtlSeconds: ttl = ABANDONED_TTL_SECONDS } = this.#options.plan;
     const lanes = Array.from({ length: count }, async (_, lane) => {
-      if (lane > 0) await pauses.wait((ABANDONED_TTL_SECONDS * 1000 * lane) / count);
+      if (lane > 0) await pauses.wait((ttl * 1000 * lane) / count);
       for (let turn = lane; !pauses.over; turn++) await this.#abandonLease(turn % this.#members.length, pauses);
     });
     await Promise.all(lanes);
   }
 
-  /** Grants a short lease, never renews it, and queries it from the end of its TTL until it is gone. */
+  /** Grants a lease, never renews it, and queries it from the end of its TTL until it is gone. */
   async #abandonLease(member: number, pauses: Pauses): Promise<void> {
-    const { deadlineMs } = this.#options;
-    const { error, lease, ttlSeconds } = await this.#requestLease(member, ABANDONED_TTL_SECONDS, deadlineMs);
-    if (error === null) this.#abandoned.add(lease);
-    await pauses.wait(Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1));
-    if (error !== null) return;
+    const { plan, clock, deadlineMs } = this.#options;
+    const ttl = plan.abandonedTtlSeconds ?? ABANDONED_TTL_SECONDS;
+    const { error, lease, ttlSeconds } = await this.#requestLease(member, ttl, deadlineMs);
+    if (error !== null) return await pauses.wait(ABANDONED_POLL_MS);
+    this.#abandoned.add(lease);
+    const lifeMs = Math.min(Math.max(ttlSeconds * 1000, ABANDONED_POLL_MS), 2 ** 31 - 1);
+    const dueMs = clock.monotonicMs() + lifeMs;
+    if (plan.abandonedTtlSeconds !== undefined) {
+      this.#isExpiryPending = true;
+      await pauses.wait(Math.max(0, lifeMs - EARLY_QUERY_MS));
+      if (!pauses.over) await this.#queryTtl(member, lease);
+    }
+    await pauses.wait(Math.max(0, dueMs - clock.monotonicMs()));
     for (let turn = member + 1; !pauses.over; turn++) {
       const left = await this.#queryTtl(turn % this.#members.length, lease);
       this.#isExpiryPending = left !== null && left >= 0;
