@@ -61,6 +61,11 @@ ${FAULTS}
   deepEqual(silentPhases, []);
   ok(checks.some(({ situations }) => situations?.some(({ tests, arose }) => tests === "stepping down" && arose)));
   ok(headline.startsWith("The application failed: "), headline);
+  const exits = checks.find(({ check }) => check === "app-exits");
+  deepEqual(
+    [exits?.summary, exits?.shown?.summary].map((text) => text?.includes('its last line was "<script>rude')),
+    [false, true],
+  );
   deepEqual(
     readSamples(folder).failovers?.map(({ app }) => app),
     ["worker"],

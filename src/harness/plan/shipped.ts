@@ -44,6 +44,15 @@ function shipped(suites: boolean): readonly ShippedPlan[] {
     .sort((a, b) => Number(a.name.includes("/")) - Number(b.name.includes("/")) || (a.name < b.name ? -1 : 1));
 }
 
+/**
+ * Resolves a path of a plan that is in `folder`. One that starts with {shipped} is in the package's workloads/ folder
+ * instead, so that a copy of a shipped plan still finds the program that it names.
+ */
+export function resolveInPlan(folder: string, path: string): string {
+  const [, inPackage] = /^\{shipped\}((?:\/.*)?)$/s.exec(path) ?? [];
+  return inPackage === undefined ? resolve(folder, path) : resolve(FOLDER, `.${inPackage}`);
+}
+
 /** The path of the shipped plan or suite with this name, or null if there is none. */
 export function shippedFile(argument: string): string | null {
   const name = RENAMED.get(releasedName(argument) ?? "") ?? argument;

@@ -29,6 +29,7 @@ export const APP_EXITS: CheckKind = appCheck({
     const findings: Finding[] = [];
     const lastLines = new Map<string, AppRecord & { readonly text: string }>();
     let exits = 0;
+    let detail: string | undefined;
     for (const record of records) {
       if ("text" in record && record.text.trim() !== "") lastLines.set(record.instance, record);
       if (record.kind === "started") lastLines.delete(record.instance);
@@ -38,6 +39,7 @@ export const APP_EXITS: CheckKind = appCheck({
       if (code !== null && isExpected(code, atNs)) continue;
       const text = `${instance} ${exitText(record)} at ${formatTimestamp(atNs)}, which \`exits\` does not allow`;
       const line = lastLines.get(instance);
+      if (findings.length === 0 && line !== undefined) detail = `its last line was "${line.text}"`;
       const step = plainStep(
         instance,
         { startNs: line?.atNs ?? atNs, endNs: atNs },
@@ -50,7 +52,8 @@ export const APP_EXITS: CheckKind = appCheck({
     const summary = `${plural(starts, "start")}, ${plural(exits, "exit")} of its own`;
     const doubts = app.finishWithin === undefined ? [] : jobDoubts(app, records, faults);
     const situations = instancesWithoutContact(records);
-    return { summary, checked: starts, findings, situations, doubts: starts === 0 ? ["no instance started"] : doubts };
+    const report = { summary, checked: starts, findings, detail, situations };
+    return { ...report, doubts: starts === 0 ? ["no instance started"] : doubts };
   },
 });
 

@@ -38,6 +38,8 @@ export interface AppReport {
   readonly summary: string | Phrase;
   readonly checked: number;
   readonly findings?: readonly Finding[];
+  /** A clause that people read after the first finding, whose own text is a released sentence of JSON. */
+  readonly detail?: string | undefined;
   readonly warnings?: readonly string[];
   /** A warning for each violation that the waiver `step-down` forgives. */
   readonly stepDowns?: readonly string[];
@@ -119,7 +121,8 @@ function concluded(app: string, report: AppReport): Conclusion {
       .map((situation): Doubt => ({ cause: "nothing-to-check", text: untestedText(situation) })),
   ];
   const ending = (wording: Wording): string => {
-    if (finding !== undefined) return `; ${finding.text}`;
+    const detail = wording === "shown" && report.detail !== undefined ? `; ${report.detail}` : "";
+    if (finding !== undefined) return `; ${finding.text}${detail}`;
     return doubt === undefined ? "" : `, but ${inWording(doubt, wording).text}`;
   };
   const seen = (wording: Wording): string =>

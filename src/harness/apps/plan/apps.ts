@@ -1,5 +1,5 @@
 /** A plan's `apps`: their schema, their validation, and the consent that their commands need. */
-import { isAbsolute, resolve } from "node:path";
+import { isAbsolute } from "node:path";
 import { z } from "zod";
 import { isFileTarget, isIdle, MEMBERS_MAX, type Plan } from "../../model/plan.ts";
 import {
@@ -13,6 +13,7 @@ import {
   variables,
 } from "../../plan/commands.ts";
 import { PlanError } from "../../plan/error.ts";
+import { resolveInPlan } from "../../plan/shipped.ts";
 import type { ValidationError } from "../../plan/text.ts";
 import { type App, RESTART_POLICIES } from "../model/app.ts";
 import { appCheckFields } from "./checks.ts";
@@ -29,7 +30,12 @@ const appFields = z.strictObject({
     .optional(),
   prepare: commandLine.describe("A command that runs once for each instance, before its first start.").optional(),
   count: z.int().min(1).max(MEMBERS_MAX).default(1).describe("Number of instances."),
-  dir: argument.min(1).default(".").describe("The working directory, relative to the plan."),
+  dir: argument
+    .min(1)
+    .default(".")
+    .describe(
+      "The working directory, relative to the plan. `{shipped}` at its start is the folder of the built-in plans.",
+    ),
   env: variables.describe("Variables for the commands, with placeholders."),
   passEnv: z
     .array(variableName)
@@ -94,7 +100,7 @@ export function appErrors({ apps = [], phases, target }: Plan): readonly Validat
 /** Makes the working directories absolute, so that the plan still runs from its run folder. */
 export function withAppsIn(plan: Plan, folder: string): Plan {
   if (plan.apps === undefined) return plan;
-  return { ...plan, apps: plan.apps.map((app) => ({ ...app, dir: resolve(folder, app.dir) })) };
+  return { ...plan, apps: plan.apps.map((app) => ({ ...app, dir: resolveInPlan(folder, app.dir) })) };
 }
 
 /** Throws `PlanError` if the plan has an application that runs a command. `source` names the plan in the message. */
