@@ -13,8 +13,8 @@ import type { CostQuestion } from "../harness/reproduce/bisect/cost.ts";
 import { saveBisection } from "../harness/reproduce/bisect/document.ts";
 import { type FailureQuestion, failureInRun } from "../harness/reproduce/bisect/failure.ts";
 import type { RegressionQuestion } from "../harness/reproduce/bisect/regression.ts";
-import { recordedFailures } from "../harness/reproduce/trials/runner.ts";
-import { requireSelectable } from "../harness/reproduce/trials/selection.ts";
+import { chooseFollowed } from "../harness/reproduce/trials/followed.ts";
+import { recordedTrial } from "../harness/reproduce/trials/runner.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { addQuotedSecrets } from "../harness/stored/quoted-secrets.ts";
 import { announce } from "./shared/announce.ts";
@@ -22,7 +22,7 @@ import { type Command, type CommandLine, defineCommand } from "./shared/command.
 import { CommandError } from "./shared/exit.ts";
 import { OPEN } from "./shared/open-page.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
-import { longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
+import { checkOption, longBudgetOption, outOption, RUNTIME, SET, seedOption, timeBetween } from "./shared/options.ts";
 import { outputOptions } from "./shared/outputs.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { enterPrivateNetwork } from "./shared/private-network.ts";
@@ -41,10 +41,7 @@ const OPTIONS = {
     "<target>",
     "a release or commit with the problem. If it is older than --good, bisect searches for the fix",
   ).required(),
-  check: option(
-    "<name>",
-    "the failure to search for, if the plan causes several. Examples: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
-  ),
+  check: checkOption("the failure to search for"),
   limit: option(
     "<limit>",
     "search for a regression instead of a failure. Name the metric and a limit by which --bad is worse than --good, such as 'request.steady.cpu +5%'",
@@ -108,12 +105,11 @@ function questionOf(plan: Plan, options: Options): FailureQuestion | RegressionQ
   return limit === undefined ? failureQuestion(plan, options) : regressionQuestion(limit, plan, options);
 }
 
-function failureQuestion({ checks }: Plan, { plan, check, duration, keepFaults }: Options): FailureQuestion {
+function failureQuestion(plan: Plan, { plan: source, check, duration, keepFaults }: Options): FailureQuestion {
   if (duration !== undefined) throw new CommandError("faultline: --duration needs --limit; change a plan with --set");
   if (keepFaults) throw new CommandError("faultline: --keep-faults needs --limit; a failure keeps all of its faults");
-  if (recordedFailures(plan) !== null) return { failure: failureInRun(plan, check), check };
-  if (check !== undefined) requireSelectable(check, checks);
-  return { failure: null, check };
+  const isRun = recordedTrial(source) !== null;
+  return { failure: isRun ? failureInRun(source, plan, check) : chooseFollowed(source, null, plan, check), check };
 }
 
 function regressionQuestion(text: string, plan: Plan, options: Options): RegressionQuestion {

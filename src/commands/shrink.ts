@@ -6,8 +6,10 @@ import { isExternal } from "../harness/model/plan.ts";
 import { sharedPlan } from "../harness/plan/secrets.ts";
 import { shrinkDocument } from "../harness/reproduce/shrink/document.ts";
 import { shrinkRun } from "../harness/reproduce/shrink/shrink-run.ts";
-import { recordedFailures, TrialRunner } from "../harness/reproduce/trials/runner.ts";
+import { type Failed, thresholdsNamed } from "../harness/reproduce/trials/followed.ts";
+import { recordedTrial, TrialRunner } from "../harness/reproduce/trials/runner.ts";
 import { selectFailure } from "../harness/reproduce/trials/selection.ts";
+import { missedIn, onlyMissedIn } from "../harness/reproduce/trials/thresholds.ts";
 import { loadPlanFile } from "../harness/run/plan-file.ts";
 import { Series } from "../harness/run/series/series.ts";
 import { redact } from "../harness/secrets/known.ts";
@@ -21,7 +23,7 @@ import { latestRun, type WantedRun } from "./shared/latest-run.ts";
 import { terminalWidth } from "./shared/layout.ts";
 import { OPEN, openPage } from "./shared/open-page.ts";
 import { argument, option, toggle, type Values } from "./shared/option.ts";
-import { countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
+import { checkOption, countUpTo, JOBS, jsonOption, longBudgetOption, RUNTIME, SET } from "./shared/options.ts";
 import { terminalText } from "./shared/outcome-text.ts";
 import { PLUGIN_OPTIONS, pluginsOf } from "./shared/plugin-options.ts";
 import { print } from "./shared/print.ts";
@@ -36,15 +38,12 @@ const RUNS_MAX = 10_000;
 const OPTIONS = {
   run: argument(
     "[run]",
-    "the folder of a run that failed with a violation, a crash or a liveness failure, or a plan that fails in one of these ways (default: the latest such run in reports/)",
+    "the folder of a failed run, or a plan that fails (default: the latest run in reports/ with a violation, a crash or a liveness failure)",
   ),
   target: option("<target>", `the store to test (overrides the plan): ${TARGET_FORMS}`),
   runtime: RUNTIME,
   set: SET,
-  check: option(
-    "<name>",
-    "the failure that the smaller plan must still cause, if the run has several. Examples: linearizable, 'watch (Ordered)', crash, 'liveness (put)'",
-  ).with({ formerly: "promise" }),
+  check: checkOption("the failure that the smaller plan must still cause").with({ formerly: "promise" }),
   budget: longBudgetOption(
     "time limit, such as 10m. If the time runs out, shrink prints the smallest failing plan so far (default: none)",
   ),
@@ -69,7 +68,12 @@ type Options = Values<typeof OPTIONS>;
 export const SHRINK: Command = defineCommand({ name: "shrink", options: OPTIONS, run: shrink });
 
 async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Promise<Printout | number> {
-  const source = options.run ?? latestRun(shrinkableRun(options.check), options.trust);
+  const source =
+    options.run ??
+    latestRun(
+      shrinkableRun(options.check, (run) => line.repeat({ run })),
+      options.trust,
+    );
   const plugins = await pluginsOf(options);
   const { plan, registry } = await loadPlanFile(source, {
     ...plugins,
@@ -95,7 +99,8 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
     const onKept = (folder: string, hasFailure: boolean): void => {
       if (hasFailure) report = join(folder, RUN_FILES.report);
     };
-    const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out, onKept }, trials);
+    const commandWith = (check: string): string => line.repeat({ check });
+    const shrunk = await shrinkRun({ source, plan, wanted, runsMax, out, onKept, commandWith }, trials);
     const exitCode = interruption.by === null ? EXIT.pass : stoppedBy(interruption.by);
     if (shrunk === null) return exitCode;
     const { text, supply } = sharedPlan(shrunk.text);
@@ -112,11 +117,19 @@ async function shrink(options: Options, line: CommandLine<typeof OPTIONS>): Prom
   });
 }
 
-/** A run with a failure that can be shrunk. `check` is the value of `--check`. */
-export function shrinkableRun(check: string | undefined): WantedRun {
+/** A run with a failure that can be shrunk. `check` is the value of `--check`, and `commandFor` shrinks a given run. */
+export function shrinkableRun(check: string | undefined, commandFor = (folder: string): string => folder): WantedRun {
+  const runIn = (folder: string): Failed => recordedTrial(folder) ?? { failures: [] };
   return {
     noun:
       check === undefined ? "run with a violation, a crash or a liveness failure" : `run with the failure "${check}"`,
-    fits: (folder) => selectFailure(recordedFailures(folder) ?? [], check) !== null,
+    fits(folder) {
+      const run = runIn(folder);
+      return selectFailure(run.failures, check) !== null || thresholdsNamed(check ?? "", missedIn(run)).length > 0;
+    },
+    adviceFor(folder) {
+      const missed = check === undefined ? onlyMissedIn(runIn(folder)) : null;
+      return missed && `a run has only missed the threshold ${missed.text}: to follow it, run ${commandFor(folder)}`;
+    },
   };
 }

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { parse } from "yaml";
 import { followedName } from "../../src/harness/model/failure.ts";
-import { recordedFailures } from "../../src/harness/reproduce/trials/runner.ts";
+import { recordedTrial } from "../../src/harness/reproduce/trials/runner.ts";
 import { FAULTLINE, Workspace } from "../support/faultline.ts";
 import { nightlyTest } from "../support/nightly.ts";
 
@@ -85,7 +85,7 @@ function report(t: TestContext, planText: string, exitCode: number, runs: number
   writeFileSync(join(empty, "FILE"), text);
   const command = /`faultline (run FILE[^`]*)`/.exec(text)?.[1] ?? assert.fail(text);
   faultlineInCi(empty, exitCode, ...command.split(" "));
-  assert.ok(recordedFailures(onlyRunIn(empty))?.map(followedName).includes(shrunk.failure));
+  assert.ok(recordedTrial(onlyRunIn(empty))?.failures.map(followedName).includes(shrunk.failure));
   return { text, plan, evidence };
 }
 

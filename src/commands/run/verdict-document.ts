@@ -8,7 +8,13 @@ import type { Verdict } from "../../harness/model/verdict.ts";
 import { nextStepsOf } from "../../harness/report/document/head.ts";
 import type { NextStep, ResultDocument, ResultSection } from "../../harness/report/document/result.ts";
 import { checkCaveats } from "../../harness/report/run/caveats.ts";
-import { checkText, fixSteps, knownBugLines, verdictHead } from "../../harness/report/run/verdict-head.ts";
+import {
+  checkText,
+  fixSteps,
+  followingOptions,
+  knownBugLines,
+  verdictHead,
+} from "../../harness/report/run/verdict-head.ts";
 import { uploadedPack } from "../../harness/run/pack/file.ts";
 import { RUN_FILES } from "../../harness/stored/run-files.ts";
 import { commandText } from "../shared/program-text.ts";
@@ -84,8 +90,8 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
   const shrink = shrinkOptions
     ? [
         {
-          text: `Then ${download}find the smallest plan that fails in this way:`,
-          command: commandText(["shrink", pack ?? folder, ...shrinkOptions]),
+          text: `${kind === "threshold" ? "Otherwise," : "Then"} ${download}find the smallest plan that fails in this way:`,
+          command: commandText(["shrink", pack ?? folder, ...followingOptions(verdict), ...shrinkOptions]),
         },
       ]
     : [];
@@ -97,7 +103,10 @@ function stepsOf(verdict: Verdict, { folder, shrinkOptions }: VerdictContext): r
     case "liveness":
       return [{ text: "Open the report for the errors and the members' logs at that time." }, ...shrink];
     case "threshold":
-      return [{ text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." }];
+      return [
+        { text: "Look for the cause in the report's charts. If the value is acceptable, change the threshold." },
+        ...shrink,
+      ];
     default:
       return nextStepsOf(verdict.outcome);
   }

@@ -19,6 +19,8 @@ export interface WantedRun {
   /** Completes "the latest" and "has no". */
   readonly noun: string;
   fits(folder: string): boolean;
+  /** What the user can do with a run that does not fit, if no other does. */
+  adviceFor?(folder: string): string | null;
 }
 
 /** A run that has a verdict, or was killed and can be given one. */
@@ -32,7 +34,7 @@ export const FINISHED_RUN: WantedRun = {
  * there is none, or with `trust`, which is consent to a folder that the user knows. Throws `RunFileError` rather than
  * pass over a damaged run.
  */
-export function latestRun({ noun, fits }: WantedRun, trust = false, reportsDir = "reports"): string {
+export function latestRun({ noun, fits, adviceFor }: WantedRun, trust = false, reportsDir = "reports"): string {
   const now = folderStamp(new Date());
   // A received folder with another kind of name, or dated ahead, would otherwise outrank every new run.
   const hasStarted = (run: string): boolean => {
@@ -40,11 +42,14 @@ export function latestRun({ noun, fits }: WantedRun, trust = false, reportsDir =
     return stamp !== undefined && stamp <= now;
   };
   const { runs } = findOtherRuns(reportsDir, new Set());
-  const folder = runs
+  const folders = runs
     .filter((run) => hasStarted(run) && !SHRINK_TRIALS.test(dirname(run)))
-    .map((run) => join(reportsDir, run))
-    .find(fits);
-  if (folder === undefined) throw new CommandError(`${reportsDir}/ has no ${noun}; name the folder of a run`);
+    .map((run) => join(reportsDir, run));
+  const folder = folders.find(fits);
+  if (folder === undefined) {
+    const [advice] = folders.flatMap((other) => adviceFor?.(other) ?? []);
+    throw new CommandError(`${reportsDir}/ has no ${noun}; name the folder of a run${advice ? `\n${advice}` : ""}`);
+  }
   if (trust) throw new CommandError(`with --trust, name the run's folder; the latest ${noun} is ${shellWord(folder)}`);
   console.error(printable(`using the latest ${noun}: ${folder}`));
   return folder;

@@ -150,3 +150,11 @@ export function parsePrefix(text: string): string {
   if (/^[!-~]{1,100}$/.test(text)) return text;
   throw new InvalidArgumentError("expected 1 to 100 printable ASCII characters, without spaces.");
 }
+
+/** `--check` of the commands that follow one failure. `purpose` begins its help. */
+export function checkOption(purpose: string): Option<string | undefined> {
+  return option(
+    "<name>",
+    `${purpose}, such as linearizable, 'watch (Ordered)', crash or 'liveness (put)'. To follow a missed threshold, name its metric, such as put.run.outage`,
+  );
+}

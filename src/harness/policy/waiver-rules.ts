@@ -304,11 +304,11 @@ export const WAIVER_RULES: Readonly<Record<WaiverName, WaiverRule>> = {
   },
   "unrelated-result": {
     condition:
-      "`bisect` searches for one particular failure, and a run had an unrelated problem: a violation or a doubt in a different check, a missed or undecided threshold, or a different failure in a member's log. Such a problem cannot have masked the failure that `bisect` searches for, so the run can still count as good (free of that failure).",
+      "`bisect` searches for one particular failure, and a run had an unrelated problem: a violation or a doubt in a different check, a missed or undecided threshold that `bisect` does not follow, or a different failure in a member's log. Such a problem cannot have masked the failure that `bisect` searches for, so the run can still count as good (free of that failure).",
     limits: [
       "A run does not count as good if a member crashed. The waiver covers only a [failure that a member logged](checks.md#logged-failures) without exiting, which JSON also reports with the kind `crash`.",
       "A run does not count as good if it has a liveness failure, if it has a doubt that concerns the whole run rather than one check or threshold, or if a check threw an error.",
-      "A run does not count as good if the check that detects the bisected failure reports a different violation, or is inconclusive.",
+      "A run does not count as good if the check that detects the bisected failure reports a different violation, or is inconclusive. The same holds if the bisected threshold is undecided.",
     ],
     verdictOf: "the bisection",
   },

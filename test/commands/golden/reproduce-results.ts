@@ -21,8 +21,10 @@ import { outcomeOfHunt } from "../../../src/harness/reproduce/hunt/report/outcom
 import type { DiagnosedRun } from "../../../src/harness/reproduce/hunt/triage/groups.ts";
 import { shrinkDocument } from "../../../src/harness/reproduce/shrink/document.ts";
 import { testFix } from "../../../src/harness/reproduce/trials/fixed.ts";
+import { chooseFollowed, type Followed } from "../../../src/harness/reproduce/trials/followed.ts";
 import type { Revision } from "../../../src/harness/targets/revision.ts";
 import type { SeedResult } from "../../../src/sim/model.ts";
+import { planWith, trialWith } from "../../harness/reproduce/thresholds.ts";
 
 const PLAN_TEXT = `
 name: example
@@ -77,6 +79,13 @@ const KNOWN = failed(
   },
 );
 
+const LIMITED = planWith(["put.run.outage < 5s"]);
+const LIMIT = chooseFollowed("plan", null, LIMITED, "put.run.outage");
+
+function withOutage(seconds: number): DiagnosedRun {
+  return { ...PASSED, folder: "reports/run-3", ...trialWith(LIMITED, { "put.run.outage": seconds }) };
+}
+
 /** A hunt of twelve plans, of which all but these passed. */
 function hunt(...runs: readonly DiagnosedRun[]): ResultDocument {
   const tally = new HuntTally(new HuntFeedback(BUILT_IN), () => {});
@@ -112,7 +121,7 @@ function shrink(interruptedBy: StopSignal | null): ResultDocument {
 async function fixed(
   before: DiagnosedRun,
   after: DiagnosedRun,
-  failure: Failure | null = null,
+  failure: Followed | null = null,
 ): Promise<ResultDocument> {
   const result = await testFix({
     old: async () => before,
@@ -122,7 +131,8 @@ async function fixed(
     log: () => {},
   });
   const report = after.status === "FAIL" ? { report: `${after.folder}/report.html` } : {};
-  return fixedResult({ ...result, ...report }, "faultline fixed shrunk.yaml --old ts=old --new ts");
+  const command = "faultline fixed shrunk.yaml --old ts=old --new ts";
+  return fixedResult({ ...result, ...report }, command, (check) => `${command} --check ${check}`);
 }
 
 function bisect(kind: "found" | "unfinished" | "good-is-bad"): ResultDocument {
@@ -213,6 +223,9 @@ export const REPRODUCE_RESULTS: Readonly<
     "no fix": () => fixed(UNKNOWN, UNKNOWN),
     "an old build that passes": () => fixed(PASSED, PASSED),
     "an old build with another failure": () => fixed(KNOWN, PASSED, STALE),
+    "a threshold that is met": () => fixed(withOutage(25), withOutage(2), LIMIT),
+    "a threshold that is still missed": () => fixed(withOutage(25), withOutage(12), LIMIT),
+    "a threshold that is not followed": () => fixed(withOutage(25), withOutage(2)),
   },
   bisect: {
     "the first bad commit": () => bisect("found"),

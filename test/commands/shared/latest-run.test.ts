@@ -8,6 +8,7 @@ import { FINISHED_RUN, latestRun, type WantedRun } from "../../../src/commands/s
 import { shrinkableRun } from "../../../src/commands/shrink.ts";
 import { thisProcess } from "../../../src/harness/host/owner.ts";
 import { markUnfinished, readUnfinished } from "../../../src/harness/stored/unfinished.ts";
+import { planWith, verdictWith } from "../../harness/reproduce/thresholds.ts";
 
 const PASSED = "test/harness/stored/8f0eb037/whole";
 const FAILED = "test/harness/stored/released-violation";
@@ -40,6 +41,18 @@ test("each command takes the latest run that it can work on", (t) => {
   assert.equal(chosen(t, reports, shrinkableRun("lease")), "mine/20200102-000000-a");
   assert.throws(() => latestRun(shrinkableRun("crash"), false, reports), /has no run with the failure "crash"; name/);
   assert.throws(() => latestRun(FINISHED_RUN, false, join(reports, "absent")), /absent\/ has no finished run/);
+});
+
+test("shrink takes a run that has only missed a threshold if --check names it, and otherwise only points to it", (t) => {
+  const reports = reportsWith(t, { "20200101-000000-a": PASSED });
+  const missed = verdictWith(planWith(["put.run.longest < 1s"]), { "put.run.max": 2 });
+  writeFileSync(join(reports, "20200101-000000-a/verdict.json"), JSON.stringify(missed));
+  assert.equal(chosen(t, reports, shrinkableRun("put.run.max")), "20200101-000000-a");
+  const unasked = shrinkableRun(undefined, (folder) => `shrink ${folder}`);
+  assert.throws(
+    () => latestRun(unasked, false, reports),
+    /has no run with .*\n.* < 1s: to follow it, run shrink \S+-a$/,
+  );
 });
 
 test("a killed run is taken, but no running one, trial of shrink, link, undated or postdated folder", (t) => {

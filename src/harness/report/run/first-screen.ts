@@ -153,8 +153,10 @@ function knownBugHtml(bug: KnownBug, verdict: Verdict): Html {
 /** The next steps on the run's page. They differ from the terminal's, which tell the user to open this page. */
 function stepsOf({ outcome }: Verdict, shrink: string | undefined): readonly NextStep[] {
   const kind = outcome.reasons[0]?.kind;
-  if (kind === "threshold")
-    return [{ text: "Look for the cause in the charts below. If the value is acceptable, change the threshold." }];
+  if (kind === "threshold") {
+    const text = "Change the threshold if the value is acceptable, or look for the cause in the charts below";
+    return [shrink === undefined ? { text: `${text}.` } : { text: `${text}, and shrink the plan:`, command: shrink }];
+  }
   if (kind !== "violation" && kind !== "crash" && kind !== "liveness") return nextStepsOf(outcome);
   if (shrink === undefined) return [{ text: "Read the members' logs from that time." }];
   return [{ text: "Read the logs below, and find the smallest plan that fails in this way:", command: shrink }];

@@ -146,8 +146,9 @@ function summaryOf(run: RunFiles, axis: Axis, plots: readonly Plot[]): Html | nu
 
 /** What a run shows first if it did not pass, but has no violation or crash. */
 function answerOf(run: RunFiles, chart: Html | null): Answer {
-  if (run.verdict.outcome.reasons[0]?.kind !== "liveness") return { figure: chart };
-  return { figure: chart, replacesProof: true, shrink: shrinkCommand(run, run.incidents.folder) };
+  const kind = run.verdict.outcome.reasons[0]?.kind;
+  if (kind !== "liveness" && kind !== "threshold") return { figure: chart };
+  return { figure: chart, replacesProof: kind === "liveness", shrink: shrinkCommand(run, run.incidents.folder) };
 }
 
 function fold(id: string, title: string, about: string, body: Html | null): Section {

@@ -133,3 +133,12 @@ function checkLines(check: CheckResult): readonly string[] {
   );
   return [checkText(check), ...shown.map((line) => `  ${line.trimStart()}`)];
 }
+
+/**
+ * The options with which `shrink` follows the threshold that is all that has failed; none for any other run. The run's
+ * folder would not need them, but its pack does, and a CI job keeps only that.
+ */
+export function followingOptions({ outcome, thresholds = [] }: Verdict): readonly string[] {
+  const missed = thresholds.find(({ verdict }) => verdict === "missed");
+  return outcome.reasons[0]?.kind === "threshold" && missed !== undefined ? ["--check", missed.figure] : [];
+}

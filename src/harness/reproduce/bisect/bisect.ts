@@ -27,6 +27,7 @@ import { type Lineage, lineageOf } from "../../targets/lineage.ts";
 import { asWritten, withOneOrigin } from "../../targets/one-origin.ts";
 import type { Revision } from "../../targets/revision.ts";
 import type { ResolveContext } from "../../targets/target.ts";
+import { unfollowedText } from "../trials/thresholds.ts";
 import { type CostQuestion, CostSymptom } from "./cost.ts";
 import { type FailureQuestion, FailureSymptom } from "./failure.ts";
 import { type BisectionRecord, type Observation, observationsOf, resumeRecord, saveRecord } from "./record.ts";
@@ -89,11 +90,13 @@ async function execute(options: BisectOptions): Promise<Bisection> {
     // A run that was cut short would count as clean.
     if (observation === undefined || series.isInterrupted) return false;
     const observations = [...observationsOf(record, revision.id), observation];
+    const wasMissed = Boolean(symptom.onlyMissed);
     record.builds[revision.id] = { title: revision.title, observations };
     saveRecord(folder, record);
     const shown = observation.kind === "inconclusive" ? asShown(observation) : observation;
     const reason = "reason" in shown ? ` (${shown.reason})` : "";
     progress.log(`${revision.title}: ${resultText(observations, symptom)}${reason}`);
+    if (symptom.onlyMissed && !wasMissed) progress.log(unfollowedText(symptom.onlyMissed));
     return true;
   };
   const result = await searchFor(symptom, lineage, record, run);

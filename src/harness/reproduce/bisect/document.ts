@@ -5,6 +5,7 @@ import { ORIGIN_TEXTS } from "../../model/build.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
 import { capitalize, clip, plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, interruptEvidence } from "../../model/outcome.ts";
+import type { Threshold } from "../../model/threshold.ts";
 import { formatTarget } from "../../plan/target.ts";
 import { FLAME_STYLE } from "../../report/difference/flame.ts";
 import type { Fact, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
@@ -32,7 +33,12 @@ const CAUSES: Readonly<Record<Exclude<SearchResult["kind"], "found">, DoubtCause
 };
 
 /** Gives the command line of this bisection with some of its options replaced. */
-type Repeat = (changes: { readonly good: string; readonly bad: string; readonly resume: readonly string[] }) => string;
+type Repeat = (changes: {
+  readonly good: string;
+  readonly bad: string;
+  readonly resume: readonly string[];
+  readonly check?: string;
+}) => string;
 
 interface TriedBuild extends Revision {
   readonly observations: readonly Observation[];
@@ -65,6 +71,12 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
   };
   const resume = repeat({ ...ends, resume: [folder] });
   const footer: Fact[] = answer.cause === "too-few-runs" ? [["resume", resume]] : [];
+  const missed = unfollowedOf(bisection);
+  const follow = missed && {
+    text: "Bisect that threshold:",
+    command: repeat({ ...ends, resume: [], check: missed.figure }),
+  };
+  const next = [follow ?? [], follow && result.kind === "bad-is-good" ? [] : stepAfter(bisection, resume)].flat();
   const json = jsonOf(bisection, builds, headline);
   const sections = [buildsSection(builds, bisection), ...diagnosisSections(explanation?.diagnosis)];
   return {
@@ -74,7 +86,7 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     success: "FOUND",
     proof: [{ facts: [...factsOf(bisection), ...originFacts(bisection)] }, explanation?.text ?? null],
     explainsDoubts: true,
-    next: [stepAfter(bisection, resume)],
+    next,
     command: repeat({ ...ends, resume: [] }),
     json,
     evidence,
@@ -82,6 +94,11 @@ export function bisectionDocument(bisection: Bisection, repeat: Repeat): ResultD
     terminal: { footer },
     page: { style: FLAME_STYLE },
   };
+}
+
+/** The threshold that is all that has failed on the bad end, if the search has ended for want of a failure there. */
+function unfollowedOf({ result, symptom }: Bisection): Threshold | null {
+  return result.kind === "bad-is-good" || result.kind === "ends-undecided" ? (symptom.onlyMissed ?? null) : null;
 }
 
 function headlineOf(bisection: Bisection): string {
@@ -92,6 +109,9 @@ function headlineOf(bisection: Bisection): string {
   const bad = endText("bad end", session.bad);
   const tallyAt = ({ id }: Revision): Tally => tallyOf(observationsOf(session.record, id), symptom);
   const otherBranch = `to search the branch of --good for a fix, use --bad ${shellWord(targetText(session.good, bisection))}`;
+  const missed = unfollowedOf(bisection);
+  if (missed !== null)
+    return `only the threshold ${missed.text} failed on the bad end (${session.bad.title}), and --check does not name it`;
   switch (result.kind) {
     case "good-is-bad":
       if (lineage.divergedGood !== undefined) return `${good} is bad; ${otherBranch}`;

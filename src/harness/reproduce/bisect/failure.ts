@@ -1,50 +1,66 @@
-/** Follows one failure through the builds of a bisection. */
+/** Follows one failure or missed threshold through the builds of a bisection. */
 import { existsSync, rmSync } from "node:fs";
 import { basename } from "node:path";
-import { type Failure, failureText } from "../../model/failure.ts";
+import { measureOf } from "../../metrics/measures.ts";
+import { readThresholds } from "../../metrics/thresholds.ts";
+import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { statusOf } from "../../model/outcome.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
 import { inWording, worded } from "../../model/wording.ts";
 import { withTarget } from "../../plan/overrides.ts";
 import { surelyIncludesFailure } from "../../policy/match.ts";
 import { RunError } from "../../run/error.ts";
+import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { requireConfined } from "../../stored/confined-path.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
 import type { Revision } from "../../targets/revision.ts";
+import { chooseFollowed, type Followed, textOf } from "../trials/followed.ts";
 import { endingAt, TrialRunner } from "../trials/runner.ts";
-import { selectFailure, selectRecorded } from "../trials/selection.ts";
+import { selectFailure } from "../trials/selection.ts";
+import { rangeText, resultIn } from "../trials/thresholds.ts";
 import { type Trial, trialOf } from "../trials/trial.ts";
 import { type Observation, observationsOf } from "./record.ts";
 import type { Session, Symptom } from "./symptom.ts";
-import { waiveUnrelated } from "./waived.ts";
+import { onlyMissedAmong, waiveUnrelated } from "./waived.ts";
 
 export interface FailureQuestion {
   /** Null to follow the first failure of the bad end. */
-  readonly failure: Failure | null;
+  readonly failure: Followed | null;
   /** Restricts that first failure to a name, as `selectFailure` reads it. */
   readonly check: string | undefined;
 }
 
-/** The failure to follow in a run's folder. Throws `RunError` if it has none, and `RunFileError` if it is damaged. */
-export function failureInRun(folder: string, check: string | undefined): Failure {
-  const { failures } = trialOf(readVerdict(folder), readEvents(folder));
-  if (failures.length > 0) return selectRecorded(folder, failures, check);
-  throw new RunError(`${folder} has no violation, crash or liveness failure; to bisect a metric, add --limit`, "usage");
+/** What to follow in a run's folder. Throws `RunError` if it has nothing, and `RunFileError` if it is damaged. */
+export function failureInRun(folder: string, plan: Plan, check: string | undefined): Followed {
+  const followed = chooseFollowed(folder, trialOf(readVerdict(folder), readEvents(folder)), plan, check);
+  if (followed !== null) return followed;
+  throw new RunError(
+    `${folder} has no violation, crash, liveness failure or missed threshold; to bisect a metric, add --limit`,
+    "usage",
+  );
 }
 
 /**
  * What a run says about `wanted`, or while that is null, about any failure that `check` allows. It is clean only if
  * nothing else that went wrong could have hidden that failure.
  */
-export function observationOf(trial: Trial, wanted: Failure | null, check?: string): Observation {
+export function observationOf(trial: Trial, wanted: Followed | null, check?: string): Observation {
+  const result = wanted?.kind === "threshold" ? resultIn(trial, wanted) : null;
+  const measured = result?.value == null ? {} : { value: result.value };
+  if (result?.verdict === "missed") return { kind: "failed", ...measured };
   // One failed run marks a build as bad, so a report that may be of another race does not suffice.
-  if (wanted !== null && surelyIncludesFailure(trial.failures, wanted)) return { kind: "failed" };
+  if (wanted !== null && wanted.kind !== "threshold" && surelyIncludesFailure(trial.failures, wanted))
+    return { kind: "failed" };
   const evidence = waiveUnrelated(trial.evidence, wanted, check);
-  const obstacle = evidence.find(({ kind }) => statusOf(kind) !== "PASS");
+  const obstacle =
+    evidence.find(({ kind }) => statusOf(kind) !== "PASS") ??
+    (result?.verdict === "inconclusive" ? thresholdEvidence(result) : undefined);
   if (obstacle !== undefined)
     return { kind: "inconclusive", ...worded((wording) => ({ reason: inWording(obstacle, wording).summary })) };
   const waived = evidence.filter((piece) => piece.waived !== undefined).map(({ details: _details, ...piece }) => piece);
-  return { kind: "clean", ...(waived.length > 0 && { waived }) };
+  return { kind: "clean", ...(waived.length > 0 && { waived }), ...measured };
 }
 
 export class FailureSymptom implements Symptom {
@@ -54,15 +70,16 @@ export class FailureSymptom implements Symptom {
   readonly #session: Session;
   readonly #check: string | undefined;
   readonly #trials: TrialRunner;
-  #wanted: Failure | null;
+  #wanted: Followed | null;
 
   /** `pluginArguments` are those of `TrialOptions`. Throws as `failureInRun` does, if a resumed folder lacks a run. */
   constructor(session: Session, { failure, check }: FailureQuestion, pluginArguments: readonly string[]) {
-    const { series, registry, folder, record, bad } = session;
+    const { plan, series, registry, folder, record, bad } = session;
     const firstRun = observationsOf(record, bad.id).find((observation) => observation.kind === "failed")?.run;
     this.#session = session;
     this.#check = check;
-    this.#wanted = failure ?? (firstRun === undefined ? null : failureInRun(requireConfined(folder, firstRun), check));
+    this.#wanted =
+      failure ?? (firstRun === undefined ? null : failureInRun(requireConfined(folder, firstRun), plan, check));
     const endsAt = (crash: Failure): boolean => this.#wanted?.kind === "crash" && endingAt(this.#wanted)(crash);
     this.#trials = new TrialRunner(series, { registry, reportsDir: folder, pluginArguments, endsAt });
   }
@@ -70,7 +87,12 @@ export class FailureSymptom implements Symptom {
   get name(): string | null {
     const wanted = this.#wanted;
     // Any shape of request counts as the same failure.
-    return wanted && failureText(wanted.kind === "violation" ? { ...wanted, shape: undefined } : wanted);
+    return wanted && textOf(wanted.kind === "violation" ? { ...wanted, shape: undefined } : wanted);
+  }
+
+  get onlyMissed(): Threshold | null {
+    const { plan, record, bad } = this.#session;
+    return onlyMissedAmong(observationsOf(record, bad.id), readThresholds(plan).thresholds);
   }
 
   async observe(revision: Revision): Promise<Observation> {
@@ -91,6 +113,12 @@ export class FailureSymptom implements Symptom {
 
   countShown(observations: readonly Observation[]): number {
     return observations.filter(({ kind }) => kind === "failed").length;
+  }
+
+  levels(observations: readonly Observation[]): string | null {
+    const unit = this.#wanted?.kind === "threshold" ? measureOf(this.#wanted.limits[0].figure)?.unit : undefined;
+    const values = observations.flatMap((observation) => ("value" in observation ? (observation.value ?? []) : []));
+    return unit === undefined ? null : rangeText(values, unit);
   }
 
   summarize(observations: readonly Observation[]): string {

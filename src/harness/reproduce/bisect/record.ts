@@ -17,9 +17,9 @@ const RECORD_FILE = "bisect-runs.json";
 
 /** What one run, or one pair of runs, showed. `run` names its folder, if that was kept. */
 export type Observation =
-  /** `waived` is the evidence that was forgiven in the run, if any. */
-  | { readonly kind: "clean"; readonly waived?: readonly Evidence[] }
-  | { readonly kind: "failed"; readonly run?: string }
+  /** `waived` is the evidence that was forgiven in the run, if any. `value` is that of a followed threshold. */
+  | { readonly kind: "clean"; readonly waived?: readonly Evidence[]; readonly value?: number }
+  | { readonly kind: "failed"; readonly run?: string; readonly value?: number }
   /** The metric's value on the good end, `a`, and on the build that ran beside it, `b`. */
   | {
       readonly kind: "measured";
@@ -51,8 +51,8 @@ export interface BisectionRecord {
 }
 
 const observation = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("clean"), waived: z.array(EVIDENCE).optional() }),
-  z.object({ kind: z.literal("failed"), run: fileName.optional() }),
+  z.object({ kind: z.literal("clean"), waived: z.array(EVIDENCE).optional(), value: z.number().optional() }),
+  z.object({ kind: z.literal("failed"), run: fileName.optional(), value: z.number().optional() }),
   z.object({
     kind: z.literal("measured"),
     a: z.number().positive(),

@@ -3,6 +3,7 @@
 import type { RegressionProfile } from "../../bench/compare/comparison.ts";
 import type { ResolvedBuild } from "../../bench/compare/qualify.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
 import type { Registry } from "../../registry.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Revision } from "../../targets/revision.ts";
@@ -27,6 +28,8 @@ export interface Symptom {
   readonly kind: SymptomKind;
   /** The failure or the limit, as it is shown. Null until a run of the bad end has failed, if none was named. */
   readonly name: string | null;
+  /** A threshold that is not followed, if it is all that has failed on the bad end. */
+  readonly onlyMissed?: Threshold | null;
   /** Whether the ends differ. If "open", the bad end needs another run before the search can start. */
   readonly difference: "open" | "accepted" | "absent";
   /** Runs a revision that has been built. Rejects if the run cannot start. */
@@ -35,7 +38,7 @@ export interface Symptom {
   countShown(observations: readonly Observation[]): number;
   /** A build's conclusive runs in a few words: "3 of 5 runs failed". */
   summarize(observations: readonly Observation[]): string;
-  /** The values behind a ratio of `summarize`: "2.40 ms to 303 ms". Null if the build was not measured. */
+  /** The values behind `summarize`: "2.40 ms to 303 ms". Null if the build was not measured. */
   levels?(observations: readonly Observation[]): string | null;
   /** Says more about the change that was found, which may take further runs. */
   explain?(location: Location): Promise<Explanation>;

@@ -1,20 +1,22 @@
 /** What a bisection forgives: evidence that is unrelated to its failure, and runs that count for neither side. */
 import { type Failure, isPartOfRace } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
-import { type Evidence, isOfLogs, withPrefix } from "../../model/outcome.ts";
+import { type Evidence, isFailure, isOfLogs, sourceName, withPrefix } from "../../model/outcome.ts";
+import type { Threshold } from "../../model/threshold.ts";
 import { inWording, worded } from "../../model/wording.ts";
 import { mergeEvidence } from "../../policy/series.ts";
 import { waive } from "../../policy/waivers.ts";
+import type { Followed } from "../trials/followed.ts";
 import { selectFailure, splitName } from "../trials/selection.ts";
 import type { Observation } from "./record.ts";
 
 /**
  * Waives the evidence of a run that cannot have hidden `wanted` or, while that is null, any failure that `check`
- * allows. Checks and thresholds are independent of each other, so only the followed check's result matters.
+ * allows. Checks and thresholds are independent of each other, so only the followed one's result matters.
  */
 export function waiveUnrelated(
   evidence: readonly Evidence[],
-  wanted: Failure | null,
+  wanted: Followed | null,
   check?: string,
 ): readonly Evidence[] {
   const mayBeWanted = (logged: Failure): boolean => {
@@ -28,11 +30,26 @@ export function waiveUnrelated(
     const { kind, source, failures = [] } = piece;
     // Unlike a crash, a logged failure ends nothing, so the run has gone on to show whatever it would have.
     if (kind === "crash") return isOfLogs(piece) && !failures.some(mayBeWanted);
-    if (source?.type !== "check") return source?.type === "threshold";
+    if (source?.type === "threshold")
+      return wanted?.kind !== "threshold" || !wanted.limits.some(({ text }) => text === source.name);
+    if (source?.type !== "check") return false;
     if (wanted === null) return check !== undefined && !`${splitName(check).bare} `.startsWith(`${source.name} `);
     return wanted.kind !== "violation" || wanted.check !== source.name;
   };
   return evidence.map((piece) => (isUnrelated(piece) ? waive("unrelated-result", piece) : piece));
+}
+
+/** The first of these thresholds that a clean run has missed. Null if there is none, or if a run had a failure. */
+export function onlyMissedAmong(
+  observations: readonly Observation[],
+  thresholds: readonly Threshold[],
+): Threshold | null {
+  const unrelated = observations
+    .flatMap((observation) => (observation.kind === "clean" ? (observation.waived ?? []) : []))
+    .filter(({ waived }) => waived?.by === "unrelated-result" && isFailure(waived.kind));
+  const missed = unrelated.map((piece) => sourceName(piece, "threshold"));
+  if (missed.includes(null) || observations.some(({ kind }) => kind === "failed")) return null;
+  return thresholds.find(({ text }) => missed.includes(text)) ?? null;
 }
 
 /** What was waived in the clean runs of all builds: each kind of evidence once, in the words of its first run. */

@@ -31,7 +31,7 @@ export function keepingAllowances(options: ShrinkOptions): ShrinkOptions {
 }
 
 /** Restores the thresholds that raise the limit on errors, except those of a phase, fault or operation that is gone. */
-function withErrorThresholds(plan: Plan, original: Plan): Plan {
+export function withErrorThresholds(plan: Plan, original: Plan): Plan {
   // A generated name changes when another fault goes. The threshold then stays, and makes the candidate invalid.
   const hasRenamedFault = plan.faults.some(({ name }) => !original.faults.some((fault) => fault.name === name));
   const thresholds = (original.thresholds ?? []).filter((threshold) =>

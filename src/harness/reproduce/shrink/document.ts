@@ -1,6 +1,7 @@
 /** The result of `shrink`, as a document. The plan itself is printed before it. */
 
 import { dirname, join } from "node:path";
+import { sum } from "../../../base/sum.ts";
 import type { Caveat } from "../../model/caveats.ts";
 import type { StopSignal } from "../../model/events.ts";
 import { formatDuration, plural } from "../../model/format.ts";
@@ -13,6 +14,7 @@ import { RUN_FILES } from "../../stored/run-files.ts";
 import { rateText } from "./shrink.ts";
 import type { ShrinkResult } from "./shrink-run.ts";
 import { stockText } from "./stock.ts";
+import { controlText, measuredRateText } from "./threshold.ts";
 
 const SUBJECT = "shrink";
 /** The comment in the plan's file has the rates without the other faults. */
@@ -25,11 +27,15 @@ export function shrinkDocument(
   runCommand: string,
   interruptedBy: StopSignal | null,
 ): ResultDocument {
-  const { plan, failure, after, without, stock, stoppedBy, runs, file } = shrunk;
+  const { plan, failure, after, without, stock, threshold, stoppedBy, runs, file } = shrunk;
+  const metric = threshold?.results[0]?.figure;
   const headline = `The smallest plan found in ${plural(runs, "run")} has ${plural(plan.faults.length, "fault")}, and the same failure: ${failure}`;
   const facts: readonly Fact[] = [
     ["before", sizeText(original)],
-    ["after", `${sizeText(plan)}; ${after === null ? "its failure rate was not measured" : rateText(after)}`],
+    [
+      "after",
+      `${sizeText(plan)}; ${after === null ? "its failure rate was not measured" : measuredRateText(after, threshold)}`,
+    ],
     ...without.slice(0, FAULTS_MAX).map(({ fault, rate }): Fact => [`without ${fault}`, rateText(rate)]),
   ];
   return {
@@ -40,11 +46,18 @@ export function shrinkDocument(
     ),
     headline,
     success: "REPRODUCED",
-    proof: [{ facts }, stock === undefined ? null : stockText(stock)],
+    proof: [
+      { facts },
+      threshold === undefined ? null : controlText(plan, threshold),
+      stock === undefined ? null : stockText(stock),
+    ],
     caveats: caveatsOf(asShown(shrunk)),
     next: [
       { text: "Debug the failure with this plan:", command: runCommand },
       { text: "Attach the pack to a bug report. It has the plan and its evidence." },
+      ...(metric === undefined
+        ? []
+        : [{ text: `Give \`shrink\`, \`fixed\` or \`bisect\` the plan with \`--check ${metric}\`.` }]),
       ...(stoppedBy === null ? [] : [{ text: "Shrink the new plan to continue the search." }]),
     ],
     terminal: {
@@ -69,5 +82,7 @@ function caveatsOf({ stoppedBy, doubt }: ShrinkResult): readonly Caveat[] {
 
 function sizeText(plan: Plan): string {
   const load = formatDuration(loadDurationMs(plan) * 1e6);
-  return `${plural(plan.members, "member")}, ${plural(plan.faults.length, "fault")}, ${load} of load`;
+  const instances = sum((plan.apps ?? []).map(({ count }) => count));
+  const apps = instances === 0 ? "" : `, ${plural(instances, "instance")}`;
+  return `${plural(plan.members, "member")}${apps}, ${plural(plan.faults.length, "fault")}, ${load} of load`;
 }

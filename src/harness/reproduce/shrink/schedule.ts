@@ -63,14 +63,16 @@ export function spansPhase({ phase, atMs, durationMs }: PlannedFault, { phases }
 }
 
 /**
- * Keeps only these faults, and regenerates names that were generated. A fault that followed a removed one keeps its
- * start time.
+ * Keeps only these faults, and regenerates names that were generated, unless a threshold has one of them: it would pass
+ * to another fault. A fault that followed a removed one keeps its start time.
  */
 export function withFaults(plan: Plan, faults: readonly PlannedFault[]): Plan {
   const gone = plan.faults.filter((fault) => !faults.includes(fault));
+  const kept = faults.map((fault) => withoutDependencyOn(gone, fault));
+  if (plan.faults.some(({ name }) => plan.thresholds?.some((text) => text.includes(name))))
+    return { ...plan, faults: kept };
   const ownNames = withNames(plan.faults.map(unnamed), plan.phases).map(({ name }) => name);
   const chosen = plan.faults.map(({ name }) => name).filter((name, i) => name !== ownNames[i]);
-  const kept = faults.map((fault) => withoutDependencyOn(gone, fault));
   return { ...plan, faults: renamed(kept, plan.phases, chosen) };
 }
 

@@ -1,18 +1,18 @@
 /** Shrinks a plan on real clusters: picks the failure to preserve, runs the search, and writes the smaller plan. */
 
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, renameSync, rmdirSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { type Failure, failureName, failureText, followedName } from "../../model/failure.ts";
+import { failureName, failureText } from "../../model/failure.ts";
 import { capitalize, plural } from "../../model/format.ts";
 import { type Evidence, statusOf } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
 import { asShown, inWording, worded } from "../../model/wording.ts";
 import { workloadKey } from "../../model/workload-keys.ts";
 import { defaultChecks } from "../../plan/checks.ts";
 import { PlanError } from "../../plan/error.ts";
 import { parsePlan, planText, validatePlan } from "../../plan/plan.ts";
-import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries, type SeriesRun } from "../../policy/series.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
@@ -24,15 +24,19 @@ import { buildRepeatedSource } from "../../run/tested-source.ts";
 import { addQuotedSecrets } from "../../stored/quoted-secrets.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { Controls, isOfVerify } from "../trials/controls.ts";
-import { endingAt, recordedFailures, TrialRunner } from "../trials/runner.ts";
-import { requireSelectable, selectFailure, selectRecorded } from "../trials/selection.ts";
+import { chooseFollowed, type Followed, hasFollowed, nameOf, narrowedTo } from "../trials/followed.ts";
+import { endingAt, recordedTrial, TrialRunner } from "../trials/runner.ts";
+import { selectFailure } from "../trials/selection.ts";
 import { RunTally, summarizeSeries } from "../trials/tally.ts";
+import { limitsText, onlyMissedIn, unfollowedText } from "../trials/thresholds.ts";
 import type { TrialRecord } from "../trials/trial.ts";
 import { keepingAllowances } from "./allowances.ts";
+import { KeptRuns } from "./kept-runs.ts";
 import { rateText, type ShrinkOptions, type ShrunkPlan, shrinkPlan } from "./shrink.ts";
 import { readSighting } from "./sighting.ts";
 import type { Sighting } from "./steps.ts";
 import { stockPlan, stockText, tryOnStock } from "./stock.ts";
+import { controlText, measuredRateText, ThresholdMeter } from "./threshold.ts";
 import { respectingVerify } from "./verify.ts";
 
 /** A plan without a recorded verdict must fail within this many runs. */
@@ -44,7 +48,7 @@ const PLAN_OF_DEFAULTS = "name: a\nphases: [{ name: a, open: { ratePerSecond: 1 
 export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | "budgetMs"> {
   /** The folder of a run of `plan` that has the failure. */
   readonly source: string;
-  readonly failure: Failure;
+  readonly failure: Followed;
   /** The parent of the folder for the search's runs. Default: that of `source`. */
   readonly out?: string | undefined;
   /** Gets the folder of each run that the search has kept, and whether it is the last one with `failure`. */
@@ -54,27 +58,34 @@ export interface ShrinkRequest extends Pick<ShrinkOptions, "plan" | "runsMax" | 
 /** What `shrink --json` prints. `text` is the smaller plan as YAML, and `file` is where it was written. */
 export type ShrinkResult = ShrunkPlan & { readonly failure: string; readonly text: string; readonly file: string };
 
+interface RunRequest extends Omit<ShrinkRequest, "failure"> {
+  /** The value of `--check`; see `chooseFollowed`. */
+  readonly wanted?: string | undefined;
+  /** The command line of this search with another value of `--check`. Default: only that option. */
+  readonly commandWith?: (check: string) => string;
+}
+
 /**
- * Shrinks the run in `source`, or else the first failed run of the plan in that file. `wanted` selects one of several
- * failures; see `selectFailure`. Returns null if it is interrupted before any new run has failed. Rejects with
- * `RunError` if the plan does not fail in the wanted way.
+ * Shrinks the run in `source`, or else the first failed run of the plan in that file. Returns null if it is interrupted
+ * before any new run has failed. Rejects with `RunError` if the plan does not fail in the wanted way.
  */
-export async function shrinkRun(
-  request: Omit<ShrinkRequest, "failure"> & { readonly wanted?: string | undefined },
-  trials: TrialRunner,
-): Promise<ShrinkResult | null> {
+export async function shrinkRun(request: RunRequest, trials: TrialRunner): Promise<ShrinkResult | null> {
   const { source, plan, wanted } = request;
   const { series, options } = trials;
   addQuotedSecrets(source);
   refuseImpossible({ plan, registry: options.registry });
+  const recorded = recordedTrial(source);
+  const chosen = chooseFollowed(source, recorded, plan, wanted);
+  if (recorded !== null && chosen === null)
+    throw new RunError(
+      `${source} has no consistency violation, crash, liveness failure or missed threshold: there is nothing to shrink`,
+      "usage",
+    );
   await buildRepeatedSource(plan, options.registry, series.context);
-  const original = recordedFailure(source, wanted) ?? (await firstFailure(plan, trials, wanted));
-  if (series.isInterrupted) return null;
-  if (original === null) {
-    const result = wanted === undefined ? "nothing failed" : `no failure "${wanted}"`;
-    throw new RunError(`${source}: ${result} in ${plural(series.runs, "run")}`, "inconclusive");
-  }
-  const name = followedName(original.failure);
+  const isRecorded = recorded !== null && chosen !== null && hasFollowed(recorded, chosen);
+  const original = isRecorded ? { source, failure: chosen } : await firstFailure(request, chosen, trials);
+  if (original === null || series.isInterrupted) return null;
+  const name = nameOf(original.failure);
   series.context.progress.log(`looking for the smallest plan with this failure: ${name}`);
   const shrunk = await shrinkWith(trials, { ...request, ...original });
   if (shrunk === null && series.isInterrupted) return null;
@@ -98,12 +109,14 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
   const log = (text: string): void => series.context.progress.log(text);
   const tally = new RunTally();
   const controls = new Controls((control) => trials.runControl(control));
+  const meter = failure.kind === "threshold" ? new ThresholdMeter(failure, request.runsMax, series) : null;
   const run = async (candidate: Plan, label: string): Promise<TrialRecord & { sighting: Sighting | null }> => {
     const ran = await trials.run(candidate, label);
-    const record = isOfVerify(failure) ? await controls.confirm(ran, plan) : ran;
-    const hasFailed = includesFailure(record.failures, failure);
+    const record = failure.kind !== "threshold" && isOfVerify(failure) ? await controls.confirm(ran, plan) : ran;
+    const hasFailed = hasFollowed(record, failure);
     // A run with the failure has answered the question, whatever else it left open.
     if (!series.isInterrupted) tally.add(hasFailed ? [] : record.evidence);
+    if (hasFailed || !series.isInterrupted) meter?.add(record);
     const sighting = hasFailed ? readSighting(record.folder, candidate, failure, registry) : null;
     for (const other of kept.add(record)) log(`another failure: ${other}: ${record.folder}`);
     return { ...record, sighting };
@@ -118,9 +131,11 @@ export async function shrinkWith({ series, options }: TrialRunner, request: Shri
       seen,
       run: async (candidate, label) => (await run(candidate, label)).sighting,
     });
-    const shrunk = await shrinkPlan(series, failure.kind === "liveness" ? keepingAllowances(search) : search);
+    const limited = meter?.limit(search) ?? (failure.kind === "liveness" ? keepingAllowances(search) : search);
+    const found = await shrinkPlan(series, limited);
     const doubt = doubtOfSearch(tally.runs);
     if (doubt !== null) log(asShown(doubt).summary);
+    const shrunk = found && meter ? await meter.complete(found, run) : found;
     const onStock = shrunk && stockPlan(shrunk.plan, registry);
     const stock = onStock && (await tryOnStock(onStock, failure, { series, registry, run }));
     const { writeReport } = await import("../../report/run/write.ts");
@@ -156,70 +171,6 @@ export function doubtOfSearch(runs: readonly SeriesRun[]): Evidence | null {
   return evidence.find(({ kind }) => statusOf(kind) === "INCONCLUSIVE") ?? null;
 }
 
-/**
- * Keeps the latest run with the wanted failure and the first with each other one, and deletes the rest. The search can
- * return to any plan that has failed, so a spare run of each stays until it ends, without the members' data.
- */
-export class KeptRuns {
-  readonly #wanted: Failure;
-  /** By the failure's text, which has its class. */
-  readonly #folders = new Map<string, string>();
-  /** The latest run with the wanted failure, by `planKey`. */
-  readonly #byPlan = new Map<string, string>();
-
-  constructor(wanted: Failure) {
-    this.#wanted = wanted;
-  }
-
-  get folders(): ReadonlySet<string> {
-    return new Set(this.#folders.values());
-  }
-
-  /** The folder of the latest run with the wanted failure. */
-  get latest(): string | undefined {
-    return this.#folders.get("");
-  }
-
-  /** Returns the texts of the other failures that no earlier run had. */
-  add(run: TrialRecord): readonly string[] {
-    const { folder, failures } = run;
-    const before = [...this.folders, ...this.#byPlan.values()];
-    const others = failures.filter((one) => !includesFailure([one], this.#wanted)).map(failureText);
-    const fresh = [...new Set(others)].filter((name) => !this.#folders.has(name));
-    for (const name of fresh) this.#folders.set(name, folder);
-    if (others.length < failures.length) {
-      this.#folders.set("", folder);
-      this.#byPlan.set(planKey(run.plan), folder);
-    }
-    this.#prune([...before, folder]);
-    return fresh;
-  }
-
-  /** The folder of the latest run of this plan with the wanted failure. */
-  failedRunOf(plan: Plan): string {
-    const folder = this.#byPlan.get(planKey(plan));
-    if (folder === undefined) throw new Error("the search has accepted a plan that never failed");
-    return folder;
-  }
-
-  removeSpares(): void {
-    const spares = [...this.#byPlan.values()];
-    this.#byPlan.clear();
-    this.#prune(spares);
-  }
-
-  #prune(folders: readonly string[]): void {
-    const spares = new Set(this.#byPlan.values());
-    for (const folder of folders.filter((one) => one !== "" && !this.folders.has(one)))
-      rmSync(spares.has(folder) ? join(folder, RUN_FILES.data) : folder, { recursive: true, force: true });
-  }
-}
-
-/** The search gives its result the default checks, even if no run is left to try them. */
-function planKey(plan: Plan): string {
-  return JSON.stringify({ ...plan, seed: 0, checks: [] });
-}
-
 /** What the search needs to know about plans with the kinds of this registry. */
 export function searchOptionsOf(
   registry: Registry,
@@ -246,42 +197,53 @@ export function searchOptionsOf(
 
 type FailedRun = Pick<ShrinkRequest, "source" | "failure">;
 
-/** Runs the plan until it fails in the wanted way. Returns null if it does not within `FIRST_RUNS` runs. */
-async function firstFailure(plan: Plan, { series, options }: TrialRunner, wanted?: string): Promise<FailedRun | null> {
-  if (wanted !== undefined) requireSelectable(wanted, plan.checks);
-  const trials = new TrialRunner(series, { ...options, endsAt: (crash) => selectFailure([crash], wanted) !== null });
-  for (const _ of series.steps(FIRST_RUNS)) {
-    const { failures, folder } = await trials.run(plan);
-    const failure = selectFailure(failures, wanted);
-    if (failure !== null) return { source: folder, failure };
-    if (failures.length > 0)
-      series.context.progress.log(`another failure: ${failures.map(failureText).join("; ")}: ${folder}`);
-  }
-  return null;
-}
-
 /**
- * The failure to preserve, from the verdict in `source`; null if there is no verdict. Throws `RunError` if the verdict
- * lacks the wanted failure.
+ * Runs the plan until it misses the `chosen` threshold or, without one, fails in the wanted way. Returns null if it is
+ * interrupted. Rejects with `RunError` if that does not happen within `FIRST_RUNS` runs.
  */
-function recordedFailure(source: string, wanted: string | undefined): FailedRun | null {
-  const failures = recordedFailures(source);
-  if (failures === null) return null;
-  if (failures.length === 0)
-    throw new RunError(
-      `${source} has no consistency violation, crash or liveness failure: there is nothing to shrink`,
-      "usage",
-    );
-  return { source, failure: selectRecorded(source, failures, wanted) };
+async function firstFailure(
+  { source, plan, wanted, commandWith = (check) => `--check ${check}` }: RunRequest,
+  chosen: Followed | null,
+  { series, options }: TrialRunner,
+): Promise<FailedRun | null> {
+  const { progress } = series.context;
+  const trials = new TrialRunner(series, { ...options, endsAt: endingAt(chosen, wanted) });
+  let missed: Threshold | null = null;
+  let hasOthers = false;
+  for (const _ of series.steps(FIRST_RUNS)) {
+    const trial = await trials.run(plan);
+    const { failures, folder } = trial;
+    const failure = chosen?.kind === "threshold" ? narrowedTo(trial, chosen) : selectFailure(failures, wanted);
+    if (failure !== null && hasFollowed(trial, failure)) return { source: folder, failure };
+    hasOthers ||= failures.length > 0;
+    if (failures.length > 0) progress.log(`another failure: ${failures.map(failureText).join("; ")}: ${folder}`);
+    if (missed !== null) continue;
+    missed = onlyMissedIn(trial);
+    if (missed !== null) progress.log(unfollowedText(missed));
+  }
+  if (series.isInterrupted) return null;
+  const runs = plural(series.runs, "run");
+  if (missed === null || hasOthers) {
+    const result =
+      wanted === undefined && chosen === null ? "nothing failed" : `no failure "${chosen ? nameOf(chosen) : wanted}"`;
+    throw new RunError(`${source}: ${result} in ${runs}`, "inconclusive");
+  }
+  throw new RunError(
+    `${source}: only the threshold ${missed.text} failed in ${runs}; to follow it, run ${commandWith(missed.figure)}`,
+    "inconclusive",
+  );
 }
 
 /** The shrunk plan as YAML, with its failure rates in a leading comment. */
-export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Registry): string {
-  const { plan, runs, after, without, stock, doubt, stoppedBy } = shrunk;
+export function shrunkText(shrunk: ShrunkPlan, failure: Followed, registry: Registry): string {
+  const { plan, runs, after, without, stock, threshold, doubt, stoppedBy } = shrunk;
   const lines = [
     `${titleOf(failure)}.`,
-    after === null ? "This plan failed, but its failure rate was not measured." : `This plan ${rateText(after)}.`,
+    after === null
+      ? "This plan failed, but its failure rate was not measured."
+      : `This plan ${measuredRateText(after, threshold)}.`,
     ...without.map(({ fault, rate }) => `Without ${fault}: ${rateText(rate)}.`),
+    ...(threshold === undefined ? [] : [controlText(plan, threshold)]),
     ...(stock === undefined ? [] : [stockText(stock)]),
     ...(stoppedBy === null ? [] : [`It may not be minimal: ${stoppedBy}.`]),
     ...(doubt === undefined ? [] : ["Inconclusive runs may have hidden the failure in smaller plans."]),
@@ -290,7 +252,8 @@ export function shrunkText(shrunk: ShrunkPlan, failure: Failure, registry: Regis
   return planText(plan, registry, { comment: lines.join("\n"), seeded: false });
 }
 
-function titleOf(failure: Failure): string {
+function titleOf(failure: Followed): string {
+  if (failure.kind === "threshold") return `Threshold missed: ${limitsText(failure)}`;
   if (failure.kind === "liveness") return capitalize(failureText(failure));
   if (failure.kind === "crash" && failure.isLogged) return `A member logs a failure: ${failure.site}`;
   return `${failure.kind === "crash" ? "A member crashes" : "Consistency violation"}: ${failureName(failure)}`;

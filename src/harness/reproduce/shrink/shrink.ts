@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { formatDuration, plural } from "../../model/format.ts";
 import type { Plan, PlannedFault } from "../../model/plan.ts";
 import { loadDurationMs } from "../../model/plan.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { cutAfter, repeated, stretched } from "./schedule.ts";
@@ -26,11 +27,20 @@ export interface ShrinkOptions extends PlanBasics {
   readonly linesOf: (plan: Plan) => number | null;
   /** Restores in each candidate what the search must not take away. Default: nothing. */
   readonly adjust?: (plan: Plan) => Plan;
+  /** Default: `STAGES`. The last one is undone first if the result does not fail often. */
+  readonly stages?: readonly Stage[];
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
   /** No run starts after this time, nor after the series' own budget. Default: unlimited. */
   readonly budgetMs?: number | undefined;
+}
+
+/** What the runs of a shrunk plan have measured, with one result for each run. */
+export interface ShrunkThreshold {
+  readonly results: readonly ThresholdResult[];
+  /** The results without the plan's faults. Absent if it has none, or if the metric exists only with them. */
+  readonly withoutFaults?: readonly ThresholdResult[];
 }
 
 export interface ShrunkPlan {
@@ -44,6 +54,8 @@ export interface ShrunkPlan {
   readonly without: readonly { readonly fault: string; readonly rate: Rate }[];
   /** For an instrumented target, what the result showed on the unmodified build. */
   readonly stock?: StockResult;
+  /** For a missed threshold, the values of its metric. */
+  readonly threshold?: ShrunkThreshold;
   /** Why the runs without the failure do not show that their plans are free of it. Absent if they do. */
   readonly doubt?: string;
   /** What people are shown instead; see model/wording.ts. */
@@ -99,6 +111,7 @@ export async function shrinkPlan(series: Series, options: ShrinkOptions): Promis
 class Shrinker {
   readonly #series: Series;
   readonly #options: ShrinkOptions;
+  readonly #stages: readonly Stage[];
   readonly #startMs: number;
   readonly #budgetMs: number;
   /** By their JSON. Different steps can lead to the same plan. */
@@ -114,6 +127,7 @@ class Shrinker {
 
   constructor(series: Series, options: ShrinkOptions) {
     [this.#series, this.#options] = [series, options];
+    this.#stages = options.stages ?? STAGES;
     this.#startMs = series.elapsedMs;
     this.#budgetMs = Math.min(options.budgetMs ?? Infinity, series.leftMs);
   }
@@ -122,14 +136,14 @@ class Shrinker {
     const original = withOnlyCheck(this.#options.plan, this.#options.check);
     if (!(await this.#reproduce(original))) return null;
     const before = this.#candidateOf(original).rate;
-    await this.#reduce(STAGES.slice(0, -1));
+    await this.#reduce(this.#stages.slice(0, -1));
     const fullSize = this.#current;
-    await this.#reduce(STAGES.slice(-1));
+    await this.#reduce(this.#stages.slice(-1));
     let result = await this.#confirm(fullSize);
     if (!isOften(result.rate) && result.rate.failed > 0) {
       // The failure is rarer than it seemed, so steps were rejected too early.
       this.#measuredRate = result.rate;
-      await this.#reduce(STAGES.filter(({ isStructural }) => isStructural));
+      await this.#reduce(this.#stages.filter(({ isStructural }) => isStructural));
       result = await this.#confirm(null);
     }
     // The other steps may have made a fault unnecessary.
@@ -190,7 +204,7 @@ class Shrinker {
 
   async #reduce(stages: readonly Stage[]): Promise<void> {
     for (const stage of stages) {
-      this.#stage = `step ${STAGES.indexOf(stage) + 1} of ${STAGES.length}, ${stage.name}`;
+      this.#stage = `step ${this.#stages.indexOf(stage) + 1} of ${this.#stages.length}, ${stage.name}`;
       await this.#take(stage.steps(this.#current.plan, this.#current.seen, this.#options), REDUCING_SHARE);
     }
   }

@@ -9,12 +9,13 @@ import { loggedWith, violationOf } from "../../policy/identify.ts";
 import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import { readEvents, readVerdict } from "../../stored/run-files.ts";
+import type { Followed } from "../trials/followed.ts";
 import { crashOf } from "../trials/runner.ts";
 import type { Moment } from "./schedule.ts";
 import type { Sighting } from "./steps.ts";
 
 /** `folder` is that of a run of `plan` with this failure. Throws `RunFileError` if its files cannot be read. */
-export function readSighting(folder: string, plan: Plan, failure: Failure, { faults: kinds }: Registry): Sighting {
+export function readSighting(folder: string, plan: Plan, failure: Followed, { faults: kinds }: Registry): Sighting {
   const events = readEvents(folder);
   const faults = plan.faults.map((planned) => {
     const { kind, ...settings } = planned.fault;
@@ -22,7 +23,9 @@ export function readSighting(folder: string, plan: Plan, failure: Failure, { fau
     const pinned = kinds.find(({ name }) => name === kind)?.pinned?.(settings, own) ?? null;
     return pinned === null ? planned : { ...planned, fault: { kind, ...pinned } };
   });
-  return { moment: momentOf(failure, readVerdict(folder), events), pinned: { ...plan, faults } };
+  // A metric covers its whole interval, so a run that missed a threshold cannot be cut short.
+  const moment = failure.kind === "threshold" ? null : momentOf(failure, readVerdict(folder), events);
+  return { moment, pinned: { ...plan, faults } };
 }
 
 /** Null if none of the failure's findings has a time, or if it showed before the load. */

@@ -98,10 +98,7 @@ function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): r
     ...Object.keys(plan).flatMap((key) => (KEPT_KEYS.includes(key) ? [] : resets(plan, key, defaults))),
     ...workloads.flatMap((name) => fewerOptions(plan, name)),
     ...workloads.flatMap((name) => simplerMixes(plan, name)),
-    ...plan.faults.map(({ name }, i) => ({
-      name: `the repetition of ${name}`,
-      apply: (from: Plan) => withoutRepetition(from, i),
-    })),
+    ...singleOccurrences(plan),
     {
       name: "slices and waits for a steady state",
       apply: (from) => ({
@@ -116,6 +113,26 @@ function everySimplification(plan: Plan, { defaults, workloads }: PlanBasics): r
       })),
     ),
   ];
+}
+
+/** The simplifications that remove a workload, an application or a fault's repetition, and change no other setting. */
+export function removableParts(plan: Plan, { defaults, workloads }: PlanBasics): readonly Simplification[] {
+  const apps = (plan.apps ?? []).map(({ name }) => ({ name, apply: (from: Plan) => withoutApp(from, name) }));
+  return [...workloads.flatMap((key) => resets(plan, key, defaults)), ...apps, ...singleOccurrences(plan)].filter(
+    ({ apply }) => !isDeepStrictEqual(apply(plan), plan),
+  );
+}
+
+function withoutApp(plan: Plan, name: string): Plan {
+  const others = (plan.apps ?? []).filter((app) => app.name !== name);
+  return withValue(plan, "apps", others.length === 0 ? undefined : others);
+}
+
+function singleOccurrences({ faults }: Plan): readonly Simplification[] {
+  return faults.map(({ name }, i) => ({
+    name: `the repetition of ${name}`,
+    apply: (from) => withoutRepetition(from, i),
+  }));
 }
 
 function withoutRepetition(plan: Plan, index: number): Plan {
@@ -147,7 +164,11 @@ export function listsOf(plan: Plan): readonly List[] {
       ? [{ name, items, write: (from, kept) => withValue(from, name, kept.length === 0 ? undefined : kept) }]
       : [],
   );
-  const ofFaults = plan.faults.flatMap(({ name, fault }, index) =>
+  return [...ofPlan.filter(({ items }) => items.length > 1), ...listsOfFaults(plan)];
+}
+
+export function listsOfFaults(plan: Plan): readonly List[] {
+  const lists = plan.faults.flatMap(({ name, fault }, index) =>
     Object.entries(fault).flatMap(([key, value]): List[] => {
       const isWeights = key === "kinds" && typeof value === "object" && value !== null && !Array.isArray(value);
       const items = isWeights ? Object.entries(value) : value;
@@ -162,7 +183,7 @@ export function listsOf(plan: Plan): readonly List[] {
       return Array.isArray(items) ? [{ name: `${key} of ${name}`, items, write }] : [];
     }),
   );
-  return [...ofPlan, ...ofFaults].filter(({ items }) => items.length > 1);
+  return lists.filter(({ items }) => items.length > 1);
 }
 
 /** Removes a phase's choice of member, its rate ramp, or one of its operations. The last operation is never removed. */
@@ -249,8 +270,7 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
     ...workloads.flatMap((name) =>
       WORKLOAD_SIZES.flatMap((setting) => (sizeOf(plan, name, setting) === null ? [] : [ofLoad(name, setting)])),
     ),
-    // A `verify` command may expect the work of every instance.
-    ...(plan.apps ?? []).filter(({ verify }) => verify === undefined).map(ofApp),
+    ...instancesOf(plan),
     ofClients("connections", "connectionsPerMember", 1),
     // Watchers and keys are reduced only to their defaults: a smaller value would add a line to the plan file.
     ofClients("watchers", "watchersPerMember", 1),
@@ -267,6 +287,11 @@ export function amountsOf(plan: Plan, workloads: readonly string[]): readonly Am
       write: (from, valueBytes) => ({ ...from, keys: { ...from.keys, valueBytes } }),
     },
   ];
+}
+
+/** The number of instances of each application without a `verify` command, which may expect the work of all. */
+export function instancesOf({ apps = [] }: Plan): readonly Amount[] {
+  return apps.filter(({ verify }) => verify === undefined).map(ofApp);
 }
 
 function ofFault(name: string, index: number, setting: "atMs" | "durationMs"): Omit<Amount, "time" | "min"> {

@@ -8,9 +8,12 @@ import { cutAfter, type Moment, withFaults } from "./schedule.ts";
 import {
   type Amount,
   amountsOf,
+  instancesOf,
   type List,
   listsOf,
+  listsOfFaults,
   type PlanBasics,
+  removableParts,
   simplificationsOf,
   simplified,
 } from "./simplifications.ts";
@@ -42,25 +45,31 @@ export interface Stage {
   steps(plan: Plan, seen: Sighting | null, basics: PlanBasics): readonly Step[];
 }
 
+const FAULT_STAGES: readonly Stage[] = [
+  { name: "kinds of fault", isStructural: true, steps: (plan) => withoutKinds(plan) },
+  { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone), byName) },
+];
+
+/** A race shows more often with fewer lock sites, which makes every later step cheaper. */
+const RANDOM_CHOICES: Stage = {
+  name: "random choices",
+  isStructural: true,
+  steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
+};
+
 /**
  * What saves most time comes first. Sizes come last: they save no line, and they lower the failure rate most often, so
  * they are the first steps to be undone.
  */
 export const STAGES: readonly Stage[] = [
-  { name: "kinds of fault", isStructural: true, steps: (plan) => withoutKinds(plan) },
-  { name: "faults", isStructural: true, steps: (plan) => removals(plan.faults, (gone) => without(plan, gone), byName) },
+  ...FAULT_STAGES,
   {
     name: "cut",
     steps: (plan, seen) => (seen?.moment ? [single(cutText(seen.moment, plan), cutAfter.bind(null, seen.moment))] : []),
   },
   { name: "phases", isStructural: true, steps: (plan) => withoutPhases(plan) },
   { name: "members", isStructural: true, steps: (plan) => fewerMembers(plan, [1, 3]) },
-  // A race shows more often with fewer lock sites, which makes every later step cheaper.
-  {
-    name: "random choices",
-    isStructural: true,
-    steps: (_, seen) => (seen === null ? [] : [single("as in the failed run", () => seen.pinned)]),
-  },
+  RANDOM_CHOICES,
   { name: "lists", isStructural: true, steps: (plan) => listsOf(plan).flatMap(shorter) },
   amounts("idle time", "phase", 0),
   amounts("start times", "start", 3),
@@ -72,6 +81,19 @@ export const STAGES: readonly Stage[] = [
     steps: (plan, _, basics) => removals(simplificationsOf(plan, basics), (taken) => simplified(plan, taken), byName),
   },
   amounts("sizes", undefined, 1),
+];
+
+/** The stages for a missed threshold, which lower no rate, duration or number of members. */
+export const THRESHOLD_STAGES: readonly Stage[] = [
+  ...FAULT_STAGES,
+  RANDOM_CHOICES,
+  { name: "lists", isStructural: true, steps: (plan) => listsOfFaults(plan).flatMap(shorter) },
+  {
+    name: "workloads",
+    isStructural: true,
+    steps: (plan, _, basics) => removals(removableParts(plan, basics), (taken) => simplified(plan, taken), byName),
+  },
+  amounts("instances", undefined, 2, instancesOf),
 ];
 
 /** Describes the cut at `moment`, with the faults that it drops. */
@@ -167,7 +189,7 @@ function shorter({ name, items, write }: List): readonly Step[] {
 }
 
 /** Tries each number's minimum, and then bisects up to `guesses` times. */
-function amounts(name: string, wanted: Amount["time"], guesses: number): Stage {
+function amounts(name: string, wanted: Amount["time"], guesses: number, of = amountsOf): Stage {
   const stepsOf = (amount: Amount, tooSmall: number, guess: number, enough: number, left: number): readonly Step[] => [
     {
       what: `${amount.name} reduced to ${amount.time === undefined ? formatCount(guess) : `${guess / 1000} s`}`,
@@ -183,7 +205,7 @@ function amounts(name: string, wanted: Amount["time"], guesses: number): Stage {
   return {
     name,
     steps: (plan, _, { workloads }) =>
-      amountsOf(plan, workloads)
+      of(plan, workloads)
         .filter(({ time, read, min }) => time === wanted && read(plan) > min)
         .flatMap((amount) => stepsOf(amount, amount.min, amount.min, amount.read(plan), guesses)),
   };

@@ -1,14 +1,14 @@
 /** Finds out whether a failure of an instrumented build also shows on the unmodified one. */
 
-import type { Failure } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { isExternal, type Plan } from "../../model/plan.ts";
 import { formatTarget } from "../../plan/target.ts";
-import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import type { Series } from "../../run/series/series.ts";
 import type { Rate } from "../../stats/binomial.ts";
 import { describeTarget } from "../../targets/resolve.ts";
+import { type Followed, hasFollowed } from "../trials/followed.ts";
+import { resultIn } from "../trials/thresholds.ts";
 import type { Trial } from "../trials/trial.ts";
 import { withFaults } from "./schedule.ts";
 
@@ -44,7 +44,7 @@ export function stockPlan(plan: Plan, { targets, faults: kinds }: Registry): Pla
 /** Runs a `stockPlan` until it has the failure, as far as the series has time. Rejects as `run` does. */
 export async function tryOnStock(
   plan: Plan,
-  failure: Failure,
+  failure: Followed,
   context: {
     readonly series: Pick<Series, "steps">;
     readonly registry: Registry;
@@ -54,9 +54,11 @@ export async function tryOnStock(
   const target = formatTarget(plan.target, context.registry.targets);
   let runs = 0;
   for (const index of context.series.steps(STOCK_RUNS_MAX)) {
-    const { status, failures } = await context.run(plan, `run ${index + 1} on the stock ${target}`);
-    if (includesFailure(failures, failure)) return { target, rate: { failed: 1, runs: runs + 1 } };
-    if (status !== "INCONCLUSIVE") runs++;
+    const trial = await context.run(plan, `run ${index + 1} on the stock ${target}`);
+    if (hasFollowed(trial, failure)) return { target, rate: { failed: 1, runs: runs + 1 } };
+    // The threshold may name a fault that the stock build goes without.
+    const isUnmeasured = failure.kind === "threshold" && resultIn(trial, failure).verdict !== "met";
+    if (trial.status !== "INCONCLUSIVE" && !isUnmeasured) runs++;
   }
   return { target, rate: { failed: 0, runs } };
 }

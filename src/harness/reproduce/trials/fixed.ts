@@ -2,29 +2,37 @@
 
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { assert } from "../../../base/assert.ts";
 import type { DoubtCause } from "../../model/doubts.ts";
-import { type Failure, failureText, followedName } from "../../model/failure.ts";
+import { failureText, followedName } from "../../model/failure.ts";
 import { plural } from "../../model/format.ts";
 import { type Classification, decideOutcome, type Evidence, type Outcome } from "../../model/outcome.ts";
 import type { Plan, Target } from "../../model/plan.ts";
+import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
 import { asShown } from "../../model/wording.ts";
 import { concessionsOf, whyPromisesLess } from "../../plan/concessions.ts";
-import { includesFailure } from "../../policy/match.ts";
 import { evaluateSeries } from "../../policy/series.ts";
+import { measuredText } from "../../report/text/threshold.ts";
+import { thresholdEvidence } from "../../run/evaluate/gate.ts";
 import { throwIfInterrupted } from "../../run/hooks.ts";
 import { CLEAN_RUNS_MAX, cleanRunsNeeded, failureRateBound, type Rate, runsToReproduce } from "../../stats/binomial.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
+import { type Failed, type Followed, hasFollowed, nameOf, textOf } from "./followed.ts";
 import { isStall, isViolationOrCrash } from "./problems.ts";
 import type { TrialRunner } from "./runner.ts";
+import { selectFailure } from "./selection.ts";
 import { RunTally, summarizeSeries } from "./tally.ts";
+import { missedIn, resultIn, unfollowedText } from "./thresholds.ts";
 import type { Trial } from "./trial.ts";
 
 interface FixedOptions {
   /** Runs the plan once on the old build, with a new seed. `new` does the same on the new build. */
   readonly old: () => Promise<Trial>;
   readonly new: () => Promise<Trial>;
-  /** The failure to look for. If null, it is the old build's first violation or crash, or else its first failure. */
-  readonly failure: Failure | null;
+  /** What to look for. If null, it is the old build's first violation or crash, or else its first failure. */
+  readonly failure: Followed | null;
+  /** Restricts that first failure to a name, as `selectFailure` reads it. */
+  readonly check?: string | undefined;
   /** The old build's known failure rate; it then has to fail only once here. If null, the rate is measured. */
   readonly oldRate: Rate | null;
   /** What the builds declare. Default: the same. */
@@ -43,10 +51,14 @@ export interface FixedResult {
   /** The name of the failure that was looked for; null if the old build showed none. */
   readonly failure: string | null;
   readonly old: Rate;
-  /** The conclusive runs of the new build. One that only missed a threshold does not count as failed. */
+  /** The conclusive runs of the new build. One that only missed a threshold counts as failed if that is followed. */
   readonly new: Rate;
   /** The 95 % upper confidence bound on the new build's failure rate, from 0 to 1. Null unless `kind` is "fixed". */
   readonly hidden: number | null;
+  /** If a threshold is followed, its result in each run of the old build, and in each conclusive run of the new one. */
+  readonly threshold?: { readonly old: readonly ThresholdResult[]; readonly new: readonly ThresholdResult[] };
+  /** A threshold that is not followed, if it is all that has failed on the old build. */
+  readonly onlyMissed?: Threshold;
   readonly outcome: Outcome;
   /** The report of the new build's run that failed. */
   readonly report?: string;
@@ -54,10 +66,9 @@ export interface FixedResult {
 
 /** What the runs of the old build have shown. */
 interface Reproduction {
-  readonly failure: Failure | null;
+  readonly failure: Followed | null;
   readonly rate: Rate;
-  /** All failures of these runs. */
-  readonly seen: readonly Failure[];
+  readonly runs: readonly Failed[];
   /** The checks that threw in the last run, which ends the test. */
   readonly thrown: readonly Evidence[];
 }
@@ -68,6 +79,8 @@ interface Conclusion {
   readonly text: string;
   readonly rate: Rate;
   readonly evidence: readonly Evidence[];
+  /** The results of a followed threshold. Default: none. */
+  readonly results?: readonly ThresholdResult[];
 }
 
 /** The probability that each conclusion is wrong. */
@@ -81,7 +94,7 @@ const NO_RUNS: Rate = { failed: 0, runs: 0 };
 /** Runs `testFix` on real clusters. Rejects with `RunError` if no run can start, or if it is interrupted. */
 export async function verifyFix(
   plans: { readonly old: Plan; readonly new: Plan },
-  known: Pick<FixedOptions, "failure" | "oldRate">,
+  known: Pick<FixedOptions, "failure" | "check" | "oldRate">,
   trials: TrialRunner,
 ): Promise<FixedResult> {
   const { progress, interruption } = trials.series.context;
@@ -115,21 +128,47 @@ function isOnlyStalled({ status, failures, doubts }: Trial): boolean {
  */
 export async function testFix(options: FixedOptions): Promise<FixedResult> {
   const old = await runOld(options);
-  const { answer, text, rate, evidence } = await conclude(old, options);
+  const { failure, runs } = old;
+  const { answer, text, rate, evidence, results = [] } = await conclude(old, options);
   const outcome = decideOutcome(
     [SUBJECT],
-    [{ subject: SUBJECT, ...answer, summary: text }, ...evidence, ...concessionWarnings(options)],
+    [
+      { subject: SUBJECT, ...answer, summary: text },
+      ...evidence,
+      ...displacedWarnings(old),
+      ...concessionWarnings(options),
+    ],
   );
   const isFixed = outcome.status === "PASS";
+  const onlyMissed = onlyMissedOf(old);
   return {
     kind: isFixed ? "fixed" : rate.failed > 0 ? "broken" : "unknown",
     text,
-    failure: old.failure && followedName(old.failure),
+    failure: failure && nameOf(failure),
     old: old.rate,
     new: rate,
     hidden: isFixed ? failureRateBound(rate.runs) : null,
+    ...(failure?.kind === "threshold" && {
+      threshold: { old: runs.map((run) => resultIn(run, failure)), new: results },
+    }),
+    ...(onlyMissed && { onlyMissed }),
     outcome,
   };
+}
+
+function onlyMissedOf({ rate, runs }: Reproduction): Threshold | null {
+  const [missed] = runs.flatMap(missedIn);
+  if (missed === undefined || rate.failed > 0 || runs.some(({ failures }) => failures.length > 0)) return null;
+  const { text, figure, comparison, limit } = missed;
+  return { text, figure, comparison, limit };
+}
+
+/** The runs that verify a threshold are too few to verify a rare failure, which must not go unnoticed beside it. */
+function displacedWarnings({ failure, runs }: Reproduction): readonly Evidence[] {
+  const [other] = runs.flatMap(({ failures }) => failures);
+  if (failure?.kind !== "threshold" || other === undefined) return [];
+  const summary = `The old build also had a failure whose fix this test does not verify: ${failureText(other)}`;
+  return [{ subject: "old build", kind: "warning", summary }];
 }
 
 function concessionWarnings({ targets }: FixedOptions): readonly Evidence[] {
@@ -142,35 +181,37 @@ function concessionWarnings({ targets }: FixedOptions): readonly Evidence[] {
  * a measured rate, and with a known rate it uses up one of the tries to reproduce the failure.
  */
 async function runOld(options: FixedOptions): Promise<Reproduction> {
-  const { oldRate, log } = options;
+  const { oldRate, check, log } = options;
   const runsMax = oldRate === null ? OLD_RUNS : runsToReproduce(oldRate, ERROR_PROBABILITY);
   let { failure } = options;
   let rate = NO_RUNS;
-  const runs: (readonly Failure[])[] = [];
+  const runs: Failed[] = [];
   while (rate.runs < runsMax && (oldRate === null || rate.failed === 0)) {
-    const { status, failures, evidence } = await options.old();
-    runs.push(failures);
+    const { status, failures, thresholds = [], evidence } = await options.old();
+    const wasMissed = runs.some((run) => missedIn(run).length > 0);
+    runs.push({ failures, thresholds });
+    const seen = runs.flatMap((run) => run.failures);
     // An outage in an early run must not displace the violation that the plan was written for.
-    failure = options.failure ?? runs.flat().find(isViolationOrCrash) ?? runs.flat()[0] ?? null;
+    failure = options.failure ?? selectFailure(seen.filter(isViolationOrCrash), check) ?? selectFailure(seen, check);
     rate = rateOf(failure, runs);
+    const missed = wasMissed ? null : onlyMissedOf({ failure, rate, runs, thrown: [] });
+    if (missed !== null) log(unfollowedText(missed));
     const thrown = evidence.filter(({ cause }) => cause === "check-threw");
-    if (thrown.length > 0) return { failure, rate, seen: runs.flat(), thrown };
+    if (thrown.length > 0) return { failure, rate, runs, thrown };
     if (status === "INCONCLUSIVE") log(`run ${rate.runs} of the old build: ${evidence.map(asShown)[0]?.summary}`);
     const count = `${rate.failed} of ${plural(rate.runs, "run")}`;
     log(`the old build: ${count} had the failure (at most ${plural(runsMax, "run")})`);
   }
-  return { failure, rate, seen: runs.flat(), thrown: [] };
+  return { failure, rate, runs, thrown: [] };
 }
 
-function rateOf(wanted: Failure | null, runs: readonly (readonly Failure[])[]): Rate {
-  const failed = runs.filter((failures) => wanted !== null && includesFailure(failures, wanted));
+function rateOf(wanted: Followed | null, runs: readonly Failed[]): Rate {
+  const failed = runs.filter((run) => wanted !== null && hasFollowed(run, wanted));
   return { failed: failed.length, runs: runs.length };
 }
 
-async function conclude(
-  { failure, rate, seen: [other], thrown }: Reproduction,
-  options: FixedOptions,
-): Promise<Conclusion> {
+async function conclude(old: Reproduction, options: FixedOptions): Promise<Conclusion> {
+  const { failure, rate, thrown } = old;
   const untested = (cause: DoubtCause, text: string): Conclusion => ({
     answer: { kind: "inconclusive", cause },
     text,
@@ -178,19 +219,12 @@ async function conclude(
     evidence: thrown,
   });
   if (thrown.length > 0) return untested("check-threw", `a check threw an error in run ${rate.runs} of the old build`);
-  if (failure !== null && rate.failed === 0 && other !== undefined) {
-    const instead = `fails in another way (${failureText(other)})`;
-    return untested(
-      "bug-undetected",
-      `the old build ${instead}, but none of ${plural(rate.runs, "run")} had this failure: ${failureText(failure)}`,
-    );
-  }
-  if (failure === null || rate.failed === 0)
-    return untested("bug-undetected", `the old build did not fail in ${rate.runs} runs, so a fix cannot be verified`);
+  if (failure === null || rate.failed === 0) return untested("bug-undetected", unreproducedText(old, options.check));
   const { targets } = options;
-  const [conceded] = targets === undefined ? [] : concessionsOf(targets.old, targets.new, failure);
+  const [conceded] =
+    targets === undefined || failure.kind === "threshold" ? [] : concessionsOf(targets.old, targets.new, failure);
   if (conceded !== undefined) {
-    const text = `the new build gives up the ${conceded}, which may hide this failure: ${failureText(failure)}`;
+    const text = `the new build gives up the ${conceded}, which may hide this failure: ${textOf(failure)}`;
     return { answer: { kind: "usage" }, text, rate: NO_RUNS, evidence: [] };
   }
   const needed = cleanRunsNeeded(options.oldRate ?? rate, ERROR_PROBABILITY);
@@ -199,48 +233,85 @@ async function conclude(
       "bug-undetected",
       `the old build fails too rarely: even ${CLEAN_RUNS_MAX} clean runs would not prove a fix`,
     );
-  const reproduced = `${rate.failed} of ${plural(rate.runs, "run")} of the old build failed (${followedName(failure)})`;
+  const reproduced = `${rate.failed} of ${plural(rate.runs, "run")} of the old build failed (${nameOf(failure)})`;
   const basis = options.oldRate === null ? "at that rate" : "at the rate of --old-rate";
   options.log(`${reproduced}: ${basis}, the new build needs ${plural(needed, "clean run")}`);
   return await runNew(failure, needed, options);
 }
 
+/** Says what the old build has shown in place of the failure. */
+function unreproducedText(old: Reproduction, check: string | undefined): string {
+  const { failure, runs } = old;
+  const count = plural(runs.length, "run");
+  const [other] = runs.flatMap(({ failures }) => failures);
+  const wanted = failure === null ? check : textOf(failure);
+  if (other !== undefined)
+    return `the old build fails in another way (${failureText(other)}), but none of ${count} had this failure: ${wanted}`;
+  const missed = onlyMissedOf(old);
+  if (missed !== null) {
+    const times = runs.filter((run) => missedIn(run).some(({ text }) => text === missed.text)).length;
+    return `the old build only missed the threshold ${missed.text}, in ${times} of ${count}, and --check does not name it`;
+  }
+  const results = failure?.kind === "threshold" ? runs.map((run) => resultIn(run, failure)) : [];
+  const [first] = results;
+  if (first !== undefined && results.every(({ verdict }) => verdict === "inconclusive"))
+    return `none of ${count} of the old build could decide the ${wanted}: ${measuredText(first)}`;
+  return `the old build did not fail in ${runs.length} runs, so a fix cannot be verified`;
+}
+
 /** Runs the new build until it has `needed` clean runs, or can no longer pass. */
-async function runNew(failure: Failure, needed: number, options: FixedOptions): Promise<Conclusion> {
-  const name = followedName(failure);
+async function runNew(failure: Followed, needed: number, options: FixedOptions): Promise<Conclusion> {
+  const name = nameOf(failure);
   const tally = new RunTally();
+  const results: ThresholdResult[] = [];
   let clean = 0;
   const conclusion = (answer: Classification, text: string, rate: Rate = { failed: 0, runs: clean }): Conclusion => ({
     answer,
     text,
     rate,
     evidence: summarizeSeries(evaluateSeries("unlucky-seeds", tally.runs)),
+    results,
   });
   for (let number = 1; clean < needed; number++) {
-    const { status, failures, evidence } = await options.new();
-    tally.add(evidence);
-    const [first] = failures;
+    const ran = await options.new();
+    const result = failure.kind === "threshold" ? resultIn(ran, failure) : null;
+    const trial = result === null ? ran : requiringValue(ran, result);
+    tally.add(trial.evidence);
+    if (result !== null && trial.status !== "INCONCLUSIVE") results.push(result);
+    const [first] = trial.failures;
+    const failed = { failed: 1, runs: clean + 1 };
     if (first !== undefined) {
-      const what = includesFailure(failures, failure)
-        ? `still fails (${name})`
-        : `fails in another way (${followedName(first)})`;
+      const isSame = result === null && hasFollowed(trial, failure);
+      const what = isSame ? `still fails (${name})` : `fails in another way (${followedName(first)})`;
       // Scripts rely on exit code 2 for a broken build, also if it crashes or hangs.
-      return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, {
-        failed: 1,
-        runs: clean + 1,
+      return conclusion({ kind: "violation" }, `the new build ${what}, in run ${number}`, failed);
+    }
+    if (result?.verdict === "missed")
+      return conclusion({ kind: "threshold" }, `the new build still misses the ${name}, in run ${number}`, failed);
+    if (trial.status === "FAIL") {
+      const which = result === null ? "a threshold" : `another threshold (${missedIn(trial)[0]?.text})`;
+      return conclusion({ kind: "threshold" }, `the new build missed ${which}, in run ${number}`, {
+        ...failed,
+        failed: 0,
       });
     }
-    if (status === "FAIL") {
-      const text = `the new build missed a threshold, in run ${number}`;
-      return conclusion({ kind: "threshold" }, text, { failed: 0, runs: clean + 1 });
-    }
-    if (status === "PASS") options.log(`run ${++clean} of ${needed} of the new build is clean`);
+    if (trial.status === "PASS") options.log(`run ${++clean} of ${needed} of the new build is clean`);
     const atBest = evaluateSeries("unlucky-seeds", [...tally.runs, { evidence: [], times: needed - clean }]);
     if (!atBest.isConclusive) {
       const text = `the new build was inconclusive in ${atBest.inconclusive} of ${plural(number, "run")}`;
       return conclusion({ kind: "inconclusive", cause: "too-few-runs" }, text);
     }
   }
+  assert(
+    results.every(({ verdict }) => verdict === "met"),
+    "every clean run has met the followed threshold",
+  );
   const bound = `its failure rate is below ${Math.ceil(failureRateBound(clean) * 100)} % with 95 % confidence`;
   return conclusion({ kind: "pass" }, `fixed: 0 of ${clean} runs of the new build failed (${name}); ${bound}`);
+}
+
+/** A run can pass without meeting the threshold, for example if a waiver has excused the miss. That proves no fix. */
+function requiringValue(trial: Trial, result: ThresholdResult): Trial {
+  if (trial.status !== "PASS" || result.verdict === "met") return trial;
+  return { ...trial, status: "INCONCLUSIVE", evidence: [...trial.evidence, thresholdEvidence(result)] };
 }

@@ -9,14 +9,15 @@ import { type Failure, failureText } from "../../model/failure.ts";
 import { ABOUT_RUN } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
 import { crashWith } from "../../policy/identify.ts";
-import { includesFailure } from "../../policy/match.ts";
 import type { Registry } from "../../registry.ts";
 import { RunError } from "../../run/error.ts";
 import type { Series } from "../../run/series/series.ts";
 import { runPlan } from "../../run-plan.ts";
 import { RUN_FILES, readEvents, readVerdict } from "../../stored/run-files.ts";
 import { coverageOfRun } from "./coverage.ts";
-import { type TrialRecord, trialOf } from "./trial.ts";
+import { type Followed, hasFollowed } from "./followed.ts";
+import { selectFailure } from "./selection.ts";
+import { type Trial, type TrialRecord, trialOf } from "./trial.ts";
 
 export interface TrialOptions {
   /** The registry that the plans were parsed with. */
@@ -92,7 +93,7 @@ export class TrialRunner {
       return { plan, folder: "", status: "INCONCLUSIVE", failures: [], doubts, evidence, unproven: [], idle: [] };
     }
     const folder = dirname(result.reportPath);
-    // Read as `recordedFailures` reads it, so that a new run and a recorded one name a failure alike.
+    // Read as `recordedTrial` reads it, so that a new run and a recorded one name a failure alike.
     const verdict = readVerdict(folder);
     const events = readEvents(folder);
     observe?.(events, folder);
@@ -130,16 +131,17 @@ export function crashOf(event: RunEvent): readonly Failure[] {
   return event.kind === "member-exited" && event.crashed ? [crashWith(event.reason)] : [];
 }
 
-/** Ends a trial only at this failure: after another crash, it may still show. Without one, at any crash. */
-export function endingAt(wanted: Failure | null): NonNullable<TrialOptions["endsAt"]> {
-  return (crash) => wanted === null || includesFailure([crash], wanted);
+/** Ends a trial only at `wanted`, which may still show after another crash. If null, at any crash of this `name`. */
+export function endingAt(wanted: Followed | null, name?: string): NonNullable<TrialOptions["endsAt"]> {
+  return (crash) =>
+    wanted === null ? selectFailure([crash], name) !== null : hasFollowed({ failures: [crash] }, wanted);
 }
 
-/** The failures of the run in a folder. Null if `path` has no verdict, as a plan file has none. */
-export function recordedFailures(path: string): readonly Failure[] | null {
+/** The run in a folder. Null if `path` has no verdict, as a plan file has none. */
+export function recordedTrial(path: string): Trial | null {
   if (!existsSync(join(path, RUN_FILES.verdict))) return null;
   const verdict = readVerdict(path);
   // Only the events say whether an unverified fault has waited in vain for the cluster.
   const hasUnverified = verdict.outcome.reasons.some(({ cause }) => cause === "fault-unverified");
-  return trialOf(verdict, hasUnverified ? readEvents(path) : []).failures;
+  return trialOf(verdict, hasUnverified ? readEvents(path) : []);
 }

@@ -1,11 +1,10 @@
-/** Reads `--check`, by which `shrink` and `bisect` choose one of a run's failures. */
+/** Reads `--check`, by which `shrink`, `fixed` and `bisect` choose one of a run's failures. */
 import { CHECK_KINDS } from "../../checks/catalogue.ts";
 import {
   ANY_OUTAGE,
   type Failure,
   failureName,
   failureText,
-  followedName,
   LIVENESS_CAUSES,
   stuckOfLabel,
 } from "../../model/failure.ts";
@@ -47,16 +46,11 @@ export function splitName(name: string): { readonly bare: string } & Pick<Failur
   return bare === undefined ? { bare: name } : { bare, class: anomaly };
 }
 
-/** Selects one of the failures of the run in `folder`, which has some. Throws `RunError` if `name` matches none. */
-export function selectRecorded(folder: string, failures: readonly Failure[], name: string | undefined): Failure {
-  const failure = selectFailure(failures, name);
-  if (failure !== null) return failure;
-  const names = [...new Set(failures.map(name !== undefined && splitName(name).class ? failureText : followedName))];
-  throw new RunError(`${folder} has no failure "${name}"; it has ${names.join(", ")}`, "usage");
-}
-
-/** Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean. */
-export function requireSelectable(name: string, checks: readonly string[]): void {
+/**
+ * Throws `RunError` if `name` can match no failure of a plan with these checks, so that every run would seem clean. The
+ * error also offers the `metrics` of the plan's thresholds.
+ */
+export function requireSelectable(name: string, checks: readonly string[], metrics: readonly string[] = []): void {
   if (/^(?:crash|logged) \(/.test(name)) return;
   const check = checks.find((planned) => name.startsWith(`${planned} (`));
   const kind = CHECK_KINDS.find((builtIn) => builtIn.name === check);
@@ -71,9 +65,10 @@ export function requireSelectable(name: string, checks: readonly string[]): void
   if (isBuiltIn && anomaly !== undefined && !ANOMALY_CLASSES.some((known) => known === anomaly))
     throw new RunError(`--check ${name}: "${anomaly}" is no class of anomaly; try --check '${bare}'`, "usage");
   if (selectFailure(possible, bare) !== null) return;
-  const expected = new Set(
-    possible.map((failure) => (failure.kind === "liveness" ? "liveness" : failureName(failure))),
-  );
+  const expected = new Set([
+    ...possible.map((failure) => (failure.kind === "liveness" ? "liveness" : failureName(failure))),
+    ...(kind === undefined ? metrics : []),
+  ]);
   throw new RunError(`--check ${name}: expected one of ${[...expected].join(", ")}`, "usage");
 }
 

@@ -5,6 +5,7 @@ import { SIGNAL_EXITS } from "../../model/exit.ts";
 import type { Failure } from "../../model/failure.ts";
 import { type Evidence, evidenceOf, isNotable, type Status } from "../../model/outcome.ts";
 import type { Plan } from "../../model/plan.ts";
+import type { ThresholdResult } from "../../model/threshold.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { waive } from "../../policy/waivers.ts";
 import type { Coverage } from "./coverage.ts";
@@ -15,6 +16,8 @@ export interface Trial {
   readonly status: Status;
   readonly failures: readonly Failure[];
   readonly doubts: readonly TrialDoubt[];
+  /** Absent if the run has evaluated no threshold. */
+  readonly thresholds?: readonly ThresholdResult[];
   /** The run's notable evidence, other than a signal that the series reports itself. */
   readonly evidence: readonly Evidence[];
 }
@@ -46,6 +49,7 @@ export function trialOf(
     status: verdict.outcome.status,
     failures: failuresOf(verdict, unverified),
     doubts: hasEndedEarly ? [] : doubtsOf(verdict, unverified),
+    ...(verdict.thresholds && { thresholds: verdict.thresholds }),
     evidence: hasEndedEarly ? evidence.map((piece) => waive("ended-early", piece)) : evidence,
     unproven: unverified.map(({ fault, reason }) => `fault ${fault} could not be verified: ${reason}`),
     idle: idleChecksOf(verdict),

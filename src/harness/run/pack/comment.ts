@@ -53,6 +53,7 @@ export function packComment(run: PackedRun): string {
   const { proof } = verdictHead({ ...reported, ...(divergence && { divergence }) }, "see x-evidence");
   const bugs = (verdict.knownBugs ?? []).map((bug) => knownBugText(bug, verdict));
   const expected = new Set(failuresIn(verdict.outcome.reasons).map(expectation));
+  const missed = (verdict.thresholds ?? []).filter((threshold) => threshold.verdict === "missed");
   const lines = [
     headline,
     ...section("What happened", [
@@ -62,10 +63,13 @@ export function packComment(run: PackedRun): string {
       ...bugs,
       "The details are under x-evidence.",
     ]),
-    ...section("What was expected", [...expected]),
+    ...section("What was expected", [...expected, ...missed.map(({ text }) => `The run meets the threshold ${text}.`)]),
     ...section("Version", versionLines(plan, environment)),
     ...section("How to reproduce it", [
       `\`faultline run FILE${needsTrust ? " --trust" : ""}\` runs the plan below. \`--target\` selects another build.`,
+      ...missed
+        .slice(0, 1)
+        .map(({ figure }) => `With \`--check ${figure}\`, \`shrink\`, \`fixed\` and \`bisect\` follow the threshold.`),
       ...rates,
     ]),
   ];

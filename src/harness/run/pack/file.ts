@@ -3,7 +3,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
-import { failuresIn } from "../../model/outcome.ts";
 import { RUN_FILES, readVerdict } from "../../stored/run-files.ts";
 import { readShrunkRun } from "./shrunk-run.ts";
 
@@ -11,14 +10,14 @@ import { readShrunkRun } from "./shrunk-run.ts";
 const CI_VARIABLES = ["CI", "GITHUB_ACTIONS", "JENKINS_URL"];
 
 /**
- * Writes the pack of a run that has a violation, a crash or a liveness failure, or has been shrunk. An error is only
- * logged, so that it cannot take the place of that failure.
+ * Writes the pack of a run that has failed, or has been shrunk. An error is only logged, so that it cannot take the
+ * place of that failure.
  */
 export async function writePack(folder: string, log: (text: string) => void): Promise<void> {
   const path = join(folder, RUN_FILES.pack);
   try {
     const shrunk = readShrunkRun(folder);
-    if (shrunk === null && failuresIn(readVerdict(folder).outcome.reasons).length === 0) return;
+    if (shrunk === null && readVerdict(folder).outcome.status !== "FAIL") return;
     const { packText } = await import("./text.ts");
     replaceFile(path, await packText(folder, { shrunk, log: () => undefined }));
   } catch (error) {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { Failure } from "../../../../src/harness/model/failure.ts";
-import { KeptRuns } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
+import { KeptRuns } from "../../../../src/harness/reproduce/shrink/kept-runs.ts";
 import type { TrialRecord } from "../../../../src/harness/reproduce/trials/trial.ts";
 
 test("the last run with the wanted failure is kept, and the first with each other class of the same rule", (t) => {

@@ -40,8 +40,11 @@ test("bisect takes the start of a crash signature", (t) => {
   const verdict = verdictOf({ crashed: ["n1", "n2"], crashReasons: ["nil pointer", "no room"] });
   writeFileSync(join(folder, RUN_FILES.verdict), JSON.stringify(verdict));
   writeFileSync(join(folder, RUN_FILES.events), "");
-  assert.deepEqual(failureInRun(folder, "crash (no)"), CRASH);
-  assert.throws(() => failureInRun(folder, "watch"), /"watch"; it has crash \(nil pointer\), crash \(no room\)$/);
+  assert.deepEqual(failureInRun(folder, { checks: [] }, "crash (no)"), CRASH);
+  assert.throws(
+    () => failureInRun(folder, { checks: [] }, "watch"),
+    /"watch"; it has crash \(nil pointer\), crash \(no room\)$/,
+  );
 });
 
 test("--check must name a failure that the plan can have", () => {

@@ -12,7 +12,7 @@ import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
 import { EMPTY_PLAN } from "../../../../src/harness/reproduce/hunt/generate/search-space.ts";
 import { type ShrinkRequest, shrinkRun } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
-import { recordedFailures, type TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
+import { recordedTrial, type TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
 import { readEvents, readSamples, readVerdict } from "../../../../src/harness/stored/run-files.ts";
 import { readSuiteHistory } from "../../../../src/harness/stored/suite-history.ts";
 import { JOURNAL_FILE, readJournals } from "../../../../src/harness/suite/folder/journal.ts";
@@ -36,7 +36,7 @@ test("a released verdict gets the sources of its evidence, and the rule of its l
   const check = (name: string) => ({ type: "check", name });
   assert.deepEqual(sourcesIn(VIOLATION), [check("lease"), { type: "run" }, check("linearizable")]);
   assert.deepEqual(sourcesIn(PASSED), [{ type: "run" }]);
-  assert.deepEqual(recordedFailures(VIOLATION)?.map(failureName), ["lease (Expiry)"]);
+  assert.deepEqual(recordedTrial(VIOLATION)?.failures.map(failureName), ["lease (Expiry)"]);
 });
 
 test("--check selects a recorded failure by its check or by its rule", async () => {
@@ -63,7 +63,7 @@ test("a finding without a rule has the one that starts its text, if any", (t) =>
     failing("linearizable", "client 7's put of k = v: no order allows that"),
   ];
   const folder = folderWith(t, "verdict.json", { ...stored(PASSED, "verdict.json"), exitCode: 2, checks });
-  assert.deepEqual(recordedFailures(folder)?.map(failureName), [
+  assert.deepEqual(recordedTrial(folder)?.failures.map(failureName), [
     "watch (Ordered)",
     "watch (Unique)",
     "lease",

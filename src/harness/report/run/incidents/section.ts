@@ -20,6 +20,7 @@ import { type Html, html } from "../../document/html.ts";
 import { wallClockText } from "../../plot/scale.ts";
 import type { Answer } from "../first-screen.ts";
 import { epochOf, faultBands, leaderMarks } from "../time-axis.ts";
+import { followingOptions } from "../verdict-head.ts";
 import { counterexampleFigure, REASON_MAX_CHARACTERS } from "./counterexample.ts";
 import type { IncidentDetails, Incidents } from "./details.ts";
 import { divergenceFigure } from "./divergence.ts";
@@ -242,7 +243,7 @@ function listed(rest: readonly Incident[]): Html | null {
 /** The command that shrinks an incident, or else the run's first failure. Undefined for an external cluster. */
 export function shrinkCommand(run: IncidentContext, folder: string, incident?: Incident): string | undefined {
   if (isExternal(run.plan.target)) return undefined;
-  const failure = incident === undefined ? [] : ["--check", failureOf(incident)];
+  const failure = incident === undefined ? followingOptions(run.verdict) : ["--check", failureOf(incident)];
   const plugins = (run.plan.plugins ?? []).flatMap((file) => ["--plugin", file]);
   return commandLine(run, ["shrink", folder, ...failure, ...plugins]);
 }

@@ -1,0 +1,103 @@
+/** Decides what `shrink`, `fixed` and `bisect` follow from run to run: a failure, or a missed threshold. */
+import { shellWord } from "../../../base/shell-word.ts";
+import { readThresholds } from "../../metrics/thresholds.ts";
+import { type Failure, failureText, followedName } from "../../model/failure.ts";
+import { standardName } from "../../model/metric.ts";
+import type { Plan } from "../../model/plan.ts";
+import type { Threshold } from "../../model/threshold.ts";
+import { includesFailure } from "../../policy/match.ts";
+import { measuredText } from "../../report/text/threshold.ts";
+import { RunError } from "../../run/error.ts";
+import { requireSelectable, selectFailure, splitName } from "./selection.ts";
+import { type FollowedThreshold, limitsText, missedIn, resultIn } from "./thresholds.ts";
+import type { Trial } from "./trial.ts";
+
+export type Followed = Failure | FollowedThreshold;
+
+/** How a run has failed. */
+export type Failed = Pick<Trial, "failures" | "thresholds">;
+
+/** A metric's name, which a limit may follow. */
+const THRESHOLD_NAME = /^(?:threshold )?([^\s(<>.]+\.[^\s(<>]+\.[^\s(<>]+)\s*([<>].*)?$/;
+
+export function hasFollowed(run: Failed, followed: Followed): boolean {
+  return followed.kind === "threshold"
+    ? resultIn(run, followed).verdict === "missed"
+    : includesFailure(run.failures, followed);
+}
+
+/** The name in JSON and in messages. */
+export function nameOf(followed: Followed): string {
+  return followed.kind === "threshold" ? `threshold ${limitsText(followed)}` : followedName(followed);
+}
+
+/** Like `nameOf`, with a violation's class and shape. */
+export function textOf(followed: Followed): string {
+  return followed.kind === "threshold" ? nameOf(followed) : failureText(followed);
+}
+
+/**
+ * What to follow, given the value of `--check` and the run in `source`, which is null for a plan file or a pack. A
+ * threshold is chosen only if `name` asks for it, or if that run has no other failure. Returns null if nothing is
+ * recorded, so that new runs must show a failure first. Throws `RunError` if `name` cannot be followed.
+ */
+export function chooseFollowed(
+  source: string,
+  recorded: Failed | null,
+  plan: Plan,
+  name: string | undefined,
+): Followed | null {
+  if (name !== undefined && THRESHOLD_NAME.test(name) && !plan.checks.includes(name))
+    return chooseThreshold(source, recorded, plan, name);
+  if (recorded === null) {
+    const metrics = readThresholds(plan).thresholds.map(({ figure }) => figure);
+    if (name !== undefined) requireSelectable(name, plan.checks, metrics);
+    return null;
+  }
+  const failure = selectFailure(recorded.failures, name);
+  if (failure !== null) return failure;
+  const missed = missedIn(recorded).map(({ figure }) => figure);
+  if (name === undefined) return missed[0] === undefined ? null : chooseThreshold(source, recorded, plan, missed[0]);
+  const names = new Set([...recorded.failures.map(splitName(name).class ? failureText : followedName), ...missed]);
+  throw new RunError(`${source} has no failure "${name}"; it has ${[...names].join(", ") || "none"}`, "usage");
+}
+
+/** The limits that the run has missed, if it has missed some: another one could be missed for the opposite reason. */
+export function narrowedTo(run: Failed, followed: FollowedThreshold): FollowedThreshold {
+  const [first, ...others] = followed.limits.filter((limit) => hasFollowed(run, { ...followed, limits: [limit] }));
+  return first === undefined ? followed : { ...followed, limits: [first, ...others] };
+}
+
+/** The thresholds that `name` selects by their metric in any spelling, or by their whole text. */
+export function thresholdsNamed<One extends Threshold>(name: string, thresholds: readonly One[]): readonly One[] {
+  const [, metric = "", limit] = THRESHOLD_NAME.exec(name) ?? [];
+  const unspaced = (text: string): string => text.replaceAll(/\s/g, "");
+  return thresholds.filter(
+    ({ figure, text }) =>
+      standardName(figure) === standardName(metric) &&
+      (limit === undefined || unspaced(text.slice(figure.length)) === unspaced(limit)),
+  );
+}
+
+function chooseThreshold(source: string, recorded: Failed | null, plan: Plan, name: string): FollowedThreshold {
+  // `--threshold` may have repeated one of the plan's.
+  const planned = [...new Map(readThresholds(plan).thresholds.map((one) => [one.text, one])).values()];
+  const [first, ...others] = thresholdsNamed(name, planned);
+  if (first === undefined) throw new RunError(`${source} ${lackText(name, planned)}`, "usage");
+  const followed: FollowedThreshold = { kind: "threshold", limits: [first, ...others] };
+  if (recorded === null || hasFollowed(recorded, followed)) return recorded ? narrowedTo(recorded, followed) : followed;
+  // The run says nothing about a limit that `--set` has added or changed since.
+  const isRecorded = ({ text }: Threshold): boolean => (recorded.thresholds ?? []).some((one) => one.text === text);
+  if (!followed.limits.every(isRecorded)) return followed;
+  const result = resultIn(recorded, followed);
+  const outcome = result.verdict === "met" ? "met" : "could not decide";
+  throw new RunError(`${source} ${outcome} the ${nameOf(followed)}: ${measuredText(result)}`, "usage");
+}
+
+function lackText(name: string, planned: readonly Threshold[]): string {
+  const [, metric, limit] = THRESHOLD_NAME.exec(name) ?? [];
+  const lacking = limit === undefined ? `on ${metric}` : `${metric} ${limit}`;
+  const has = planned.length === 0 ? "" : ` (it has ${planned.map(({ text }) => text).join(", ")})`;
+  const setting = shellWord(`thresholds.+=${metric} ${limit ?? "< LIMIT"}`);
+  return `has no threshold ${lacking}${has}; add it with --set ${setting}`;
+}

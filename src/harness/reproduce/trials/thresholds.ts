@@ -1,0 +1,67 @@
+/**
+ * A missed threshold as something that `shrink`, `fixed` and `bisect` follow. It is no `Failure`, because a noisy
+ * measurement must not become a finding of a hunt, or displace a violation.
+ */
+import { shellWord } from "../../../base/shell-word.ts";
+import { formatMetric } from "../../model/format.ts";
+import type { MetricUnit } from "../../model/metric.ts";
+import type { Threshold, ThresholdResult } from "../../model/threshold.ts";
+import type { Trial } from "./trial.ts";
+
+export interface FollowedThreshold {
+  readonly kind: "threshold";
+  /** The plan's thresholds on one metric, which are several if it has two limits. A run must meet them all. */
+  readonly limits: readonly [Threshold, ...Threshold[]];
+}
+
+type Measured = Pick<Trial, "thresholds">;
+
+/** The thresholds that the run has missed, in the plan's order. A miss that a waiver has excused is not among them. */
+export function missedIn({ thresholds = [] }: Measured): readonly ThresholdResult[] {
+  return thresholds.filter(({ verdict }) => verdict === "missed");
+}
+
+/** The first missed threshold of a run that has failed in no other way; null for any other run. */
+export function onlyMissedIn(trial: Measured & Pick<Trial, "failures">): ThresholdResult | null {
+  return trial.failures.length === 0 ? (missedIn(trial)[0] ?? null) : null;
+}
+
+/** The run's result for the followed threshold. It is `met` only if the metric has a value that meets every limit. */
+export function resultIn({ thresholds = [] }: Measured, { limits }: FollowedThreshold): ThresholdResult {
+  const resultOf = (limit: Threshold): ThresholdResult => {
+    // A run has no result for a threshold whose metric its plan or its target cannot have.
+    const result = thresholds.find(({ text }) => text === limit.text);
+    if (result === undefined) return { ...limit, verdict: "inconclusive", value: null, unit: null, samples: 0 };
+    return result.verdict === "met" && result.value === null ? { ...result, verdict: "inconclusive" } : result;
+  };
+  const results = limits.map(resultOf);
+  const having = (wanted: ThresholdResult["verdict"]) => results.find(({ verdict }) => verdict === wanted);
+  return having("missed") ?? having("inconclusive") ?? resultOf(limits[0]);
+}
+
+/** The limits as the user wrote them. */
+export function limitsText({ limits }: FollowedThreshold): string {
+  return limits.map(({ text }) => text).join(" and ");
+}
+
+/** The progress line for a run that has only missed this threshold, so that the user need not wait for the end. */
+export function unfollowedText({ text, figure }: Threshold): string {
+  return `a run has only missed the threshold ${text}; to follow that, add --check ${shellWord(figure)}`;
+}
+
+/** The values of the decided results: "11.9 s to 12.3 s". Null if there is none. */
+export function valuesText(results: readonly ThresholdResult[]): string | null {
+  const decided = results.filter(({ verdict }) => verdict !== "inconclusive");
+  const values = decided.flatMap(({ value }) => value ?? []);
+  const unit = decided[0]?.unit ?? "count";
+  // A decided result has no value if its percentile fell on a request that timed out.
+  const parts = [rangeText(values, unit) ?? [], values.length < decided.length ? "a timeout" : []].flat();
+  return parts.length === 0 ? null : parts.join(", or ");
+}
+
+/** The lowest and the highest value, or one if they read the same. Null without values. */
+export function rangeText(values: readonly number[], unit: MetricUnit): string | null {
+  const sorted = values.toSorted((a, b) => a - b);
+  const ends = [sorted[0] ?? [], sorted.at(-1) ?? []].flat().map((value) => formatMetric({ value, unit }));
+  return ends.length === 0 ? null : [...new Set(ends)].join(" to ");
+}

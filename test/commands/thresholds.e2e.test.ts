@@ -1,0 +1,51 @@
+/** `shrink`, `pack` and `fixed` on a run that has only missed a threshold, with real members. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { shellWords } from "../../src/base/shell-word.ts";
+import { faultline, Workspace } from "../support/faultline.ts";
+
+/** A serializable read needs no leader, so the share that fails is that of the killed member, on any host. */
+const PLAN = `
+name: lonely
+seed: 1
+target: ts
+members: 1
+clients: { deadline: 30s }
+phases:
+  - { name: steady, open: { ratePerSecond: 100 }, duration: 1500ms, mix: { put: 1, get-serializable: 4 } }
+faults:
+  - { kill: { member: n1 }, phase: steady, at: 300ms, duration: 1s }
+`;
+const METRIC = "get-serializable.kill-n1.errors";
+
+test("a threshold from the command line is followed from the closing block, through the pack, to its fix", {
+  timeout: 300_000,
+}, async (t) => {
+  const workspace = new Workspace(PLAN);
+  t.after(() => workspace.remove());
+  const failed = await workspace.run("--threshold", `${METRIC} < 70%`).ended;
+  assert.equal(failed.code, 1, failed.stdout + failed.stderr);
+  const [run = ""] = workspace.runs();
+  const pack = join(run, "pack.yaml");
+  assert.ok(readFileSync(pack, "utf8").includes(`--check ${METRIC}`));
+  assert.ok(readFileSync(join(run, "report.html"), "utf8").includes(`--check ${METRIC}`));
+
+  const printed = shellWords(/ (shrink .*)/.exec(failed.stdout)?.[1] ?? "");
+  assert.deepEqual(printed, ["shrink", run, "--check", METRIC]);
+  const shrunk = await faultline(...printed, "--runs", "2", "--json");
+  assert.equal(shrunk.code, 0, shrunk.stderr);
+  const { failure, text, runs } = JSON.parse(shrunk.stdout);
+  assert.deepEqual([failure, runs], [`threshold ${METRIC} < 70%`, 2]);
+  assert.match(text, /Without its faults, the plan meets get-serializable.steady.errors < 70% in 1 of 1 run: 0 %/);
+
+  const fix = ["--new-set", "members=3", "--old-rate", "200/200", "--out", workspace.reports];
+  const unasked = await faultline("fixed", pack, ...fix);
+  assert.equal(unasked.code, 3, unasked.stdout + unasked.stderr);
+  assert.ok(unasked.stdout.includes(`--check ${METRIC}`), unasked.stdout);
+  const fixed = await faultline("fixed", run, ...fix, "--json");
+  assert.equal(fixed.code, 0, fixed.stdout + fixed.stderr);
+  const { threshold } = JSON.parse(fixed.stdout);
+  assert.deepEqual([threshold.old[0].value >= 0.7, threshold.new[0].value < 0.7], [true, true]);
+});

@@ -1,0 +1,133 @@
+/** When `shrink`, `fixed` and `bisect` follow a threshold, and what `fixed` concludes from one. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fixedResult } from "../../../../src/commands/fixed.ts";
+import { testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
+import { chooseFollowed, nameOf } from "../../../../src/harness/reproduce/trials/followed.ts";
+import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { doubt, EXPIRY, verdictOf } from "../failures.ts";
+import { planWith, trialWith } from "../thresholds.ts";
+
+const PLAN = planWith(["put.run.longest < 9s", "put.run.outage > 1s", "put.run.outage < 5s"]);
+const CRASHED = { facts: { crashed: ["n1"] } };
+const run = (outage: number, max = 1, circumstances = {}): Trial =>
+  trialWith(PLAN, { "put.run.outage": outage, "put.run.max": max }, circumstances);
+
+function chosen(recorded: Trial | null, name?: string, plan = PLAN): string | null {
+  const followed = chooseFollowed("RUN", recorded, plan, name);
+  return followed && nameOf(followed);
+}
+
+test("a threshold is chosen unasked only from a run that has no other failure", () => {
+  assert.equal(chosen(run(8)), "threshold put.run.outage < 5s");
+  assert.equal(chosen(run(0)), "threshold put.run.outage > 1s");
+  assert.equal(chosen(run(8, 10)), "threshold put.run.longest < 9s");
+  assert.equal(chosen(run(8, 1, CRASHED)), "crash");
+  assert.deepEqual([chosen(null), chosen(run(2)), chosen(run(8, 1, { isStalled: true }))], [null, null, null]);
+});
+
+test("--check names a threshold by its metric in any spelling, or by its text", () => {
+  for (const name of ["put.run.max", "put.run.longest", "put.run.max<9s", "threshold put.run.longest < 9s"])
+    assert.equal(chosen(run(8, 10, CRASHED), name), "threshold put.run.longest < 9s", name);
+  assert.equal(chosen(run(8, 10), "put.run.outage"), "threshold put.run.outage < 5s");
+  assert.equal(chosen(null, "put.run.outage"), "threshold put.run.outage > 1s and put.run.outage < 5s");
+  assert.equal(chosen(null, "put.run.outage > 1s"), "threshold put.run.outage > 1s");
+});
+
+test("a limit that --set has added or changed since the run is followed too", () => {
+  const stricter = planWith(["put.run.outage < 1500ms"]);
+  assert.equal(chosen(run(2), "put.run.outage", stricter), "threshold put.run.outage < 1500ms");
+  assert.equal(chosen(run(8), undefined, stricter), "threshold put.run.outage < 1500ms");
+});
+
+test("a name that cannot be followed is refused with what can", () => {
+  const cases: readonly (readonly [Trial | null, string, RegExp])[] = [
+    [null, "outage", /--check outage: expected one of linearizable, .*, liveness, put.run.longest, put.run.outage$/],
+    [run(8, 1, CRASHED), "watch", /RUN has no failure "watch"; it has crash, put.run.outage$/],
+    [
+      null,
+      "put.run.p99",
+      /no threshold on put.run.p99 \(it has put.run.longest < 9s, .*--set 'thresholds.\+=put.run.p99 </,
+    ],
+    [run(8), "put.run.max", /RUN met the threshold put.run.longest < 9s: 1.00 s/],
+    [run(8, 10, { isStalled: true }), "put.run.max", /RUN could not decide .*, but the host stalled$/],
+  ];
+  for (const [recorded, name, message] of cases) assert.throws(() => chosen(recorded, name), message);
+});
+
+/** Each build cycles through its runs. */
+function verify(old: readonly Trial[], next: readonly Trial[], check?: string, log = (_: string) => {}) {
+  const cycle =
+    (trials: readonly Trial[], made = 0) =>
+    async () =>
+      trials[made++ % trials.length];
+  const failure = chooseFollowed("plan", null, PLAN, check);
+  return testFix({ old: cycle(old), new: cycle(next), failure, check, oldRate: null, log });
+}
+
+test("fixed verifies a threshold, and shows the values of both builds", async () => {
+  const result = await verify([run(25), run(24), run(4)], [run(2), run(3)], "put.run.outage < 5s");
+  assert.deepEqual([result.kind, result.old, result.new], ["fixed", { failed: 10, runs: 15 }, { failed: 0, runs: 6 }]);
+  const { headline, proof } = fixedResult(result, "");
+  assert.equal(headline, "The new build meets the threshold put.run.outage < 5s");
+  assert.match(
+    proof[0].facts.join("\n"),
+    /^old build,4.00 s to 25.0 s; .* 10 of 15 runs\nnew build,2.00 s to 3.00 s; /,
+  );
+});
+
+test("a new build that misses the threshold, or another, exits with 1, and one that crashes with 2", async () => {
+  const ends = [run(6), run(0), run(2, 10), run(6, 1, CRASHED)].map(async (last) => {
+    const { kind, outcome, text } = await verify([run(25)], [run(2), last], "put.run.outage");
+    return `${kind} ${outcome.exitCode} ${text.replaceAll(/put\.run\.outage . \ds/g, "LIMIT")}`;
+  });
+  assert.deepEqual(await Promise.all(ends), [
+    "broken 1 the new build still misses the threshold LIMIT and LIMIT, in run 2",
+    "broken 1 the new build still misses the threshold LIMIT and LIMIT, in run 2",
+    "unknown 1 the new build missed another threshold (put.run.longest < 9s), in run 2",
+    "broken 2 the new build fails in another way (crash), in run 2",
+  ]);
+});
+
+test("a run that is inconclusive, or has no value that meets the threshold, proves no fix", async () => {
+  const timedOut = run(2).thresholds.map((result) => ({ ...result, value: null }));
+  const unproven = [
+    run(2, 1, { facts: { liveness: [doubt("fault-unverified")] } }),
+    run(6, 1, { isStalled: true }),
+    trialWith(PLAN, { "put.run.max": 1 }),
+    run(6, 1, { isSlowed: true }),
+    trialOf(verdictOf({}), []),
+    { ...run(2), thresholds: timedOut },
+  ];
+  assert.equal(unproven.filter(({ status }) => status === "PASS").length, 3);
+  for (const trial of unproven) {
+    const { kind, outcome, threshold } = await verify([run(25)], [trial], "put.run.outage");
+    assert.deepEqual([kind, outcome.exitCode, threshold.new], ["unknown", 3, []]);
+  }
+  const { text } = await verify([trialWith(PLAN, {})], [run(2)], "put.run.max");
+  assert.equal(text, "none of 15 runs of the old build could decide the threshold put.run.longest < 9s: not measured");
+});
+
+test("unasked, fixed says that only a threshold failed, and prints the command that follows it", async () => {
+  const lines: string[] = [];
+  const result = await verify([run(25)], [run(2)], undefined, (line) => lines.push(line));
+  const { headline, next, outcome } = fixedResult(result, "", (check) => `fixed --check ${check}`);
+  assert.match(headline, /^The old build only missed the threshold put.run.outage < 5s, in 15 of 15 runs/);
+  assert.deepEqual([outcome.exitCode, next.map(({ command }) => command)], [3, ["fixed --check put.run.outage"]]);
+  assert.deepEqual([lines[0].endsWith("--check put.run.outage"), lines.join().match(/--check/g).length], [true, 1]);
+});
+
+test("a threshold never displaces a rare violation, and one that is asked for does not hide it", async () => {
+  const old = [...Array(14).fill(run(25)), { ...run(25), failures: [EXPIRY] }];
+  const unasked = await verify(old, [run(2)]);
+  assert.deepEqual([unasked.failure, unasked.old.failed, unasked.onlyMissed], ["lease (Expiry)", 1, undefined]);
+  const asked = await verify(old, [run(2)], "put.run.outage");
+  assert.match(JSON.stringify(asked.outcome.notes), /whose fix this test does not verify: lease \(Expiry\)/);
+});
+
+test("the option --check of fixed also chooses among failures", async () => {
+  const old = [{ ...run(2), failures: [EXPIRY] }, run(2, 1, CRASHED)];
+  const { failure, old: rate } = await verify(old, [run(2)], "crash");
+  assert.deepEqual([failure, rate.failed], ["crash", 7]);
+  assert.match((await verify(old, [run(2)], "watch")).text, /\(lease \(Expiry\)\), but none .* this failure: watch$/);
+});
