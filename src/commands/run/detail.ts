@@ -8,6 +8,7 @@ import type { Verdict } from "../../harness/model/verdict.ts";
 import type { Fact, ResultSection, TextBlock } from "../../harness/report/document/result.ts";
 import { classIn, intervalDetails, type LabelledRow, withSides } from "../../harness/report/run/intervals.ts";
 import { classesOf, errorRate, requestRow, tableOf } from "../../harness/report/run/periods.ts";
+import { APP_TABLE_LEGEND, appTables } from "../../harness/report/text/app-table.ts";
 import { comparisonTexts } from "../../harness/report/text/comparison.ts";
 import { environmentRemarks } from "../../harness/report/text/environment.ts";
 import { restoreCostText } from "../../harness/report/text/event.ts";
@@ -38,11 +39,13 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
     ...named("build", [labelledBuildText(samples.environment)]),
   ];
   const limit = limitText(limitsIn(samples, samples.stretches ?? []));
-  return [[...intervalBlocks(samples), limit], workloadBlocks(samples), [{ facts }]].map((blocks) => ({
-    only: ["terminal"],
-    verbose: true,
-    blocks,
-  }));
+  return [[...intervalBlocks(samples), limit], workloadBlocks(samples), appBlocks(samples), [{ facts }]].map(
+    (blocks) => ({
+      only: ["terminal"],
+      verbose: true,
+      blocks,
+    }),
+  );
 }
 
 /** A fact of this name for each text. */
@@ -72,6 +75,14 @@ function workloadBlocks({ stretches = [] }: Samples): readonly TextBlock[] {
   );
   const rows = periods.flatMap((period) => (period.rows.length === 0 ? [] : [[period.name], ...period.rows]));
   return rows.length === 0 ? [] : [{ columns: ["", ...columns], rows }, ...legendFor(rows)];
+}
+
+function appBlocks(samples: Samples): readonly TextBlock[] {
+  const blocks = appTables(samples).flatMap(({ app, columns, rows, remarks }) => [
+    { columns: [{ title: app, kind: "name" } as const, ...columns.map(({ title }) => title)], rows },
+    ...remarks,
+  ]);
+  return blocks.length === 0 ? [] : [...blocks, APP_TABLE_LEGEND];
 }
 
 function rowsOf(row: LabelledRow, classes: readonly OperationClass[], samples: Samples): Cell[][] {
@@ -149,7 +160,7 @@ export function restoreFacts({ restore }: Samples): readonly Fact[] {
 export function failoverFacts({ failovers = [] }: Samples): readonly Fact[] {
   return failovers.map(({ app, count, maxNs }) => [
     "failover",
-    `${formatDuration(maxNs)} until ${app} had a new holder (max, n = ${count})`,
+    `${formatDuration(maxNs)} until ${app} had a new holder (${app}.run.failover, n = ${count})`,
   ]);
 }
 

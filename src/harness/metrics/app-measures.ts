@@ -4,8 +4,7 @@ import { sum } from "../../base/sum.ts";
 import type { AppIntervalSummary, InstanceSummary, LongestWait } from "../model/app-samples.ts";
 import { formatCount, formatRoughDuration, plural } from "../model/format.ts";
 import { percentileOf } from "../model/metric.ts";
-import type { Plan } from "../model/plan.ts";
-import type { Measure, PlannedScope } from "./measure.ts";
+import type { Measure } from "./measure.ts";
 import { rankOf, samplesNeeded } from "./percentiles.ts";
 import { shareOf } from "./readings.ts";
 import type { Scope } from "./scopes.ts";
@@ -21,13 +20,16 @@ export type AppMeasureName =
   | "view-lag"
   | "lost-holds";
 
-/** Whether the plan's application of the scope has this setting. */
-export function hasSetting(setting: keyof NonNullable<Plan["apps"]>[number]): (scope: PlannedScope) => boolean {
-  return ({ plan, what }) => plan.apps?.find(({ name }) => name === what)?.[setting] !== undefined;
+/** The fields of a measure that only an application with this setting has. */
+export function needing(setting: "command" | "view" | "leads"): Pick<Measure, "isPlanned" | "needs"> {
+  return {
+    isPlanned: ({ plan, what }) => plan.apps?.find(({ name }) => name === what)?.[setting] !== undefined,
+    needs: `an application with \`${setting}\``,
+  };
 }
 
 const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, onlyIfNamed: true } as const;
-const OF_CALLS = { ...OF_APP, isPlanned: hasSetting("command"), whyIncomplete: unseenText } as const;
+const OF_CALLS = { ...OF_APP, ...needing("command"), whyIncomplete: unseenText } as const;
 const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst" } as const;
 
 export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
@@ -69,7 +71,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     ...LONGEST,
     label: "view lag",
     definition: "The longest time for which one instance's view differed from the store on a key, also during faults.",
-    isPlanned: hasSetting("view"),
+    ...needing("view"),
     read({ app }) {
       const lagsNs = app?.instances.flatMap(({ lag }) => lag?.ns ?? []) ?? [];
       // Without a change to miss, a dead watch would have no lag.
@@ -88,7 +90,7 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     aggregation: "sum",
     overRuns: "worst",
     isIncident: true,
-    isPlanned: hasSetting("leads"),
+    ...needing("leads"),
     read({ app }) {
       const counts = app?.instances.flatMap(({ lostHolds }) => lostHolds ?? []) ?? [];
       return counts.length === 0 ? undefined : { value: sum(counts) };

@@ -10,7 +10,7 @@ import { percentileOf, STANDARD_PERCENTILES, splitMetricName, standardName, WHOL
 import { OPERATION_CLASSES, OPERATIONS } from "../model/operations.ts";
 import { isIdle, type Phase } from "../model/plan.ts";
 import { hasRestore } from "../model/restore.ts";
-import { APP_MEASURES, type AppMeasureName, hasSetting } from "./app-measures.ts";
+import { APP_MEASURES, type AppMeasureName, needing } from "./app-measures.ts";
 import { costMeasureOf } from "./cost-measures.ts";
 import { canShowGrowth, GROWTH_NEEDS } from "./growth.ts";
 import type { Measure, PlannedScope } from "./measure.ts";
@@ -441,7 +441,7 @@ export const MEASURES: Readonly<Record<MeasureName, Measure>> = {
     subjects: ["application"],
     only: "run",
     overRuns: "worst",
-    isPlanned: hasSetting("leads"),
+    ...needing("leads"),
     read: ({ run, what }) => {
       const failovers = run.failovers?.find(({ app }) => app === what);
       return failovers && { value: failovers.maxNs, samples: failovers.count };

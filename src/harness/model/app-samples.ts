@@ -78,6 +78,8 @@ interface InstancePeriods {
   readonly unseen: readonly (Period & { readonly reason: string })[];
   /** Only those of a second or more. */
   readonly lags: readonly Period[];
+  /** The highest lag of its view in each of the application's `buckets`. Absent without `view`. */
+  readonly lagsNs?: readonly number[];
 }
 
 export interface AppSummary {

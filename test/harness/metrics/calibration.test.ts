@@ -11,6 +11,7 @@ import { knownMetrics } from "../../../src/harness/metrics/known.ts";
 import { MEASURES, type MeasureName, measureOf } from "../../../src/harness/metrics/measures.ts";
 import { samplesOf } from "../../../src/harness/metrics/samples.ts";
 import { evaluateRunThresholds, readThresholds } from "../../../src/harness/metrics/thresholds.ts";
+import { applicationImpacts } from "../../../src/harness/report/text/impact/applications.ts";
 import { worstPlaceTexts } from "../../../src/harness/report/text/places.ts";
 import { gate } from "../../../src/harness/run/evaluate/gate.ts";
 import { Bench } from "../load/manual.ts";
@@ -254,6 +255,14 @@ test("a site that is cut off misses its own thresholds, and the summary names it
   assert.deepEqual(verdicts, ["met", "missed", "met", "inconclusive"]);
   assert.equal(worstPlaceTexts(samples)[0], "The put outage through west was 7.01 s, against 6.67 ms over all members");
   assert.deepEqual(worstPlaceTexts(simulate(FROZEN).samples), []);
+});
+
+test("the result says which holder could not keep its lease", () => {
+  assert.deepEqual(applicationImpacts(simulate(CALLING).samples).at(-1), {
+    label: "holder",
+    text: "app-n1 could not keep a lease or key, and lost 1 hold during cut",
+    metric: "app.cut.lost-holds",
+  });
 });
 
 test("a threshold on an unknown place, or on a measure that has none, is rejected", () => {

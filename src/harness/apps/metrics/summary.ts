@@ -14,7 +14,7 @@ import { faultEffects } from "./holds.ts";
 import { AppIntervals, type RunSoFar } from "./intervals.ts";
 import { lostHoldsOf } from "./locks.ts";
 import { type Circumstances, type InstanceHistory, symptomsOf } from "./symptoms.ts";
-import { NOTABLE_WAIT_NS } from "./waits.ts";
+import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
 
 /** The periods of each kind that are stored for an instance's lane. */
 const PERIODS_SHOWN_MAX = 100;
@@ -74,6 +74,7 @@ export function summarizeApp(
     });
   });
   const [first, last] = [intervals.named[0], intervals.named.at(-1)];
+  const buckets = first && last ? tallies.bucketsIn({ startNs: first.startNs, endNs: last.endNs }) : [];
   return {
     app: app.name,
     intervals: [...intervals.byName].map(([name, time]) => ({
@@ -83,13 +84,14 @@ export function summarizeApp(
       ...(views && { hasChanges: views.changes.some((span) => time.overlaps(span)) }),
       instances: summarizers.map((summarize) => summarize(name, time)),
     })),
-    buckets: first && last ? tallies.bucketsIn({ startNs: first.startNs, endNs: last.endNs }) : [],
+    buckets,
     periods: instances.map(({ instance, failures, outages, unseen, lags }) => ({
       instance,
       failures: longest(joined(failures), PERIODS_SHOWN_MAX),
       outages: longest(outages, PERIODS_SHOWN_MAX).map(({ startNs, endNs }) => ({ startNs, endNs })),
       unseen: longest(unseen, PERIODS_SHOWN_MAX),
       lags: longest(new SpanSet(lags.filter((lag) => lengthOf([lag]) >= NOTABLE_WAIT_NS)).spans, PERIODS_SHOWN_MAX),
+      ...(views && { lagsNs: agesIn(buckets, lags) }),
     })),
   };
 }

@@ -1,6 +1,6 @@
 /** Finds the intervals in which an instance suffered more than the faults imply, and than a healthy failover shows. */
 import { getOrAdd } from "../../../base/get-or-add.ts";
-import { type Interval, lengthOf, type Span } from "../../metrics/intervals.ts";
+import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { Symptom } from "../../model/app-samples.ts";
 import type { RunEvent } from "../../model/events.ts";
@@ -61,8 +61,9 @@ export function symptomsOf(
     }
 
   const addWaits = (symptom: Symptom, waits: readonly Span[], excused: SpanSet): void => {
-    for (const part of waits.flatMap((wait) => excused.gapsIn(wait)))
-      if (lengthOf([part]) >= WAIT_MIN_NS) for (const interval of overlapping(intervals, part)) add(symptom, interval);
+    const long = waits.filter((wait) => excused.freeNs(wait) >= WAIT_MIN_NS);
+    for (const part of long.flatMap((wait) => excused.gapsIn(wait)))
+      for (const interval of overlapping(intervals, part)) add(symptom, interval);
   };
   addWaits("outage", history.outages, lostWrites);
   addWaits("unconnected", history.unconnected, failovers);

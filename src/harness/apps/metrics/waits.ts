@@ -1,4 +1,5 @@
-/** Finds the outages that the calls of an instance add up to. */
+/** The waits of an instance: the outages that its calls add up to, and how long a wait had lasted at each time. */
+import { partitionPoint } from "../../../base/partition-point.ts";
 import type { Span } from "../../metrics/intervals.ts";
 import type { Wait } from "../model/calls.ts";
 
@@ -78,4 +79,15 @@ export class OutageFinder {
 
 function outageFrom(atNs: number): Outage {
   return { startNs: atNs, lastEndNs: atNs, hasFailed: false, pause: null };
+}
+
+/** For each of `slices`, which are disjoint and sorted by time, the highest age that any of `waits` reached in it. */
+export function agesIn(slices: readonly Span[], waits: readonly Span[]): readonly number[] {
+  const agesNs = slices.map(() => 0);
+  for (const { startNs, endNs } of waits) {
+    const end = partitionPoint(slices, (slice) => slice.startNs < endNs);
+    for (let i = partitionPoint(slices, (slice) => slice.endNs <= startNs); i < end; i++)
+      agesNs[i] = Math.max(agesNs[i] as number, Math.min(endNs, (slices[i] as Span).endNs) - startNs);
+  }
+  return agesNs;
 }

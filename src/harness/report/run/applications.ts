@@ -6,8 +6,10 @@ import { isLoss } from "../../apps/metrics/claims.ts";
 import { holdsOf, pausesOf } from "../../apps/metrics/holds.ts";
 import { type AppRecord, type AppRecordOf, recordsOfKind } from "../../apps/model/checks.ts";
 import type { EndCause } from "../../apps/model/traffic.ts";
+import type { Span } from "../../metrics/intervals.ts";
+import type { AppSummary } from "../../model/app-samples.ts";
 import { isSystemError } from "../../model/exit.ts";
-import { clip, formatCount, formatTimestamp, plural } from "../../model/format.ts";
+import { clip, formatCount, formatRoughDuration, formatTimestamp, plural } from "../../model/format.ts";
 import { PERMISSIONS_ENTRY } from "../../model/permissions.ts";
 import type { Plan } from "../../model/plan.ts";
 import { RECIPES_ENTRY } from "../../model/recipes.ts";
@@ -27,8 +29,13 @@ const KEYS = [
   { label: "key change", colour: "var(--series-2)" },
   { label: "plugin's entry", colour: "var(--series-5)" },
   { label: "lost lease or key", colour: "var(--invalid)" },
+  { label: "failing calls", colour: "var(--error-3)" },
+  { label: "no successful call", colour: "var(--error-0)" },
+  { label: "calls unseen", colour: "var(--soft)", dashed: true },
+  { label: "view behind", colour: "var(--error-2)" },
 ];
 const [HOLDER, FROZEN, DOWN, OUTPUT, KEY_CHANGE, ENTRY, LOSS] = [0, 1, 2, 3, 4, 5, 6];
+const [FAILING, OUTAGE, UNSEEN, BEHIND] = [7, 8, 9, 10];
 /** A lane has at most this many marks, and as many bars. */
 const MARKS_MAX = 250;
 const ENTRY_LANES_MAX = 12;
@@ -82,7 +89,12 @@ class Marks {
 }
 
 /** A lane for each instance and for each application's keys, followed by `entries`. */
-export function applicationLanes(records: readonly AppRecord[], entries: readonly Lane[], durationNs: number): LaneSet {
+export function applicationLanes(
+  records: readonly AppRecord[],
+  entries: readonly Lane[],
+  durationNs: number,
+  summaries: readonly AppSummary[] = [],
+): LaneSet {
   const lanes = [...groupBy(records, ({ app }) => app)].flatMap(([app, own]) => {
     const changes = new Marks(durationNs, KEY_CHANGE);
     for (const change of recordsOfKind(own, "key")) changes.add(change.atNs, recordText(change));
@@ -90,6 +102,7 @@ export function applicationLanes(records: readonly AppRecord[], entries: readonl
       .flatMap(([label, all]) =>
         label === null ? [] : instanceLane(label, [...all, ...recordsOfKind(own, "ended")], durationNs),
       )
+      .map((lane) => ({ ...lane, rows: [...lane.rows, ...symptomRows(lane.label, summaries)] }))
       .sort((a, b) => a.label.localeCompare(b.label));
     return [...instances, { label: `${app} keys`, rows: [changes.spans] }];
   });
@@ -121,6 +134,26 @@ function instanceLane(label: string, records: readonly AppRecord[], durationNs: 
   const marks = [...output.spans, ...losses.spans].sort((a, b) => a.from - b.from);
   const longest = bars.sort((a, b) => b.to - b.from - (a.to - a.from)).slice(0, MARKS_MAX);
   return { label, rows: [longest.sort((a, b) => a.from - b.from), marks] };
+}
+
+/** One row with the instance's failures, outages and lags. None if it had none. */
+function symptomRows(name: string, summaries: readonly AppSummary[]): Lane["rows"] {
+  const own = summaries.flatMap(({ periods }) => periods).find(({ instance }) => instance === name);
+  if (own === undefined) return [];
+  const bar = (key: number, { startNs, endNs }: Span, label: string): PlotSpan => ({
+    from: startNs,
+    to: endNs,
+    key,
+    label,
+  });
+  const length = ({ startNs, endNs }: Span): string => formatRoughDuration(endNs - startNs);
+  const bars = [
+    ...own.failures.map((period) => bar(FAILING, period, `${plural(period.count, "call")} failed`)),
+    ...own.outages.map((period) => bar(OUTAGE, period, `no successful call for ${length(period)}`)),
+    ...own.unseen.map((period) => bar(UNSEEN, period, period.reason)),
+    ...own.lags.map((period) => bar(BEHIND, period, `view behind for ${length(period)}`)),
+  ];
+  return bars.length === 0 ? [] : [bars.sort((a, b) => a.from - b.from)];
 }
 
 /** One instance's losses. A lease that it left to expire after it had removed that lease's keys is not among them. */

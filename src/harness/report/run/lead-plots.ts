@@ -1,6 +1,6 @@
 /** Chooses the charts that a run's page opens on: that of a missed threshold, or those that sum up a pass. */
 
-import { measureOf } from "../../metrics/measures.ts";
+import { isOfApplication, measureOf } from "../../metrics/measures.ts";
 import { splitMetricName, standardName } from "../../model/metric.ts";
 import { sourceName } from "../../model/outcome.ts";
 import { isSide } from "../../model/sides.ts";
@@ -9,6 +9,7 @@ import { isWorkloadSubject } from "../../model/timings.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import { keysOf } from "../plot/draw.ts";
 import type { Plot } from "../plot/model.ts";
+import { appPlotId } from "./app-calls.ts";
 
 const GROWTH = /-(growth|rise)$/;
 const SUMMARY_IDS = ["throughput", "throughput-closed", "latency-p50", "latency"];
@@ -73,7 +74,8 @@ export function summaryPlots({ thresholds = [] }: Verdict, plots: readonly Plot[
 }
 
 function plotIdOf(metric: string): string | undefined {
-  const { what, place, measure = "" } = splitMetricName(metric) ?? {};
+  const { what = "", place, measure = "" } = splitMetricName(metric) ?? {};
+  if (isOfApplication(metric)) return appPlotId({ what, measure });
   // The charts of requests have only the operation mix.
   if (isWorkloadSubject(what)) return undefined;
   if (what === "harness") return "harness-memory";

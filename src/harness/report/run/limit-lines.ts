@@ -8,6 +8,7 @@ import { OPERATIONS } from "../../model/operations.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { LinePlot, Plot } from "../plot/model.ts";
+import { appPlotId } from "./app-calls.ts";
 
 /** The limit of an interval that recurs more often is drawn once, from the first time to the last. */
 const LIMIT_LINES_MAX = 20;
@@ -38,6 +39,7 @@ function showsMetric({ id, series }: LinePlot, metric: MetricName, intervals: re
   const { what, place, where, measure } = metric;
   // A member's threshold needs that member's own line.
   if (place !== undefined && !series.some(({ label }) => label === place)) return false;
+  if (id === appPlotId(metric)) return true;
   const isClass = Object.hasOwn(OPERATIONS, what);
   const isOfRequests = isClass || what === "request";
   // No line has the sum of several classes.

@@ -1,6 +1,7 @@
 /** Assembles the HTML report of one run. */
 
 import type { AppRecord } from "../../apps/model/checks.ts";
+import type { Samples } from "../../model/samples.ts";
 import type { StoredRun } from "../../model/stored-run.ts";
 import type { Verdict } from "../../model/verdict.ts";
 import type { OptionalServer } from "../../stored/run-files.ts";
@@ -9,6 +10,7 @@ import { type Html, html } from "../document/html.ts";
 import { keysOf } from "../plot/draw.ts";
 import { plotGroup } from "../plot/figure.ts";
 import type { Axis, Lane, Plot } from "../plot/model.ts";
+import { appMetrics, appPlots } from "./app-calls.ts";
 import { applicationOutput, applicationSituations } from "./applications.ts";
 import { checksSection, hasNoCaveat } from "./checks-section.ts";
 import { distributionPlots } from "./distribution-plots.ts";
@@ -62,7 +64,8 @@ export function page(run: RunFiles): string {
   const serverCharts = run.server === null ? [] : serverPlots(run.server);
   const plots = [...requests.main, ...requests.latency, ...Object.values(watches), ...serverCharts];
   const withLimits = limitDrawer(run);
-  const missed = missedPlot(verdict, [...plots, ...requests.closed, ...errorRatePlots(run.charted)].map(withLimits));
+  const others = [...requests.closed, ...errorRatePlots(run.charted), ...appPlots(samples)];
+  const missed = missedPlot(verdict, [...plots, ...others].map(withLimits));
   const { status } = verdict.outcome;
   const isGoingWell = status === "PASS" || (run.isRunning === true && status !== "FAIL");
   const tiles = tileRow(samples, scope);
@@ -85,7 +88,8 @@ export function page(run: RunFiles): string {
   // Releases up to 0.4.0 did not record the lag over time.
   const [watchChart, ...foldedWatchCharts] =
     keysOf(watches.lag).length > 0 ? [watches.lag, watches.latency] : [watches.latency];
-  const requestCharts = [...requests.main, watchChart].filter(({ id }) => id !== missed?.id || chart !== answer.figure);
+  const shownFirst = chart === answer.figure ? missed?.id : undefined;
+  const requestCharts = [...requests.main, watchChart].filter(({ id }) => id !== shownFirst);
   const isSettled = hasNoCaveat(verdict);
   const checks = { id: "checks", title: "Checks", body: checksSection(verdict, incidents.all) };
   const shown: readonly Section[] = [
@@ -95,6 +99,7 @@ export function page(run: RunFiles): string {
     { id: "leases", title: "Lost leases", body: leases === null ? null : leaseSection(leases, axis) },
     { id: "thresholds", title: "Thresholds", body: thresholds(samples, verdict) },
     ...(isSettled ? [] : [checks]),
+    { id: "calls", title: "Calls and views", body: callsOf(samples, axis, withLimits, shownFirst) },
     { id: "performance", title: "Performance", body: joined(tiles === answer.tiles ? null : tiles, metrics) },
     { id: "caveats", title: "Caveats", body: caveats },
     { id: "time", title: "Requests", body: plotGroup(axis, requestCharts.map(withLimits)) },
@@ -127,6 +132,12 @@ export function page(run: RunFiles): string {
     sections: [...shown, ...folded],
     style: styleOf(incidents, timeline.lanes),
   });
+}
+
+/** The applications' tables and charts, without the chart `shownFirst`, which the first screen has. */
+function callsOf(samples: Samples, axis: Axis, withLimits: (plot: Plot) => Plot, shownFirst?: string): Html | null {
+  const plots = appPlots(samples).filter(({ id }) => id !== shownFirst);
+  return joined(appMetrics(samples), plotGroup(axis, plots.map(withLimits)));
 }
 
 function styleOf({ all, liveness }: Incidents, lanes: readonly Lane[]): string {

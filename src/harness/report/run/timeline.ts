@@ -16,7 +16,7 @@ import { faultBands, relistBands } from "./time-axis.ts";
 interface TimelineRun {
   readonly plan: Pick<Plan, "phases" | "topology">;
   readonly events: readonly RunEvent[];
-  readonly samples: Pick<Samples, "durationNs">;
+  readonly samples: Pick<Samples, "durationNs" | "applications">;
   readonly server: ServerSamples | null;
   readonly appRecords?: readonly AppRecord[];
   /** The lanes of plugins' history entries. */
@@ -32,7 +32,8 @@ const ROLES: readonly (LegendKey & { readonly role: MemberState })[] = [
 ];
 
 export function timelinePlot(run: TimelineRun): LanePlot {
-  const apps = applicationLanes(run.appRecords ?? [], run.entryLanes ?? [], run.samples.durationNs);
+  const { durationNs, applications } = run.samples;
+  const apps = applicationLanes(run.appRecords ?? [], run.entryLanes ?? [], durationNs, applications);
   const sets: readonly LaneSet[] = [phaseLanes(run), faultLanes(run), auditLanes(run), apps, memberLanes(run)];
   const lanes = sets.flatMap((set, i) => {
     const offset = sets.slice(0, i).flatMap(({ keys }) => keys).length;

@@ -252,6 +252,7 @@ const application = z.object({
       outages: z.array(span),
       unseen: z.array(span.extend({ reason: text })),
       lags: z.array(span),
+      lagsNs: numbers.optional(),
     }),
   ),
 });

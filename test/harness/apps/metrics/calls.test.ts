@@ -10,10 +10,14 @@ import { evaluateRunThresholds, readThresholds } from "../../../../src/harness/m
 import type { RunEvent } from "../../../../src/harness/model/events.ts";
 import { parsePlan } from "../../../../src/harness/plan/plan.ts";
 import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { appTables } from "../../../../src/harness/report/text/app-table.ts";
+import { impactFacts } from "../../../../src/harness/report/text/impact/impacts.ts";
 import { measuredText } from "../../../../src/harness/report/text/threshold.ts";
 import { thresholdWarnings } from "../../../../src/harness/run/threshold-warnings.ts";
 import { SAMPLES } from "../../../../src/harness/stored/formats/samples.ts";
+import { slowTest } from "../../../support/effort.ts";
 import { simulate, UNIFORM } from "../../metrics/simulated-store.ts";
+import { verdictOf } from "../../reproduce/failures.ts";
 import { CallScript, ns } from "./script.ts";
 
 const VIEW = { prefix: "k/", put: "(?<key>k.*)" };
@@ -70,6 +74,7 @@ function run(write: (script: CallScript) => unknown, { name = "w", views, ...cha
       const [result] = evaluateRunThresholds(thresholds, samples, NO_STALENESS);
       return `${result.verdict}: ${measuredText(result)}`;
     },
+    lines: () => impactFacts(samples, verdictOf({})).map((fact) => fact.join(": ")),
     symptoms: () =>
       applications[0].intervals.flatMap(({ name: where, instances }) =>
         instances.flatMap(({ instance, symptoms = [] }) => symptoms.map((one) => `${where} ${instance} ${one}`)),
@@ -126,7 +131,7 @@ test("a threshold is refused if the application lacks what its measure needs", (
   const errorOf = (text: string, app: object): string =>
     readThresholds({ ...planOf("w", app), thresholds: [text] }).errors[0]?.message ?? "";
   equal(errorOf("w.after-cut.call-outage < 1s", {}), "");
-  match(errorOf("w.cut.view-lag < 1s", {}), /unknown metric/);
+  match(errorOf("w.cut.view-lag < 1s", {}), /view-lag needs an application with `view`/);
   match(errorOf("w.run.failover < 1s", {}), /unknown metric/);
   match(errorOf("w.run.call-errors < 1%", { command: undefined }), /unknown metric/);
   match(errorOf("w.run.call-error < 1%", {}), /did you mean w.run.call-errors/);
@@ -260,7 +265,7 @@ test("a view's lag counts during faults, and one that never ends meets no limit"
   match(viewsWith([], [0, 60], false).threshold("cut.view-lag < 5s"), /^inconclusive: .*only part of the run/);
 });
 
-test("calls that are counted while the run goes on give the same metrics, and the samples do not grow", () => {
+slowTest("calls that are counted while the run goes on give the same metrics, and the samples do not grow", () => {
   const busy = (count: number) => {
     const step = 60 / count;
     return run((script) =>
@@ -274,4 +279,38 @@ test("calls that are counted while the run goes on give the same metrics, and th
   );
   const [small, large] = [few, many].map(({ samples }) => JSON.stringify(samples.applications).length);
   ok(large < 1.1 * small, `${large} and ${small} characters`);
+});
+
+test("the result names who had a symptom, how large it was, the fault and the metric", () => {
+  deepEqual(run(roundRobin).lines(), [
+    "calls: 60 of 200 calls of w (30.0 %, counting retries; 30.0 % on w-n1) failed during cut (w.cut.call-errors)",
+  ]);
+  deepEqual(run((script) => script.call(10.5, 19.6)).lines(), [
+    "calls: w-n1 had no successful call for 19.6 s during cut (w.cut.call-outage)",
+  ]);
+  deepEqual(viewsWith([[10.2, 30.5]]).lines(), [
+    "view: w-n2 lagged behind the store by 20.3 s during cut (w.cut.view-lag)",
+  ]);
+  match(
+    viewsWith([[11, 62, true]])
+      .lines()
+      .join(),
+    /by 51.0 s during cut, until the run ended/,
+  );
+  deepEqual(run((script) => script.call(10.5, 2)).lines(), []);
+});
+
+test("the table has each interval, marks lower bounds, and leaves out what an application lacks", () => {
+  const [calls] = appTables(run(roundRobin).samples);
+  deepEqual(
+    calls.columns.map(({ title }) => title),
+    ["ok/s", "errors", "outage", "p50", "max"],
+  );
+  deepEqual(
+    calls.rows.map(([interval]) => interval),
+    ["steady", "cut", "after-cut", "run"],
+  );
+  deepEqual(calls.rows[1], ["cut", "7/s", "30 %", "200 ms", "4.01 ms", "≥1.99 s"]);
+  deepEqual(appTables(viewsWith([[10.2, 30.5]]).samples)[0].rows[1], ["cut", "20.3 s"]);
+  deepEqual(appTables(run(() => undefined).samples), []);
 });

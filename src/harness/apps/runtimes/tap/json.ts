@@ -83,6 +83,8 @@ export class JsonTap {
       call?.succeeded?.();
       this.#responseBody = this.#bodyFor(call?.response, isStream);
     } else if (call?.settle !== undefined) this.#responseBody = new ObjectSplitter((object) => this.#readError(object));
+    // In HTTP/1.0, a complete response may end only with its connection, which would count as an error.
+    if (line.startsWith("HTTP/1.0") && !isStream) call?.settle?.(this.#ending);
     return !isHead && status !== 204 && status !== 304;
   }
 

@@ -3,6 +3,7 @@
 import type { Samples } from "../../../model/samples.ts";
 import type { Verdict } from "../../../model/verdict.ts";
 import type { Fact } from "../../document/result.ts";
+import { applicationImpacts } from "./applications.ts";
 import { clusterImpacts } from "./cluster.ts";
 import type { Impact } from "./impact.ts";
 import { memoryImpacts } from "./memory.ts";
@@ -10,6 +11,7 @@ import { serviceImpacts } from "./service.ts";
 
 /** Each source returns only its worst case of each kind, which keeps the list short however large the run is. */
 const SOURCES: readonly ((samples: Samples, verdict: Verdict) => readonly Impact[])[] = [
+  applicationImpacts,
   serviceImpacts,
   clusterImpacts,
   memoryImpacts,
