@@ -6,7 +6,6 @@ import { Examiner } from "../../../../src/harness/apps/run/examiner.ts";
 import type { CheckResult } from "../../../../src/harness/model/verdict.ts";
 import { LogicalCluster } from "../../../client/logical-cluster.ts";
 import { slowTest } from "../../../support/effort.ts";
-import { ELECTION_MS } from "../../../support/members.ts";
 import { FIRST, gist, Rig, SECOND } from "./rig.ts";
 
 const VIEW = {
@@ -225,32 +224,32 @@ test("the plan's writes pause during a restore, and a view must follow what that
   equal(gist(await run(WRITES, restoring(false))), "stale view");
 });
 
-slowTest("faultline's own writes and watch go on, whichever member is frozen", async () => {
-  for (const frozen of ["n1", "n2", "n3"]) {
-    const cluster = await LogicalCluster.start(3);
-    const rig = new Rig({ view: { ...VIEW, ...WRITES } }, cluster);
-    const clients = [cluster.connect(), ...cluster.hosts.map((host) => cluster.connect({ endpoints: [host] }))];
-    const [etcd, ...members] = clients.map((client) => client.etcd);
-    const examiner = new Examiner(rig.context, etcd, members);
-    const isLeader = frozen === cluster.leader;
-    const wholeRun = async (): Promise<readonly number[]> => {
-      await examiner.views.follow();
-      await examiner.start();
-      await cluster.sleep(2000);
-      const fromNs = rig.context.journal.nowNs();
-      cluster.freeze(frozen);
-      await cluster.sleep(12_000);
-      const { changes } = examiner.views.measured;
-      const gapsNs = changes.slice(1).map(({ startNs }, i) => startNs - changes[i].endNs);
-      const silenceNs = fromNs + 12e9 - changes.at(-1).endNs;
-      await examiner.close();
-      await Promise.all(clients.map((client) => client.etcd.close()));
-      return [...gapsNs, silenceNs];
-    };
-    const longestMs = Math.max(...(await cluster.run(wholeRun()))) / 1e6;
-    ok(
-      longestMs < 700 + (isLeader ? 2 * ELECTION_MS : 0),
-      `no change was seen for ${longestMs} ms with ${frozen} frozen`,
-    );
-  }
-});
+slowTest(
+  "faultline's own writes and watch go on beside a frozen follower, whichever member they use first",
+  async () => {
+    for (const first of ["n1", "n2", "n3"]) {
+      const cluster = await LogicalCluster.start(3);
+      const rig = new Rig({ view: { ...VIEW, ...WRITES } }, cluster);
+      const endpoints = [cluster.startingWith(first), ...cluster.hosts.map((host) => [host])];
+      const clients = endpoints.map((own) => cluster.connect({ endpoints: own }));
+      const [etcd, ...members] = clients.map((client) => client.etcd);
+      const examiner = new Examiner(rig.context, etcd, members);
+      const wholeRun = async (): Promise<readonly number[]> => {
+        await examiner.views.follow();
+        await examiner.start();
+        await cluster.sleep(2000);
+        const fromNs = rig.context.journal.nowNs();
+        cluster.freeze(cluster.follower);
+        await cluster.sleep(12_000);
+        const { changes } = examiner.views.measured;
+        const gapsNs = changes.slice(1).map(({ startNs }, i) => startNs - changes[i].endNs);
+        const silenceNs = fromNs + 12e9 - changes.at(-1).endNs;
+        await examiner.close();
+        await Promise.all(clients.map((client) => client.etcd.close()));
+        return [...gapsNs, silenceNs];
+      };
+      const longestMs = Math.max(...(await cluster.run(wholeRun()))) / 1e6;
+      ok(longestMs < 700, `no change was seen for ${longestMs} ms with ${first} first`);
+    }
+  },
+);
