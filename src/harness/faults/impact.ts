@@ -14,6 +14,8 @@ export interface LoadProgressSource {
   readonly acknowledgedWrites: () => number;
   /** When the phase ended, or a restore that outlasted it; infinite while it runs. A later gap is no outage. */
   readonly loadEndNs?: (() => number) | undefined;
+  /** Whether the load sends no requests now, as in an idle step of a ramp, so that a gap between writes is no outage. */
+  readonly isLoadIdle?: (() => boolean) | undefined;
 }
 
 /** Measures one fault's impact. It starts when it is constructed, and holds a timer until `end` is called. */
@@ -53,9 +55,10 @@ export class ImpactMeter {
 
   #poll(): void {
     const writes = this.#witness.acknowledgedWrites();
-    if (writes === this.#writes) return;
+    const hasNewWrites = writes !== this.#writes;
+    if (!hasNewWrites && this.#witness.isLoadIdle?.() !== true) return;
     const nowNs = this.#witness.nowNs();
-    this.#hasWrites = true;
+    this.#hasWrites ||= hasNewWrites;
     this.#longestNs = Math.max(this.#longestNs, nowNs - this.#changedNs);
     this.#writes = writes;
     this.#changedNs = nowNs;

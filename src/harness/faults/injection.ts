@@ -196,8 +196,9 @@ export class Injection {
         undo: (step) => {
           // The fault starts with its first undoable step: nothing before that changed the cluster.
           atNs ??= nowNs();
-          if (acknowledgedWrites !== undefined && !this.#options.isLoadIdle?.())
-            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, loadEndNs: this.#options.loadEndNs });
+          const { loadEndNs, isLoadIdle } = this.#options;
+          if (acknowledgedWrites !== undefined && !isLoadIdle?.())
+            this.#impact ??= new ImpactMeter({ nowNs, acknowledgedWrites, loadEndNs, isLoadIdle });
           this.#undoSteps.add(step);
         },
         metric: (metric) => this.#metrics.set(metric.name, metric),

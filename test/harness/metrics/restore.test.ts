@@ -56,3 +56,19 @@ test("an observed outage that is still open counts until the end of the load", a
   const [outage] = await meter.end(AbortSignal.abort());
   assert.equal(outage?.value, 12e9);
 });
+
+test("an idle step of a ramp is no part of an observed outage", async (t) => {
+  t.mock.timers.enable({ apis: ["setInterval"] });
+  let [nowNs, writes] = [0, 0];
+  const meter = new ImpactMeter({
+    nowNs: () => nowNs,
+    acknowledgedWrites: () => writes,
+    isLoadIdle: () => nowNs >= 3e9,
+  });
+  for (; nowNs < 9e9; t.mock.timers.tick(10)) {
+    nowNs += 1e9;
+    if (nowNs === 1e9) writes++;
+  }
+  const [outage] = await meter.end(AbortSignal.abort());
+  assert.equal(outage?.value, 2e9);
+});
