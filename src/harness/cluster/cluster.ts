@@ -7,6 +7,7 @@ import type { ProcessUsage } from "../host/pid.ts";
 import { isInPrivateNetwork } from "../host/private-network.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
 import { EnvironmentError } from "../model/exit.ts";
+import type { RevisionOptions } from "../model/hashes.ts";
 import { isRaftGroup } from "../model/roles.ts";
 import type { BuildName, MemberFlags, ServerBuild } from "../targets/target.ts";
 import type { Logins } from "./credentials.ts";
@@ -142,7 +143,7 @@ export interface Cluster {
    */
   leader(onLeaderless?: (member: string, term: number) => void): Promise<Leader | null>;
   /** Each member's current revision; null for a member that does not respond. */
-  revisions(): Promise<Readonly<Record<string, number | null>>>;
+  revisions(options?: RevisionOptions): Promise<Readonly<Record<string, number | null>>>;
   /** Each member's applied Raft index; null for a member that does not respond. */
   appliedIndexes(): Promise<Readonly<Record<string, number | null>>>;
   /** Whether the member serves a linearizable read within the timeout. `onError` gets the error of that read. */

@@ -8,6 +8,7 @@ import type { HttpGet } from "../host/own-metrics.ts";
 import { hasOtherGroup, type ProcessUsage, processUsage } from "../host/pid.ts";
 import { remotePortsOf } from "../host/sockets.ts";
 import type { ExplainableExit } from "../model/consequence.ts";
+import type { RevisionOptions } from "../model/hashes.ts";
 import { hasStatusLeader } from "../model/roles.ts";
 import { GO_ETCD_FORMAT } from "../targets/go-etcd.ts";
 import type { MemberFlags } from "../targets/target.ts";
@@ -262,8 +263,8 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
     return hasStatusLeader(this.#role) ? await super.appliedIndexes() : this.#unknown();
   }
 
-  override async revisions(): Promise<ByMember> {
-    return this.#role.hasApi ? await super.revisions() : this.#unknown();
+  override async revisions(options?: RevisionOptions): Promise<ByMember> {
+    return this.#role.hasApi ? await super.revisions(options) : this.#unknown();
   }
 
   override async servesLinearizable(
@@ -325,6 +326,10 @@ export class RoleCluster<H extends Host> extends ProbedCluster implements Launch
 
   expectRemoval(spare: string): void {
     this.member(spare).supervisor.removalExpected = true;
+  }
+
+  protected override expectsRemoval(member: string): boolean {
+    return this.member(member).supervisor.removalExpected;
   }
 
   async removeSpare(spare: string): Promise<void> {

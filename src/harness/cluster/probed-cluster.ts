@@ -1,6 +1,7 @@
 /** The queries of `Cluster`, which are the same for launched and external clusters. */
 import type { Prng } from "../../base/prng.ts";
 import type { HttpResponse } from "../host/member-http.ts";
+import type { RevisionOptions } from "../model/hashes.ts";
 import type { MemberStatus } from "../targets/target.ts";
 import { MemberProbe, type ProbeOptions } from "./probe.ts";
 import type { Scrape } from "./scrape.ts";
@@ -18,6 +19,8 @@ export abstract class ProbedCluster {
   readonly nameOfId: Map<bigint, string> = new Map();
   /** Go etcd panics on a Status request after its removal (etcd-io/etcd#21966), which would hide every other result. */
   protected readonly leaving: Set<string> = new Set();
+  /** The members that have responded to nothing since a query for their revision failed. */
+  readonly #silent = new Set<string>();
 
   /** `endpoints` maps the name of every member and spare to its direct client URL. */
   constructor(endpoints: ReadonlyMap<string, string>, prng: Prng, options: ProbeOptions) {
@@ -29,7 +32,7 @@ export abstract class ProbedCluster {
   ): Promise<{ readonly member: string; readonly term: number } | null> {
     const requests = this.members.map(async ({ name }) => {
       const probe = this.probeOf(name);
-      const status = await this.#status(probe, name);
+      const status = this.expectsRemoval(name) ? null : await this.#status(probe, name);
       // Waiting for this term would delay the news of a leader that the other members have elected.
       if (status?.leaderId === 0n && onLeaderless !== undefined)
         void probe.currentTerm().then((term) => onLeaderless(name, term ?? status.term));
@@ -43,10 +46,13 @@ export abstract class ProbedCluster {
     return newest === null || member === undefined ? null : { member, term: newest.term };
   }
 
-  revisions(): Promise<ByMember<number | null>> {
-    return this.#probeAll(
-      async (probe, name) => (await this.#status(probe, name))?.revision ?? (await probe.revisionWithoutStatus()),
-    );
+  revisions({ skipsSilent = false }: RevisionOptions = {}): Promise<ByMember<number | null>> {
+    return this.#probeAll(async (probe, name) => {
+      const isSkipped = skipsSilent && this.#silent.has(name);
+      // A skipped member is asked too, because only its response can end its silence.
+      const revision = this.#revision(probe, name);
+      return isSkipped ? null : await revision;
+    });
   }
 
   appliedIndexes(): Promise<ByMember<number | null>> {
@@ -79,13 +85,30 @@ export abstract class ProbedCluster {
 
   async #status(probe: MemberProbe, name: string): Promise<MemberStatus | null> {
     const status = this.leaving.has(name) ? null : await probe.status();
-    if (status !== null) this.nameOfId.set(status.memberId, name);
+    if (status === null) return null;
+    this.nameOfId.set(status.memberId, name);
+    this.#silent.delete(name);
     return status;
+  }
+
+  async #revision(probe: MemberProbe, name: string): Promise<number | null> {
+    const revision = (await this.#status(probe, name))?.revision ?? (await probe.revisionWithoutStatus());
+    if (revision === null) this.#silent.add(name);
+    else this.#silent.delete(name);
+    return revision;
   }
 
   async #probeAll<T>(query: (probe: MemberProbe, name: string) => Promise<T>): Promise<ByMember<T>> {
     const results = this.members.map(async ({ name }) => [name, await query(this.probeOf(name), name)] as const);
     return Object.fromEntries(await Promise.all(results));
+  }
+
+  /**
+   * Whether a running spare is about to be removed. The poll for the leader, which no plan has asked for, must not crash
+   * it as it would a `leaving` member. The queries of faults still reach it, which is how bugs/etcd-21966 finds that bug.
+   */
+  protected expectsRemoval(_member: string): boolean {
+    return false;
   }
 
   protected probeOf(member: string): MemberProbe {

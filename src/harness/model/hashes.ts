@@ -11,8 +11,13 @@ export interface HashAudit {
   readonly isComplete: boolean;
 }
 
+export interface RevisionOptions {
+  /** Do not wait for a member that has been silent since an earlier query, so that a repeated task keeps its pace. */
+  readonly skipsSilent?: boolean;
+}
+
 export interface HashedMembers {
-  revisions(): Promise<Readonly<Record<string, number | null>>>;
+  revisions(options?: RevisionOptions): Promise<Readonly<Record<string, number | null>>>;
   hashes(revision: number, only?: readonly string[]): Promise<MemberHashes>;
 }
 
@@ -22,9 +27,9 @@ export interface HashedMembers {
  */
 export async function readHashes(
   cluster: HashedMembers,
-  { onlyResponsive = false }: { readonly onlyResponsive?: boolean } = {},
+  { onlyResponsive = false, ...options }: RevisionOptions & { readonly onlyResponsive?: boolean } = {},
 ): Promise<{ members: MemberHashes; text: string; responsive: readonly string[] }> {
-  const revisions = await cluster.revisions();
+  const revisions = await cluster.revisions(options);
   const responsive = Object.keys(revisions).filter((name) => revisions[name] !== null);
   if (responsive.length === 0)
     return { members: {}, text: "no member reported a revision at which to compare hashes", responsive };

@@ -55,3 +55,31 @@ for (const [what, statuses, expected] of [
     t.mock.timers.tick(100);
     assert.deepEqual(await Promise.race([leader, setImmediate("waiting")]), expected);
   });
+
+test("a repeated task waits for a paused member's revision once, and again only after it has responded", async (t) => {
+  const serving = async () => ({ memberId: 1n, revision: 7 });
+  let status: () => Promise<unknown> = async () => null;
+  t.mock.method(MemberProbe.prototype, "status", () => status());
+  const cluster = new OneMember(new Map([["n1", "http://127.0.0.1:1"]]), new Prng(1), {});
+  const revisions = (options) => Promise.race([cluster.revisions(options), setImmediate("waiting")]);
+  const skipping = { skipsSilent: true };
+  assert.deepEqual(await revisions(skipping), { n1: null });
+  status = silent;
+  assert.deepEqual(await revisions(skipping), { n1: null });
+  assert.equal(await revisions({}), "waiting");
+  status = serving;
+  await revisions(skipping);
+  await setImmediate();
+  assert.deepEqual(await revisions(skipping), { n1: 7 });
+});
+
+test("the poll for the leader sends no Status request to a member that is being removed", async (t) => {
+  class Shrinking extends ThreeMembers {
+    override expectsRemoval = (member: string) => member === "n3";
+  }
+  let asked = 0n;
+  t.mock.method(MemberProbe.prototype, "status", () => following(++asked)());
+  const endpoints = new Map(["n1", "n2", "n3"].map((name) => [name, "http://127.0.0.1:1"]));
+  assert.deepEqual(await new Shrinking(endpoints, new Prng(1), {}).leader(), { member: "n2", term: 3 });
+  assert.equal(asked, 2n);
+});

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { EtcdClient } from "../../../client/client.ts";
 import type { CallOptions } from "../../../client/retry.ts";
+import type { RevisionOptions } from "../../model/hashes.ts";
 import type { FaultContext } from "../fault.ts";
 import { type Operator, TaskError } from "../members/operator.ts";
 import { AdminSender } from "./sender.ts";
@@ -45,8 +46,8 @@ export class Maintenance {
   }
 
   /** The highest revision that a member reports; 0 if none responds. */
-  async newestRevision(): Promise<number> {
-    const revisions = Object.values(await this.#context.cluster.revisions());
+  async newestRevision(options?: RevisionOptions): Promise<number> {
+    const revisions = Object.values(await this.#context.cluster.revisions(options));
     return Math.max(0, ...revisions.map((revision) => revision ?? 0));
   }
 

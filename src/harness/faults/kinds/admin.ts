@@ -201,9 +201,9 @@ async function sendIfRunning(request: AdminRequest, session: AdminSession, membe
 }
 
 /** Errors are ignored: the two may not exist, and do no harm if another fault keeps them from being deleted. */
-async function removeUser({ operator, context: { cluster, name } }: AdminSession): Promise<void> {
-  const running = cluster.members.find(({ pid }) => pid !== null);
-  if (running === undefined) return;
-  const { auth } = operator.at(running.name);
+async function removeUser({ operator, context: { name } }: AdminSession): Promise<void> {
+  const member = await operator.rotation("quorum").next();
+  if (member === undefined) return;
+  const { auth } = operator.at(member);
   await Promise.allSettled([auth.deleteUser(name, BRIEFLY), auth.deleteRole(name, BRIEFLY)]);
 }

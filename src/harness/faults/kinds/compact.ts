@@ -67,11 +67,11 @@ export const COMPACT: BuiltInFault<Compact> = {
     const description = `the store is compacted every ${everyMs} ms, keeping ${keep} revisions`;
     const task = { what: "compaction", everyMs, description, rotation: operator.rotation("quorum") };
     const effect = operator.repeating(task, async (member) => {
-      const revision = (await maintenance.newestRevision()) - keep;
+      const revision = (await maintenance.newestRevision({ skipsSilent: true })) - keep;
       if (revision <= compacted)
         throw new TaskError(`there was nothing to compact at revision ${revision + keep}, with keep: ${keep}`);
       compacted = await context.maintain(() => maintenance.compact(member, revision));
-      await context.maintain(() => compareHashes(context));
+      await context.maintain(() => compareHashes(context, { skipsSilent: true }));
     });
     return { ...effect, consequence: MAINTENANCE };
   },

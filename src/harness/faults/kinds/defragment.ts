@@ -89,7 +89,7 @@ export const DEFRAGMENT: BuiltInFault<Defragment> = {
       if (interrupt === true) await interruptDefragmentation(member, operator, context);
       const members = together === undefined ? [member] : await rotation.serving();
       await context.maintain(() => allOf(members.map(defragment)));
-      await context.maintain(() => compareHashes(context));
+      await context.maintain(() => compareHashes(context, { skipsSilent: true }));
     });
     if (interrupt === true) return { ...effect, consequence: FLOOR };
     return { ...effect, consequence: (together ?? 1) > 1 ? QUEUED_MAINTENANCE : MAINTENANCE };

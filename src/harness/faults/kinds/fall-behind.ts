@@ -144,11 +144,12 @@ async function forceSnapshot(
 }
 
 /**
- * Compacts all but the newest revisions through any member that responds, and resolves with the database size in bytes.
+ * Compacts all but the newest revisions through a member that serves, and resolves with the database size in bytes.
  * The fault goes on if the compaction fails, as it does when another client has compacted further.
  */
 async function compact(members: readonly string[], operator: Operator, context: FaultContext): Promise<number> {
-  const statuses = members.map(async (member) => ({ member, ...(await operator.at(member).maintenance.status()) }));
+  const serving = await operator.rotation("quorum", () => members).serving();
+  const statuses = serving.map(async (member) => ({ member, ...(await operator.at(member).maintenance.status()) }));
   const { member, header, dbSize } = await Promise.any(statuses).catch(({ errors }: AggregateError) =>
     Promise.reject(errors[0]),
   );

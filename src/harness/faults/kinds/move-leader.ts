@@ -36,7 +36,8 @@ export const MOVE_LEADER: BuiltInFault<RepeatSettings> = {
     const rotation = operator.rotation("quorum");
     const effect = operator.repeating({ what: "handover", everyMs, description, rotation }, async () => {
       const serving = await rotation.serving();
-      const leader = (await cluster.leader())?.member;
+      // With a listener for elections, the query does not wait for a silent minority.
+      const leader = (await cluster.leader(() => undefined))?.member;
       if (leader === undefined) throw new TaskError("there is no leader");
       if (!serving.includes(leader)) throw new TaskError(`the leader ${leader} does not serve`);
       const candidates = serving.filter((member) => member !== leader);

@@ -56,8 +56,9 @@ export async function leaveBehind(members: readonly string[], context: FaultCont
 }
 
 /**
- * Appends transactions that change nothing, so that the checks still know every revision. Resolves with their number.
- * Rejects if `performance.now()` passes `untilMs` first, or if none succeeds for `stallMs`.
+ * Appends transactions that change nothing, so that the checks still know every revision, through those of `members`
+ * that serve. Resolves with their number. Rejects if `performance.now()` passes `untilMs` first, or if none succeeds
+ * for `stallMs`.
  */
 export async function appendEntries(
   operator: Operator,
@@ -66,21 +67,24 @@ export async function appendEntries(
   { untilMs, stallMs = Infinity }: { readonly untilMs: number; readonly stallMs?: number },
   { interrupted }: FaultContext,
 ): Promise<number> {
+  const rotation = operator.rotation("quorum", () => members);
+  let serving = await rotation.serving();
   let written = 0;
   let lastMs = performance.now();
   let reason = "";
   const write = async (_: unknown, writer: number): Promise<void> => {
-    const { kv } = operator.at(members[writer % members.length] ?? "");
     while (written < behind && !interrupted.aborted) {
       if (performance.now() > Math.min(untilMs, lastMs + stallMs))
         throw new Error(`the other members appended only ${written} entries: ${reason}`);
-      await kv.txn(noOpTxn(0), { timeoutMs: WRITE_TIMEOUT_MS }).then(
-        () => {
-          written++;
-          lastMs = performance.now();
-        },
-        (error: Error) => (reason = error.message),
-      );
+      const { kv } = operator.at(serving[writer % serving.length] ?? "");
+      try {
+        await kv.txn(noOpTxn(0), { timeoutMs: WRITE_TIMEOUT_MS });
+        written++;
+        lastMs = performance.now();
+      } catch (error) {
+        reason = (error as Error).message;
+        serving = await rotation.serving();
+      }
     }
   };
   await Promise.all(Array.from({ length: WRITERS }, write));

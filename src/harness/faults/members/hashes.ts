@@ -1,13 +1,22 @@
 /** Compares the members' KV hashes in the middle of a run. */
-import { compactionOf, hashesDiverge, type MemberHashes, readHashes } from "../../model/hashes.ts";
+import {
+  compactionOf,
+  hashesDiverge,
+  type MemberHashes,
+  type RevisionOptions,
+  readHashes,
+} from "../../model/hashes.ts";
 import type { FaultContext } from "../fault.ts";
 
 /** A compaction that overlaps a comparison makes the hashes incomparable, but only for a moment. */
 const COMPARISONS_MAX = 3;
 
 /** Compares all members at one revision while the load continues, and records a divergence for the `hashes` check. */
-export async function compareHashes({ cluster, recordDivergence }: FaultContext): ReturnType<typeof readHashes> {
-  const reading = await readHashes(cluster, { onlyResponsive: true });
+export async function compareHashes(
+  { cluster, recordDivergence }: FaultContext,
+  options?: RevisionOptions,
+): ReturnType<typeof readHashes> {
+  const reading = await readHashes(cluster, { ...options, onlyResponsive: true });
   if (hashesDiverge(reading.members)) recordDivergence(reading.members, reading.text);
   return reading;
 }

@@ -59,6 +59,7 @@ interface Joiner {
  */
 export class Membership {
   readonly #context: FaultContext;
+  readonly #operator: Operator;
   readonly #sender: AdminSender;
   readonly #removed = new Map<string, Joiner>();
   readonly #added = new Map<string, Joiner>();
@@ -66,7 +67,8 @@ export class Membership {
 
   constructor(context: FaultContext) {
     this.#context = context;
-    this.#sender = new AdminSender(context, new Operator(context));
+    this.#operator = new Operator(context);
+    this.#sender = new AdminSender(context, this.#operator);
     context.undo(() => this.#restore().finally(() => this.releaseLock()));
   }
 
@@ -310,20 +312,21 @@ export class Membership {
   }
 
   /**
-   * Retries `step` against the other running members in turn until it succeeds. `done` is the verb for the error, such
-   * as "removed".
+   * Retries `step` against the other members that serve, in turn, until it succeeds. `done` is the verb for the error,
+   * such as "removed".
    */
   async #retry<T>(member: string, done: string, step: (through: string) => Promise<T>): Promise<T> {
     const { cluster, interrupted } = this.#context;
     // A change succeeds only once, so each member must have its chance to be asked first.
     let turn = this.#context.prng.below(2 ** 16);
     let reason = "";
+    const others = (): readonly string[] =>
+      this.#operator.runningVoters().filter((name) => name !== member && !this.#removed.has(name));
+    const rotation = this.#operator.rotation("quorum", others);
     const attempt = async (): Promise<{ readonly result: T } | null> => {
-      const candidates = cluster.members.filter(
-        ({ name, pid }) => pid !== null && name !== member && !this.#removed.has(name),
-      );
+      const candidates = mayHaveQuorum(cluster.members) ? await rotation.serving() : others();
       try {
-        const { name } = candidates[turn++ % candidates.length] ?? {};
+        const name = candidates[turn++ % candidates.length];
         if (name === undefined) throw new Error("no member is running");
         return { result: await step(name) };
       } catch (error) {

@@ -114,12 +114,12 @@ export class Operator {
     return votersOf(this.#context.cluster).flatMap(({ name, pid }) => (pid === null ? [] : name));
   }
 
-  /** Takes turns among the running voters. A read shows whether one of them has what a task needs. */
-  rotation(need: Need): Rotation {
+  /** Takes turns among `members`. A read shows whether one of them has what a task needs. */
+  rotation(need: Need, members: () => readonly string[] = () => this.runningVoters()): Rotation {
     const request = { key: (this.#context.cluster.keyPrefix ?? "") + UNUSED_KEY, serializable: need === "response" };
     const read = async (member: string): Promise<unknown> => await this.at(member).kv.range(request, BRIEFLY);
     return new Rotation({
-      members: () => this.runningVoters(),
+      members,
       polling: pollingForElection(this.#context.interrupted, this.#context.storeSettings),
       serves: (member) =>
         read(member).then(

@@ -1,11 +1,14 @@
 /** Tests membership changes when a member's list is stale, or a response is lost. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import type { EtcdClient } from "../../../../src/client/client.ts";
 import { Operator } from "../../../../src/harness/faults/members/operator.ts";
 import { begin, fakeCluster, killable } from "../support.ts";
 
-test("a member is replaced and promoted even if the first member contacted has a stale member list", async (t) => {
+const SERVING = { range: async () => undefined };
+
+/** Replaces n2 while n1 has a stale member list and commits nothing. Resolves with the number of requests to n1. */
+async function replaceBesideStaleMember(t: TestContext, readsOfStale: object): Promise<number> {
   const fake = await fakeCluster(t);
   fake.claims.servesLinearizable = true;
   const cluster = killable(fake);
@@ -23,14 +26,24 @@ test("a member is replaced and promoted even if the first member contacted has a
     memberPromote: async (id: bigint) =>
       (members = members.map((each) => (each.id === id ? { ...each, isLearner: false } : each))),
   };
-  const late = () => Promise.reject(new Error("etcdserver: request timed out"));
-  const cutOff = { memberList: async () => ({ members: old }), memberRemove: late, memberAdd: late };
-  const at = (member: string) => ({ cluster: member === "n1" ? cutOff : current }) as unknown as EtcdClient;
+  const late = t.mock.fn(() => Promise.reject(new Error("etcdserver: request timed out")));
+  const memberList = t.mock.fn(async () => ({ members: old }));
+  const stale = { kv: readsOfStale, cluster: { memberList, memberRemove: late, memberAdd: late } };
+  const at = (member: string) => (member === "n1" ? stale : { kv: SERVING, cluster: current }) as unknown as EtcdClient;
   t.mock.method(Operator.prototype, "at", at);
   const { effect } = begin({ kind: "replace-member", member: "leader", learner: true }, cluster);
   await (await effect).sustain?.(AbortSignal.abort());
   assert.deepEqual(emptied, ["n2"]);
   assert.deepEqual(members.at(-1), { id: 4n, name: "", peerUrls: ["http://n2"], isLearner: false });
+  return late.mock.callCount() + memberList.mock.callCount();
+}
+
+test("a member is replaced and promoted even if the first member contacted has a stale member list", async (t) => {
+  assert.ok((await replaceBesideStaleMember(t, SERVING)) > 0);
+});
+
+test("a membership change is not sent to a member that is cut off", async (t) => {
+  assert.equal(await replaceBesideStaleMember(t, { range: () => Promise.reject(new Error("no leader")) }), 0);
 });
 
 test("a sole voter's second member is started even if the response to its addition is lost", async (t) => {
@@ -52,7 +65,7 @@ test("a sole voter's second member is started even if the response to its additi
       throw new Error("connection failed");
     },
   };
-  t.mock.method(Operator.prototype, "at", () => ({ cluster: api }) as unknown as EtcdClient);
+  t.mock.method(Operator.prototype, "at", () => ({ kv: SERVING, cluster: api }) as unknown as EtcdClient);
   const { effect } = begin({ kind: "replace-member", member: "n2", learner: false }, cluster);
   await (await effect).sustain?.(AbortSignal.abort());
   assert.deepEqual([joins, isRunning()], [["http://n1,http://n2"], true]);
