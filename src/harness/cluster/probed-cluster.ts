@@ -104,8 +104,9 @@ export abstract class ProbedCluster {
   }
 
   /**
-   * Whether a running spare is about to be removed. The poll for the leader, which no plan has asked for, must not crash
-   * it as it would a `leaving` member. The queries of faults still reach it, which is how bugs/etcd-21966 finds that bug.
+   * Whether a running spare is about to be removed. The poll for the leader, which no plan has asked for, must not
+   * crash it as it would a `leaving` member. The queries of faults still reach it, which is how bugs/etcd-21966 finds
+   * that bug.
    */
   protected expectsRemoval(_member: string): boolean {
     return false;

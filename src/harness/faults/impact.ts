@@ -14,7 +14,7 @@ export interface LoadProgressSource {
   readonly acknowledgedWrites: () => number;
   /** When the phase ended, or a restore that outlasted it; infinite while it runs. A later gap is no outage. */
   readonly loadEndNs?: (() => number) | undefined;
-  /** Whether the load sends no requests now, as in an idle step of a ramp, so that a gap between writes is no outage. */
+  /** Whether the load sends no requests now, as in an idle step of a ramp. A gap is then no outage. */
   readonly isLoadIdle?: (() => boolean) | undefined;
 }
 

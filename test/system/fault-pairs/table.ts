@@ -47,7 +47,7 @@ function exampleApp(name: string): object {
   return { ...app, command: [process.execPath, resolve(`workloads/apps/${name}.mjs`)] };
 }
 
-/** Sixteen repetitions are due. A fault that waited out a timeout on a member that is away would make only one or two. */
+/** Sixteen repetitions are due. A fault that waited out a timeout on a member that is away would make one or two. */
 const OFTEN = { every: "250ms" };
 const REPETITIONS_MIN = 4;
 const n3 = { member: "n3" };
