@@ -225,6 +225,8 @@ test("watchers that lag on a member that no fault hit are an impact, unless the 
     "lag: watchers on members that no fault hit were up to 12.0 s behind during cut (watch-lag@others.cut.max)",
   ]);
   assert.deepEqual(lines({ deliver, serve: failing(MEMBERS, 12.5, 24) }), []);
+  const exit = { atNs: 12 * S, kind: "member-exited", member: "n2", planned: true, crashed: false };
+  assert.deepEqual(lines({ deliver, events: [...fault(takingOut("n1")), exit] }), [], "the watcher's member was down");
 });
 
 function caughtUp(at: number, ...members: string[]) {
@@ -336,6 +338,13 @@ test("a member whose memory rises far above its peers' or its own earlier level 
   assert.match(
     lines({ megabytes: (_, at) => (at >= 40 ? 400 : 79) })[0],
     /to 400 MB after cut.*member.after-cut.memory/,
+  );
+});
+
+test("a rise of all members is an impact if the growth of the database explains only a part of it", () => {
+  assert.equal(
+    lines({ megabytes: (_, at) => (at >= 20 ? 400 : 79), dbMegabytes: (at) => (at >= 20 ? 40 : 1) }).length,
+    1,
   );
 });
 

@@ -35,13 +35,12 @@ function riseIn(interval: NamedIntervalSummary, samples: Samples): (Impact & Pic
   const earlier = peaksIn(before).find(({ member }) => member === top.member);
   // A peer that has just been restarted is small, so each counts with its highest level so far.
   const peers = peaksIn(stretches.slice(0, stretches.indexOf(interval) + 1)).filter((one) => one.member !== top.member);
-  const exceeds = (level: number, { factor, bytes: margin }: { factor: number; bytes: number }): boolean =>
-    bytes >= factor * level && bytes - level >= margin;
   // A member that was already large before the faults owes that to the load.
   const hasRisen = earlier === undefined || bytes - earlier.bytes >= OVER_PEERS.bytes;
-  const isOverPeers = hasRisen && peers[0] !== undefined && exceeds(peers[0].bytes, OVER_PEERS);
+  const isOverPeers = hasRisen && peers[0] !== undefined && exceeds(bytes, peers[0].bytes, OVER_PEERS);
   const dbGrowth = Math.max(0, (interval.dbBytes ?? 0) - (before.at(-1)?.dbBytes ?? 0));
-  const isOverEarlier = earlier !== undefined && exceeds(earlier.bytes + BYTES_PER_DB_BYTE * dbGrowth, OVER_EARLIER);
+  const unexplained = bytes - BYTES_PER_DB_BYTE * dbGrowth;
+  const isOverEarlier = earlier !== undefined && exceeds(unexplained, earlier.bytes, OVER_EARLIER);
   if (!isOverPeers && !isOverEarlier) return null;
   const from = earlier === undefined ? "" : ` from ${formatBytes(earlier.bytes)}`;
   const others = peers[0] === undefined ? "" : `, and no other member above ${formatBytes(peers[0].bytes)}`;
@@ -52,6 +51,10 @@ function riseIn(interval: NamedIntervalSummary, samples: Samples): (Impact & Pic
     metric: joinMetricName({ what: "member", where: nameForThresholds(interval), measure: "memory" }),
     bytes,
   };
+}
+
+function exceeds(bytes: number, level: number, by: { readonly factor: number; readonly bytes: number }): boolean {
+  return bytes >= by.factor * level && bytes - level >= by.bytes;
 }
 
 /** Each member's largest resident set in the intervals, the largest first. */

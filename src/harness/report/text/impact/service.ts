@@ -145,7 +145,7 @@ function outageImpacts(interval: NamedIntervalSummary, samples: Samples): readon
 function watchImpacts(interval: NamedIntervalSummary, samples: Samples): readonly MemberImpact[] {
   const others = interval.sides?.find(({ name }) => name === "others");
   const lagNs = others?.watchLag.maxNs ?? 0;
-  if (others === undefined || others.members.every((member) => interval.disabled?.includes(member))) return [];
+  if (others === undefined || others.members.some((member) => interval.disabled?.includes(member))) return [];
   const outageNs = samples.overview?.faultOutages.find(({ fault }) => interval.faults.includes(fault));
   if (lagNs - (outageNs === undefined ? 0 : outageNs.endNs - outageNs.startNs) < failoverNs(samples)) return [];
   const where = nameForThresholds(interval);
