@@ -5,6 +5,7 @@ import { memberNames, type Plan } from "../../../src/harness/model/plan.ts";
 import { rttMsBetween, siteOf, type Topology, topologyText } from "../../../src/harness/model/topology.ts";
 import { withOverrides } from "../../../src/harness/plan/overrides.ts";
 import { parsePlan, planText } from "../../../src/harness/plan/plan.ts";
+import { whyNotOnRoles } from "../../../src/harness/plan/roles.ts";
 import { BUILT_IN } from "../../../src/harness/registry.ts";
 
 const PHASES = "phases: [{ name: steady, open: { ratePerSecond: 1 }, duration: 9s, mix: { put: 1 } }]";
@@ -90,6 +91,14 @@ test("every fault that takes a link takes roles as its ends, and two followers n
     () => withOverrides(plan, { scale: { members: 2 } }, BUILT_IN, "p"),
     /two followers need at least 3 members/,
   );
+});
+
+test("a link cannot be named by roles among peers that have no leader", () => {
+  const target = { kind: "file", name: "t", roles: [{ name: "db", hasPeers: true, hasLeader: false, links: [] }] };
+  const refusal = (link: string) =>
+    whyNotOnRoles({ ...planOf("", `cut-link: { between: ${link} }`), target } as Plan, BUILT_IN.faults);
+  assert.match(refusal("n1/follower") ?? "", /db has no leader and no followers; name the link by its members/);
+  assert.equal(refusal("n1/west"), null);
 });
 
 test("overrides cannot empty a site that a fault names, nor take the sites to an external cluster", () => {

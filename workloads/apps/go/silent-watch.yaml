@@ -1,8 +1,9 @@
 # A member that is cut off from the others still answers pings, so a watch on it stays open and gets no events. Each
-# instance starts its watch on a member of its own, so one of them is always on the isolated follower.
+# instance starts its watch on a member of its own, so one of them is always on the isolated follower. With more
+# members, raise `count` too.
 #
-# This plan FAILS by its threshold. With require-leader, that member ends the watch after about 5 s, and it resumes on
-# another one:
+# This plan FAILS by its threshold. With require-leader, that member ends the watch within a few seconds, and it
+# resumes on another one:
 #   faultline fixed apps/go/silent-watch --trust --check watcher.run.view-lag \
 #     --new-set apps.watcher.env.CLIENT_REQUIRE_LEADER=on
 name: go-silent-watch

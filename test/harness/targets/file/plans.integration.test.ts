@@ -126,6 +126,8 @@ test("a fault that a role cannot have is refused with the reason", async () => {
     ["kine-postgres", "kill: { member: n1 }, role: databse", /has no role databse .* did you mean database\?$/],
     ["kine-postgres", "kill: { member: n1 }, after: leader-change", /`after: leader-change` never happens/],
     ["grpc-proxy", "partition: { isolate: leader }, role: etcd", /^possible$/],
+    ["grpc-proxy", "cut-link: { between: leader/follower }, role: etcd", /^possible$/],
+    ["grpc-proxy", "cut-link: { between: leader/follower }", /members of proxy do not connect to each other/],
     ["grpc-proxy", "partition: { isolate: leader }", /proxy has no leader/],
     ["ts", "kill: { member: n1 }, role: database", /`role` needs a target file/],
   ];
