@@ -21,6 +21,8 @@ export abstract class ProbedCluster {
   protected readonly leaving: Set<string> = new Set();
   /** The members that have responded to nothing since a query for their revision failed. */
   readonly #silent = new Set<string>();
+  /** The silent members to which a query is under way that nobody awaits. */
+  readonly #retried = new Set<string>();
 
   /** `endpoints` maps the name of every member and spare to its direct client URL. */
   constructor(endpoints: ReadonlyMap<string, string>, prng: Prng, options: ProbeOptions) {
@@ -48,15 +50,19 @@ export abstract class ProbedCluster {
 
   revisions({ skipsSilent = false }: RevisionOptions = {}): Promise<ByMember<number | null>> {
     return this.#probeAll(async (probe, name) => {
-      const isSkipped = skipsSilent && this.#silent.has(name);
-      // A skipped member is asked too, because only its response can end its silence.
-      const revision = this.#revision(probe, name);
-      return isSkipped ? null : await revision;
+      if (!skipsSilent || !this.#silent.has(name)) return await this.#revision(probe, name);
+      // Only a response can end the silence, so one query at a time goes on in the background.
+      if (this.#retried.has(name)) return null;
+      this.#retried.add(name);
+      void this.#revision(probe, name).finally(() => this.#retried.delete(name));
+      return null;
     });
   }
 
   appliedIndexes(): Promise<ByMember<number | null>> {
-    return this.#probeAll(async (probe, name) => (await this.#status(probe, name))?.applied ?? null);
+    return this.#probeAll(async (probe, name) =>
+      this.expectsRemoval(name) ? null : ((await this.#status(probe, name))?.applied ?? null),
+    );
   }
 
   async servesLinearizable(member: string, timeoutMs: number, onError?: (error: Error) => void): Promise<boolean> {
@@ -104,9 +110,8 @@ export abstract class ProbedCluster {
   }
 
   /**
-   * Whether a running spare is about to be removed. The poll for the leader, which no plan has asked for, must not
-   * crash it as it would a `leaving` member. The queries of faults still reach it, which is how bugs/etcd-21966 finds
-   * that bug.
+   * Whether a running spare is about to be removed. The polls that no plan has asked for must not crash it, so they
+   * treat it as `leaving`. `revisions` and `hashes` still reach it, which is how bugs/etcd-21966 finds that bug.
    */
   protected expectsRemoval(_member: string): boolean {
     return false;

@@ -64,11 +64,13 @@ test("a repeated task waits for a paused member's revision once, and again only 
   const revisions = (options) => Promise.race([cluster.revisions(options), setImmediate("waiting")]);
   const skipping = { skipsSilent: true };
   assert.deepEqual(await revisions(skipping), { n1: null });
-  status = silent;
-  assert.deepEqual(await revisions(skipping), { n1: null });
+  const pending = [];
+  status = () => new Promise((resolve) => pending.push(resolve));
+  for (let turn = 0; turn < 3; turn++) assert.deepEqual(await revisions(skipping), { n1: null });
+  assert.equal(pending.length, 1);
   assert.equal(await revisions({}), "waiting");
   status = serving;
-  await revisions(skipping);
+  pending[0](serving());
   await setImmediate();
   assert.deepEqual(await revisions(skipping), { n1: 7 });
 });

@@ -9,11 +9,11 @@ const FAULT_MS = 4000;
 /** A disturbance outlasts the planned end of the fault by this long. */
 const OVERHANG_MS = 1500;
 
-/** Each disturbance as a fault of the plan. All of them spare n3, n4 and n5, which are a quorum. */
+/** Each disturbance as a fault of the plan. The members n3, n4 and n5 always keep a quorum. */
 export const DISTURBANCES = {
   distant: () => ({ latency: { between: "members", delay: "40ms" } }),
   partitioned: (endMs: number) => ({ partition: { isolate: ["n1", "n2"] }, ...between(500, endMs + OVERHANG_MS) }),
-  down: (endMs: number) => ({ kill: { member: "n1" }, ...between(FAULT_AT_MS + 1000, endMs + OVERHANG_MS) }),
+  down: (endMs: number) => ({ kill: { member: "n1" }, ...between(FAULT_AT_MS + 250, endMs + OVERHANG_MS) }),
 };
 
 export type Disturbance = keyof typeof DISTURBANCES;
@@ -27,6 +27,8 @@ export interface Row {
   readonly cannot?: Partial<Record<Disturbance, string>>;
   /** The variant of Go etcd that the fault needs. */
   readonly build?: "failpoints" | "instrumented";
+  /** Default: 4 s. */
+  readonly durationMs?: number;
   /** Set if only one of the stores takes the fault. */
   readonly only?: "ts" | "go";
   /** The application that the fault affects. */
@@ -108,7 +110,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
   stop: { fault: { stop: n3 }, effect: { "ended after": 1 } },
   "power-loss": { fault: { "power-loss": n3 } },
   corrupt: { fault: { corrupt: { ...n3, file: "wal", damage: "truncate" } } },
-  "disk-slow": { fault: { disk: { ...n3, is: "slow" } } },
+  "disk-slow": { fault: { disk: { ...n3, is: "slow" } }, durationMs: 10_000 },
   "disk-full": { fault: { disk: { ...n3, is: "full" } }, effect: { "room taken": 1 } },
   "disk-lossy": { fault: { disk: { ...n3, is: "lossy" } }, only: "ts" },
 
@@ -158,7 +160,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
 export const TESTED = "tested";
 
 export function planOf(row: Row, disturbance: Disturbance, target: string): object {
-  const endMs = FAULT_AT_MS + FAULT_MS;
+  const endMs = FAULT_AT_MS + (row.durationMs ?? FAULT_MS);
   const fault = JSON.parse(JSON.stringify(row.fault).replace("TARGET", target));
   return {
     name: "fault-pair",

@@ -68,10 +68,10 @@ export async function appendEntries(
   { interrupted }: FaultContext,
 ): Promise<number> {
   const rotation = operator.rotation("quorum", () => members);
-  let serving = await rotation.serving();
   let written = 0;
   let lastMs = performance.now();
-  let reason = "";
+  let reason = "the time ran out";
+  let serving = await rotation.serving();
   const write = async (_: unknown, writer: number): Promise<void> => {
     while (written < behind && !interrupted.aborted) {
       if (performance.now() > Math.min(untilMs, lastMs + stallMs))

@@ -17,6 +17,7 @@ import { setLearner } from "./learners.ts";
 import { lockMembership } from "./membership-lock.ts";
 import { Operator } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
+import type { Rotation } from "./rotation.ts";
 
 /**
  * Timeout for one membership change. Go etcd rejects changes until its members have been connected for 5 s, and a
@@ -59,16 +60,19 @@ interface Joiner {
  */
 export class Membership {
   readonly #context: FaultContext;
-  readonly #operator: Operator;
   readonly #sender: AdminSender;
+  readonly #rotation: Rotation;
   readonly #removed = new Map<string, Joiner>();
   readonly #added = new Map<string, Joiner>();
   #unlock: (() => void) | null = null;
 
   constructor(context: FaultContext) {
     this.#context = context;
-    this.#operator = new Operator(context);
-    this.#sender = new AdminSender(context, this.#operator);
+    const operator = new Operator(context);
+    this.#sender = new AdminSender(context, operator);
+    this.#rotation = operator.rotation("quorum", () =>
+      operator.runningVoters().filter((name) => !this.#removed.has(name)),
+    );
     context.undo(() => this.#restore().finally(() => this.releaseLock()));
   }
 
@@ -320,11 +324,8 @@ export class Membership {
     // A change succeeds only once, so each member must have its chance to be asked first.
     let turn = this.#context.prng.below(2 ** 16);
     let reason = "";
-    const others = (): readonly string[] =>
-      this.#operator.runningVoters().filter((name) => name !== member && !this.#removed.has(name));
-    const rotation = this.#operator.rotation("quorum", others);
     const attempt = async (): Promise<{ readonly result: T } | null> => {
-      const candidates = mayHaveQuorum(cluster.members) ? await rotation.serving() : others();
+      const candidates = (await this.#rotation.serving()).filter((name) => name !== member);
       try {
         const name = candidates[turn++ % candidates.length];
         if (name === undefined) throw new Error("no member is running");

@@ -31,6 +31,8 @@ export function whyNotDelayed({ member, syncs }: SlowedMember, delayMs: number):
 export function wasBlockedByLimit({ syncs, regulation }: SlowedMember, faultMs: number): boolean {
   if (regulation === null) return false;
   if (syncs.count === 0) return regulation.waitedMs > 0;
+  // Quick syncs that ended just before the limit applied must not outweigh one that it has held up ever since.
+  if (regulation.waitedMs > Math.max(faultMs / 2, BLOCKED_SYNC_MS)) return true;
   const totalMs = syncs.sumSeconds * 1000 + regulation.waitedMs;
   return totalMs > faultMs / 2 && totalMs / (syncs.count + 1) > BLOCKED_SYNC_MS;
 }

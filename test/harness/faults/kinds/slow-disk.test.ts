@@ -105,6 +105,10 @@ test("many quick syncs that fill most of the fault are no delay", async () => {
   assert.equal((await run({ during: { count: 5000, sumSeconds: 6 } })).reason, "the mean fsync took only 1.2 ms");
 });
 
+test("a sync that is held up to the end counts, however many quick ones came before the limit", async () => {
+  assert.equal((await run({ syncMs: 60_000, during: { count: 50, sumSeconds: 0.05 }, waitedMs: 9000 })).reason, null);
+});
+
 test("a delay beyond the lowest limit's reach has had an effect, and draws the warning", async () => {
   const { reason, mean } = await run({ syncMs: 60_000, during: { count: 3, sumSeconds: 9 } });
   assert.deepEqual([reason, mean?.warning], [null, "the mean delay of an fsync was 3.0 s on n1 instead of 60.0 s"]);
