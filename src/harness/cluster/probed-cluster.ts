@@ -21,7 +21,7 @@ export abstract class ProbedCluster {
   protected readonly leaving: Set<string> = new Set();
   /** The members that have responded to nothing since a query for their revision failed. */
   readonly #silent = new Set<string>();
-  /** The silent members to which a query is under way that nobody awaits. */
+  /** The silent members to which a query is under way in the background. */
   readonly #retried = new Set<string>();
 
   /** `endpoints` maps the name of every member and spare to its direct client URL. */
