@@ -20,6 +20,9 @@ faults:
 `;
 const METRIC = "get-serializable.kill-n1.errors";
 
+// In a CI job, the closing block names the run's pack instead of its folder.
+for (const name of ["CI", "GITHUB_ACTIONS", "JENKINS_URL"]) delete process.env[name];
+
 test("a threshold from the command line is followed from the closing block, through the pack, to its fix", {
   timeout: 300_000,
 }, async (t) => {

@@ -156,9 +156,10 @@ export async function testFix(options: FixedOptions): Promise<FixedResult> {
   };
 }
 
-function onlyMissedOf({ rate, runs }: Reproduction): Threshold | null {
+function onlyMissedOf({ rate, runs, thrown }: Reproduction): Threshold | null {
   const [missed] = runs.flatMap(missedIn);
-  if (missed === undefined || rate.failed > 0 || runs.some(({ failures }) => failures.length > 0)) return null;
+  const hasMore = rate.failed > 0 || thrown.length > 0 || runs.some(({ failures }) => failures.length > 0);
+  if (missed === undefined || hasMore) return null;
   const { text, figure, comparison, limit } = missed;
   return { text, figure, comparison, limit };
 }

@@ -32,7 +32,10 @@ export function resultIn({ thresholds = [] }: Measured, { limits }: FollowedThre
     // A run has no result for a threshold whose metric its plan or its target cannot have.
     const result = thresholds.find(({ text }) => text === limit.text);
     if (result === undefined) return { ...limit, verdict: "inconclusive", value: null, unit: null, samples: 0 };
-    return result.verdict === "met" && result.value === null ? { ...result, verdict: "inconclusive" } : result;
+    if (result.verdict !== "met") return result;
+    if (result.value === null) return { ...result, verdict: "inconclusive" };
+    // An application that makes no call has no outage, but a change that silences it is no fix.
+    return result.samples === 0 ? { ...result, verdict: "inconclusive", reason: "nothing was measured" } : result;
   };
   const results = limits.map(resultOf);
   const having = (wanted: ThresholdResult["verdict"]) => results.find(({ verdict }) => verdict === wanted);

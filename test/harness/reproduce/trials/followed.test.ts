@@ -98,8 +98,9 @@ test("a run that is inconclusive, or has no value that meets the threshold, prov
     run(6, 1, { isSlowed: true }),
     trialOf(verdictOf({}), []),
     { ...run(2), thresholds: timedOut },
+    { ...run(2), thresholds: run(2).thresholds.map((result) => ({ ...result, samples: 0 })) },
   ];
-  assert.equal(unproven.filter(({ status }) => status === "PASS").length, 3);
+  assert.equal(unproven.filter(({ status }) => status === "PASS").length, 4);
   for (const trial of unproven) {
     const { kind, outcome, threshold } = await verify([run(25)], [trial], "put.run.outage");
     assert.deepEqual([kind, outcome.exitCode, threshold.new], ["unknown", 3, []]);
@@ -115,6 +116,13 @@ test("unasked, fixed says that only a threshold failed, and prints the command t
   assert.match(headline, /^The old build only missed the threshold put.run.outage < 5s, in 15 of 15 runs/);
   assert.deepEqual([outcome.exitCode, next.map(({ command }) => command)], [3, ["fixed --check put.run.outage"]]);
   assert.deepEqual([lines[0].endsWith("--check put.run.outage"), lines.join().match(/--check/g).length], [true, 1]);
+});
+
+test("a check that threw is not hidden by the advice to follow a threshold", async () => {
+  const threw = run(25, 1, { facts: { liveness: [doubt("check-threw")] } });
+  const { headline, next } = fixedResult(await verify([threw], [run(2)]), "", (check) => `fixed --check ${check}`);
+  assert.match(headline, /^A check threw an error/);
+  assert.doesNotMatch(JSON.stringify(next), /--check/);
 });
 
 test("a threshold never displaces a rare violation, and one that is asked for does not hide it", async () => {
