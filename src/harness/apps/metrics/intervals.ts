@@ -42,9 +42,9 @@ export class AppIntervals {
 
   constructor({ plan, events, durationNs, disrupted, recoveryNs }: RunSoFar) {
     this.#periods = new Periods(plan.phases, events, durationNs);
-    this.named = this.#periods.intervals;
-    this.#hasOpenLoop = hasOpenLoopInterval(plan);
     this.#faults = faultTimes(events);
+    this.named = prolonged(this.#periods, this.#faults, durationNs);
+    this.#hasOpenLoop = hasOpenLoopInterval(plan);
     // A fault on an instance does not disrupt the store, but the application is not healthy in it.
     const ofAllFaults = faultEffects(events).map(({ startNs, endNs }) => ({ startNs, endNs: endNs + recoveryNs }));
     const unhealthy = new SpanSet([...disrupted, ...ofAllFaults, ...this.named.filter(({ isRelist }) => isRelist)]);
@@ -59,8 +59,11 @@ export class AppIntervals {
 
   /** The intervals of a call. As with the load's requests, one that is in flight when a fault starts is the fault's. */
   ofCall({ startNs, endNs }: Span): readonly string[] {
-    const first = this.named[this.#periods.latestAt(startNs)];
+    const index = this.#periods.latestAt(startNs);
+    const first = this.named[index];
     if (first === undefined || !isWithin(startNs, first)) return [];
+    const isAfterPhase = !isWithin(startNs, this.#periods.intervals[index] as Interval);
+    if (isAfterPhase) return this.#namesOf(first);
     const phase = first.phase.name;
     const names = this.#namesOf(this.named[this.#periods.intervalOf(startNs, endNs, phase)] as Interval);
     return this.#healthy.intervalOf(startNs, endNs, phase) < 0 ? names : [...names, HEALTHY];
@@ -100,6 +103,25 @@ export class AppIntervals {
   #namesOf({ name, phase }: Interval): readonly string[] {
     return this.#hasOpenLoop && phase.loop.kind === "open" ? [name, OPEN_LOOP, WHOLE_RUN] : [name, WHOLE_RUN];
   }
+}
+
+/**
+ * The intervals of the load, of which the last in a phase lasts until its faults have healed. The load pauses while a
+ * fault outlasts its phase, as with `until: lease-expired`, but an application goes on, and loses its lease just then.
+ */
+function prolonged(
+  { intervals, timed }: Periods,
+  faults: ReturnType<typeof faultTimes>,
+  durationNs: number,
+): readonly Interval[] {
+  return intervals.map((interval, i) => {
+    const { endNs } = interval;
+    if (intervals[i + 1]?.startNs === endNs) return interval;
+    const nextPhaseNs = timed.find(({ startNs }) => startNs >= endNs)?.startNs ?? durationNs;
+    const own = faults.filter(({ name, startNs }) => interval.faults.includes(name) && startNs < endNs);
+    const healedNs = own.reduce((latest, fault) => Math.max(latest, fault.endNs), endNs);
+    return { ...interval, endNs: Math.min(healedNs, nextPhaseNs) };
+  });
 }
 
 /** `intervals` must be disjoint and sorted by time. */

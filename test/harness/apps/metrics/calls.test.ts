@@ -117,6 +117,22 @@ test("a timeout makes a latency worse, and a latency that falls on one meets no 
   match(threshold("cut.call-p99 < 5s"), /^inconclusive: too few samples \(200 of 1,000\)/);
 });
 
+test("the time by which a fault outlasts its phase belongs to that fault, and to the run", () => {
+  const views = { changes: [{ startNs: 0, endNs: ns(62) }], instances: new Map() };
+  for (const name of ["w-n1", "w-n2"])
+    views.instances.set(name, { lags: [{ startNs: ns(60.2), endNs: ns(61.2) }], isComplete: true });
+  const { value, seconds } = run(
+    (script) => script.call(20, 0.01).call(60.1, 1.2, "unserved").call(61.6, 0.1, "unserved", { instance: 1 }),
+    { healed: { atNs: ns(61.5) }, views },
+  );
+  for (const where of ["cut", "run"])
+    deepEqual(
+      [value(`${where}.call-errors`), seconds(`${where}.call-outage`), seconds(`${where}.view-lag`)],
+      [0.5, 1.2, 1],
+    );
+  equal(value("healthy.call-errors"), undefined);
+});
+
 test("an application may have the name of another subject", () => {
   for (const name of ["request", "put", "cluster", "watch", "list"]) {
     const { threshold } = run((script) => script.call(12, 1, "unserved").call(40, 0, null), { name });
