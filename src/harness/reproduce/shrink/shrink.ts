@@ -32,6 +32,8 @@ export interface ShrinkOptions extends PlanBasics {
   /** The checks that a plan gets by default. */
   readonly checksOf: (plan: Plan) => readonly string[];
   readonly runsMax: number;
+  /** How many of those runs the search leaves to its caller. Default: none. */
+  readonly runsReserved?: number;
   /** No run starts after this time, nor after the series' own budget. Default: unlimited. */
   readonly budgetMs?: number | undefined;
 }
@@ -349,10 +351,10 @@ class Shrinker {
 
   /** Call only when there is a run to start: if it may not, the result is marked as incomplete. */
   #isSpent(share: number): boolean {
-    const { runsMax } = this.#options;
+    const { runsMax, runsReserved = 0 } = this.#options;
     const reason = this.#series.isInterrupted
       ? "the search was stopped early"
-      : this.#runs >= share * runsMax
+      : this.#runs >= share * (runsMax - runsReserved)
         ? `the limit of ${plural(runsMax, "run")} was reached`
         : this.#series.elapsedMs - this.#startMs >= share * this.#budgetMs
           ? "the time ran out"

@@ -51,7 +51,7 @@ export class ThresholdMeter {
     const twoRunsMs = 2 * (loadDurationMs(plan) + RUN_OVERHEAD_MS);
     return {
       ...options,
-      runsMax: Math.max(1, runsMax - Math.min(CONTROL_RUNS, Math.ceil(CONTROL_SHARE * runsMax))),
+      runsReserved: Math.min(CONTROL_RUNS, Math.ceil(CONTROL_SHARE * runsMax), runsMax - 1),
       budgetMs: Math.max(budgetMs / 2, Math.min((1 - CONTROL_SHARE) * budgetMs, budgetMs - twoRunsMs)),
     };
   }

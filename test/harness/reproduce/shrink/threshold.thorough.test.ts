@@ -111,6 +111,7 @@ test("a search that reaches its limit has left room for a run without faults", a
   for (const limits of [[3], [200, 70_000]]) {
     const { text, tried } = await shrink(plan, secondsIn, ...limits);
     assert.match(text, /Without its faults, the plan meets put.steady.max < 1s/);
+    assert.match(text, /may not be minimal: the (limit of 3 runs was reached|time ran out)/);
     assert.equal(tried.length, limits.length === 1 ? 3 : 4);
   }
   assert.match((await shrink(plan, secondsIn, 1)).text, /ended before the plan could run without its faults/);

@@ -1,12 +1,20 @@
 /** When `shrink`, `fixed` and `bisect` follow a threshold, and what `fixed` concludes from one. */
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { fixedResult } from "../../../../src/commands/fixed.ts";
+import { BUILT_IN } from "../../../../src/harness/registry.ts";
+import { shrinkRun } from "../../../../src/harness/reproduce/shrink/shrink-run.ts";
 import { testFix } from "../../../../src/harness/reproduce/trials/fixed.ts";
 import { chooseFollowed, nameOf } from "../../../../src/harness/reproduce/trials/followed.ts";
+import { TrialRunner } from "../../../../src/harness/reproduce/trials/runner.ts";
 import { type Trial, trialOf } from "../../../../src/harness/reproduce/trials/trial.ts";
+import { Series } from "../../../../src/harness/run/series/series.ts";
+import { temporaryDirectory } from "../../cluster/support.ts";
+import { FakeContext } from "../../run/series/series-context.ts";
 import { doubt, EXPIRY, verdictOf } from "../failures.ts";
-import { planWith, trialWith } from "../thresholds.ts";
+import { planWith, trialWith, verdictWith } from "../thresholds.ts";
 
 const PLAN = planWith(["put.run.longest < 9s", "put.run.outage > 1s", "put.run.outage < 5s"]);
 const CRASHED = { facts: { crashed: ["n1"] } };
@@ -53,6 +61,22 @@ test("a name that cannot be followed is refused with what can", () => {
     [run(8, 10, { isStalled: true }), "put.run.max", /RUN could not decide .*, but the host stalled$/],
   ];
   for (const [recorded, name, message] of cases) assert.throws(() => chosen(recorded, name), message);
+});
+
+test("unasked, shrink says that only a threshold failed, and prints the command that follows it", async (t) => {
+  const folder = temporaryDirectory(t);
+  writeFileSync(join(folder, "verdict.json"), JSON.stringify(verdictWith(PLAN, { "put.run.outage": 8 })));
+  writeFileSync(join(folder, "events.jsonl"), "");
+  const series = new Series(new FakeContext());
+  const result = { reportPath: join(folder, "report.html"), samples: {} };
+  const runs = t.mock.method(series, "run", () => Series.prototype.run.call(series, "", async () => result));
+  const request = { source: "bug.yaml", plan: PLAN, runsMax: 9, commandWith: (check) => `shrink --check ${check}` };
+  await assert.rejects(shrinkRun(request, new TrialRunner(series, { registry: BUILT_IN })), {
+    kind: "inconclusive",
+    message:
+      /only the threshold put.run.outage < 5s failed in 20 runs; to follow it, run shrink --check put.run.outage$/,
+  });
+  assert.equal(runs.mock.callCount(), 20);
 });
 
 /** Each build cycles through its runs. */
