@@ -57,7 +57,11 @@ export function chooseFollowed(
   const failure = selectFailure(recorded.failures, name);
   if (failure !== null) return failure;
   const missed = missedIn(recorded).map(({ figure }) => figure);
-  if (name === undefined) return missed[0] === undefined ? null : chooseThreshold(source, recorded, plan, missed[0]);
+  if (name === undefined) {
+    // `--set` may have removed the threshold.
+    const kept = missed.find((metric) => thresholdsNamed(metric, readThresholds(plan).thresholds).length > 0);
+    return kept === undefined ? null : chooseThreshold(source, recorded, plan, kept);
+  }
   const names = new Set([...recorded.failures.map(splitName(name).class ? failureText : followedName), ...missed]);
   throw new RunError(`${source} has no failure "${name}"; it has ${[...names].join(", ") || "none"}`, "usage");
 }

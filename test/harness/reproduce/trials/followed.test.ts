@@ -163,3 +163,10 @@ test("the option --check of fixed also chooses among failures", async () => {
   assert.deepEqual([failure, rate.failed], ["crash", 7]);
   assert.match((await verify(old, [run(2)], "watch")).text, /\(lease \(Expiry\)\), but none .* this failure: watch$/);
 });
+
+test("a missed threshold that `--set` has removed is not followed", () => {
+  const plan = planWith(["put.run.outage < 5s"]);
+  const missed = trialWith(plan, { "put.run.outage": 9 });
+  assert.equal(chosen(missed, undefined, plan), "threshold put.run.outage < 5s");
+  assert.equal(chosen(missed, undefined, planWith([])), null);
+});
