@@ -78,6 +78,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
     effect: { "back after": 1 },
   },
   "replace-member": { fault: { "replace-member": { ...n3, learner: true } }, effect: { "replaced after": 1 } },
+  // In the partition, n2 reaches only n1, which has not seen its removal.
+  "replace-n2": { fault: { "replace-member": { member: "n2" } }, effect: { "replaced after": 1 } },
   shrink: { fault: { shrink: { to: 4 } }, effect: { "grown again after": 1 } },
   grow: { fault: { grow: { by: 1 } } },
   reconfigure: {

@@ -15,7 +15,7 @@ import { changesOf } from "./changes.ts";
 import { keepDown } from "./down.ts";
 import { setLearner } from "./learners.ts";
 import { lockMembership } from "./membership-lock.ts";
-import { Operator } from "./operator.ts";
+import { BRIEFLY, Operator } from "./operator.ts";
 import { waitUntilServing } from "./rolling.ts";
 import type { Rotation } from "./rotation.ts";
 
@@ -24,6 +24,9 @@ import type { Rotation } from "./rotation.ts";
  * learner must catch up first.
  */
 const CHANGE_TIMEOUT_MS = 60_000;
+
+/** How long a member that is cut off or paused may hold up the return of a removed one. */
+const STALE_PEER_TIMEOUT_MS = 30_000;
 
 /** The smallest cluster that keeps a quorum without one of its voters, and so can remove it safely. */
 export const REMOVAL_VOTERS_MIN = 3;
@@ -60,6 +63,7 @@ interface Joiner {
  */
 export class Membership {
   readonly #context: FaultContext;
+  readonly #operator: Operator;
   readonly #sender: AdminSender;
   readonly #rotation: Rotation;
   readonly #removed = new Map<string, Joiner>();
@@ -69,6 +73,7 @@ export class Membership {
   constructor(context: FaultContext) {
     this.#context = context;
     const operator = new Operator(context);
+    this.#operator = operator;
     this.#sender = new AdminSender(context, operator);
     this.#rotation = operator.rotation("quorum", () =>
       operator.runningVoters().filter((name) => !this.#removed.has(name)),
@@ -249,6 +254,7 @@ export class Membership {
 
   async #add(member: string, joiner: Joiner, isLearner: boolean): Promise<void> {
     const { peerUrls } = joiner;
+    if (joiner.oldId === null && !joiner.isStartedEarly) await this.#awaitPredecessorForgotten(member, joiner);
     this.#context.recordStanding(member, isLearner ? "outside" : "changing");
     const members = await this.#retry(member, "added", async (through) => {
       const members = await this.#membersAt(through);
@@ -281,6 +287,28 @@ export class Membership {
     if (!isLearner) return;
     const { beforeLearnerStarts } = changesOf(this.#context.cluster);
     for (const listener of [...beforeLearnerStarts]) await listener({ name: member, id: joiner.newId });
+  }
+
+  /**
+   * A joining member takes its id from the first peer that responds. If that peer still lists a removed member with the
+   * same URL, Go etcd takes the old id and etcd-ts refuses to start, which would be no fault of the store.
+   */
+  async #awaitPredecessorForgotten(member: string, joiner: Joiner): Promise<void> {
+    const mayList = (peer: string): Promise<boolean> =>
+      this.#operator
+        .at(peer)
+        .cluster.memberList({}, BRIEFLY)
+        .then(
+          ({ members }) => members.some((each) => each.name !== "" && hasPeerUrls(joiner, each)),
+          // A paused peer responds with its stale list when it resumes. A spare rarely has a predecessor.
+          () => this.#removed.has(member),
+        );
+    const isForgotten = async (): Promise<boolean> => {
+      const peers = this.#operator.runningVoters().filter((name) => name !== member);
+      return !(await Promise.all(peers.map(mayList))).includes(true);
+    };
+    const signal = this.#context.interrupted;
+    await pollUntil(isForgotten, { clock: nodeClock, intervalMs: 50, timeoutMs: STALE_PEER_TIMEOUT_MS, signal });
   }
 
   async #membersAt(through: string): Promise<readonly Member[]> {

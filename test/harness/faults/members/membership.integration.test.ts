@@ -7,7 +7,7 @@ import { begin, fakeCluster, killable } from "../support.ts";
 
 const SERVING = { range: async () => undefined };
 
-/** Replaces n2 while n1 has a stale member list and commits nothing. Resolves with the number of requests to n1. */
+/** Replaces n2 while n1 commits nothing, and lists stale members five times. Resolves with the changes sent to n1. */
 async function replaceBesideStaleMember(t: TestContext, readsOfStale: object): Promise<number> {
   const fake = await fakeCluster(t);
   fake.claims.servesLinearizable = true;
@@ -20,6 +20,7 @@ async function replaceBesideStaleMember(t: TestContext, readsOfStale: object): P
     memberList: async () => ({ members }),
     memberRemove: async (id: bigint) => (members = members.filter((each) => each.id !== id)),
     memberAdd: async (added: { peerUrls: string[]; isLearner: boolean }) => {
+      assert.ok(memberList.mock.callCount() > 5, "n1 could still tell the new member its predecessor's id");
       members = [...members, { id: 4n, name: "", ...added }];
       return { members };
     },
@@ -27,7 +28,7 @@ async function replaceBesideStaleMember(t: TestContext, readsOfStale: object): P
       (members = members.map((each) => (each.id === id ? { ...each, isLearner: false } : each))),
   };
   const late = t.mock.fn(() => Promise.reject(new Error("etcdserver: request timed out")));
-  const memberList = t.mock.fn(async () => ({ members: old }));
+  const memberList = t.mock.fn(async () => ({ members: memberList.mock.callCount() < 5 ? old : members }));
   const stale = { kv: readsOfStale, cluster: { memberList, memberRemove: late, memberAdd: late } };
   const at = (member: string) => (member === "n1" ? stale : { kv: SERVING, cluster: current }) as unknown as EtcdClient;
   t.mock.method(Operator.prototype, "at", at);
@@ -35,7 +36,7 @@ async function replaceBesideStaleMember(t: TestContext, readsOfStale: object): P
   await (await effect).sustain?.(AbortSignal.abort());
   assert.deepEqual(emptied, ["n2"]);
   assert.deepEqual(members.at(-1), { id: 4n, name: "", peerUrls: ["http://n2"], isLearner: false });
-  return late.mock.callCount() + memberList.mock.callCount();
+  return late.mock.callCount();
 }
 
 test("a member is replaced and promoted even if the first member contacted has a stale member list", async (t) => {
