@@ -20,6 +20,7 @@ const IN_FLIGHT_BYTES = 2 * 1024 * 1024;
 const DEADLINE_MIN_NS = 10e9;
 /** A round reads its outcomes back from the recorder, which keeps only so many across the end of an epoch. */
 const ROUND_MAX_REQUESTS = RECENT_OPERATIONS;
+const TOO_SLOW = "the store was too slow";
 const RETRY_PAUSE_MS = 100;
 /** The preload gives up after this long without a success, or after this long plus `KEY_TIMEOUT_MS` for each key. */
 const IDLE_TIMEOUT_MS = 30_000;
@@ -129,6 +130,7 @@ async function sendAll(
   };
   const retries: number[] = [];
   let fresh = 0;
+  let failure = TOO_SLOW;
   for (;;) {
     const before = { ...tally, rows: operations.length };
     const sent: number[] = [];
@@ -147,7 +149,8 @@ async function sendAll(
       },
     };
     await runLanes({ ...options, stopped: () => {} }, lanes, source, Number.POSITIVE_INFINITY);
-    let failure = "the store was too slow";
+    // The last round may begin after the deadline and send nothing, which must not hide the error before it.
+    if (sent.length > 0) failure = TOO_SLOW;
     for (const [offset, index] of sent.entries()) {
       const row = before.rows + offset;
       if (operations.isOk(row)) continue;

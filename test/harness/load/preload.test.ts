@@ -25,12 +25,12 @@ const SUCCESS = {
   responses: [],
 };
 
-async function preload(errorOf: (request: number) => GrpcError | "silence" | null) {
+async function preload(errorOf: (request: number) => GrpcError | "silence" | null, latencyMs = 50) {
   const bench = new Bench(5);
   let requests = 0;
   bench.serve = (done) => {
     const error = errorOf(requests++);
-    if (error !== "silence") bench.clock.after(50, () => done(error, error === null ? SUCCESS : null));
+    if (error !== "silence") bench.clock.after(latencyMs, () => done(error, error === null ? SUCCESS : null));
   };
   let failure: string | null | undefined;
   const clients = [{ member: "n1", link: { connection: {} } }];
@@ -144,4 +144,13 @@ test("only a large data set is batched, if the profile allows it, and as far as 
   const batchWith = (valueBytes: number): readonly number[] =>
     batchOf({ keys: new Keys(large.keys), values: new Values(valueBytes) }, 5, 8);
   assert.deepEqual([16, 100_000, 1_000_000].map(batchWith), [[5, 6, 7], [5, 6], [5]]);
+});
+
+test("a preload that gives up names the last error, also if its deadline passes between two rounds", async () => {
+  const tooLarge = new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: request is too large");
+  for (const latencyMs of [50, 150, 250, 350])
+    assert.equal(
+      (await preload(() => tooLarge, latencyMs)).failure,
+      "n1: invalid argument: etcdserver: request is too large",
+    );
 });
