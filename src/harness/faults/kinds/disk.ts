@@ -306,6 +306,9 @@ async function readSyncs(
   signal?: AbortSignal,
 ): Promise<Syncs | null> {
   if (!isMember(cluster, member)) return null;
+  // Waiting for a paused member would delay the fault, and count the pause as a slow sync. A limit on its writes can be
+  // verified without its syncs, but a delay by hooks cannot.
+  if (isHeld(cluster, member, "paused") && !cluster.builds.initial.capabilities.includes("disk-hooks")) return null;
   const { walFsync, counters } = (await cluster.scrape(member, SCRAPE_TIMEOUT_MS, signal)) ?? {};
   return walFsync === undefined ? null : { ...walFsync, walBytes: counters?.walBytes };
 }

@@ -11,6 +11,7 @@ import { clip } from "../../model/format.ts";
 import { duration } from "../../plan/duration.ts";
 import type { Draw, FaultRanges } from "../../plan/ranges.ts";
 import { type ActiveFault, type FaultContext, UnverifiedError } from "../fault.ts";
+import { isHeld } from "../holds.ts";
 import { pollingForElection, waitForLeader } from "./leaders.ts";
 import { votersOf } from "./learners.ts";
 import { Rotation } from "./rotation.ts";
@@ -121,11 +122,12 @@ export class Operator {
     return new Rotation({
       members,
       polling: pollingForElection(this.#context.interrupted, this.#context.storeSettings),
-      serves: (member) =>
-        read(member).then(
+      serves: async (member) =>
+        !isHeld(this.#context.cluster, member, "paused") &&
+        (await read(member).then(
           () => true,
           () => false,
-        ),
+        )),
     });
   }
 

@@ -4,6 +4,7 @@ import { mock, test } from "node:test";
 import type { LaunchedCluster } from "../../../../src/harness/cluster/cluster.ts";
 import type { Syncs } from "../../../../src/harness/cluster/disk-faults.ts";
 import type { FaultContext } from "../../../../src/harness/faults/fault.ts";
+import { hold } from "../../../../src/harness/faults/holds.ts";
 import { DISK } from "../../../../src/harness/faults/kinds/disk.ts";
 import type { FaultMetric } from "../../../../src/harness/model/events.ts";
 import type { ServerBuild } from "../../../../src/harness/targets/target.ts";
@@ -24,6 +25,7 @@ interface Case {
   readonly writes?: number;
   readonly waitedMs?: number;
   readonly hasDelayedSync?: boolean;
+  readonly isPausedAtEnd?: boolean;
 }
 
 /** Injects and verifies a fault of `FAULT_MS` on a member whose syncs usually take 10 ms. */
@@ -51,6 +53,7 @@ async function run(given: Case) {
     walFsync = before &&
       during && { count: before.count + during.count, sumSeconds: before.sumSeconds + during.sumSeconds };
     now.mock.mockImplementation(() => FAULT_MS);
+    if (given.isPausedAtEnd) await hold(cluster, ["n1"], "paused", async () => undefined);
     const reason = await fault.verifyAtEnd?.();
     return { description: fault.description, isRegulated, reason, metrics, mean: metrics.get("a sync took") };
   } finally {
@@ -99,6 +102,12 @@ test("a limit that also holds up the member's metrics has had an effect, and war
   const { reason, metrics } = await run({ during: null });
   assert.equal(reason, null);
   assert.match(metrics.get("writes delayed on n1")?.warning ?? "", /^n1 did not report .* so its delay is unknown$/);
+});
+
+test("another fault's pause is not reported as the delay of the disk", async () => {
+  const { reason, mean, metrics } = await run({ during: tenOf(1900), isPausedAtEnd: true });
+  assert.deepEqual([reason, mean], [null, undefined]);
+  assert.match(metrics.get("writes delayed on n1")?.warning ?? "", /its delay is unknown$/);
 });
 
 test("many quick syncs that fill most of the fault are no delay", async () => {

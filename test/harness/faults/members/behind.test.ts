@@ -1,6 +1,7 @@
 /** Appending entries while a member is away. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { hold } from "../../../../src/harness/faults/holds.ts";
 import { leaveBehind } from "../../../../src/harness/faults/members/behind.ts";
 import { Operator } from "../../../../src/harness/faults/members/operator.ts";
 
@@ -46,4 +47,12 @@ test("the entries go through the members that serve, also after one of them has 
   await leaveBehind(["n1"], contextOf(["n1", "n2", "n3", "n4", "n5", "n6", "n7"]));
   assert.deepEqual(new Set(lost), new Set(["n3"]));
   assert.ok(lost.length <= 64, `${lost.length} writes went to n3`);
+});
+
+test("a member that another fault has paused is skipped without a request", async (t) => {
+  const at = t.mock.method(Operator.prototype, "at", () => ({ kv: { range: async () => {}, txn: async () => {} } }));
+  const context = contextOf(["n1", "n2", "n3", "n4", "n5"]);
+  await hold(context.cluster, ["n2"], "paused", async () => undefined);
+  await leaveBehind(["n1"], context);
+  assert.deepEqual(new Set(at.mock.calls.map((call) => call.arguments[0])), new Set(["n3", "n4", "n5"]));
 });
