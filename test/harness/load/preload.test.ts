@@ -148,7 +148,7 @@ test("only a large data set is batched, if the profile allows it, and as far as 
 
 test("a preload that gives up names the last error, also if its deadline passes between two rounds", async () => {
   const tooLarge = new GrpcError(StatusCode.INVALID_ARGUMENT, "etcdserver: request is too large");
-  for (const latencyMs of [50, 150, 250, 350])
+  for (const latencyMs of [50, 550])
     assert.equal(
       (await preload(() => tooLarge, latencyMs)).failure,
       "n1: invalid argument: etcdserver: request is too large",
