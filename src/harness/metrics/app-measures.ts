@@ -85,17 +85,17 @@ export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
     ...OF_APP,
     label: "lost holds",
     definition:
-      "The holds of a lock or leadership whose lease or key was taken from the holder, or whose lease it could not renew for a whole TTL.",
+      "The holds of a lock or leadership whose lease or key was taken from the holder, or whose lease it could not renew for a whole TTL. Without `leads`, the leases that an instance lost although it kept them alive, such as its session.",
     unit: "count",
     aggregation: "sum",
     overRuns: "worst",
     isIncident: true,
-    ...needing("leads"),
+    ...needing("command"),
     read({ app }) {
       const counts = app?.instances.flatMap(({ lostHolds }) => lostHolds ?? []) ?? [];
       return counts.length === 0 ? undefined : { value: sum(counts) };
     },
-    whyNoValue: () => "it needs a hold, and all of the application's output and traffic",
+    whyNoValue: () => "it needs a hold or, without `leads`, a lease, and all of the application's output and traffic",
   },
 };
 

@@ -7,8 +7,8 @@
 export const CALL_ERRORS = ["unserved", "timeout", "disconnected"] as const;
 export type CallError = (typeof CALL_ERRORS)[number];
 
-/** What an instance can suffer: failing calls, an outage, a lack of connections, a lagging view, and a lost hold. */
-export const SYMPTOMS = ["errors", "outage", "unconnected", "lag", "lost-hold"] as const;
+/** What an instance can suffer: failing calls, an outage, a lack of connections, a lagging view, and a loss. */
+export const SYMPTOMS = ["errors", "outage", "unconnected", "lag", "lost-hold", "lost-lease"] as const;
 export type Symptom = (typeof SYMPTOMS)[number];
 
 interface Period {
@@ -33,7 +33,7 @@ export interface InstanceSummary {
   readonly unseen?: { readonly ns: number; readonly reason: string };
   /** Absent without `view`. Unless it `isComplete`, some lags were not measured. */
   readonly lag?: LongestWait & { readonly isComplete: boolean };
-  /** Absent without `leads`, or if output was dropped. */
+  /** Without `leads`, its lost leases. Absent if the application held nothing, or its records are incomplete. */
   readonly lostHolds?: number;
   /** What it suffered beyond all that the faults imply and that a healthy failover shows. Absent if nothing. */
   readonly symptoms?: readonly Symptom[];

@@ -24,6 +24,8 @@ interface Owned {
 interface OwnedLease extends Owned {
   readonly ttlMs: number;
   renewedNs: number;
+  /** When each instance that still wants it last sent a keepalive. */
+  readonly keepalivesNs: Map<string, number>;
   /** It cannot expire before this. */
   expiresNs: number;
   /** When a fault announced its revocation. */
@@ -64,14 +66,23 @@ export class Ownership {
     if (!this.#hasRoom(this.#leases, id, instance)) return;
     const nowNs = this.#nowNs();
     const renewal = { renewedNs: nowNs, seenNs: nowNs, expiresNs: nowNs + ttlMs * 1e6 - RESPONSE_DELAY_NS };
-    const lease = { ...(this.#leases.get(id) ?? this.#unowned()), ...renewal, ttlMs };
+    const known = this.#leases.get(id) ?? { ...this.#unowned(), keepalivesNs: new Map<string, number>() };
+    const lease = { ...known, ...renewal, ttlMs };
     this.#leases.set(id, lease);
     if (!lease.owners.has(instance)) this.#record({ kind: "lease-granted", instance, lease: id.toString(16), ttlMs });
     lease.owners.add(instance);
   }
 
+  renewing(instance: string, id: bigint): void {
+    this.#leases.get(id)?.keepalivesNs.set(instance, this.#nowNs());
+  }
+
   revoking(instance: string, id: bigint): void {
-    this.#leases.get(id)?.removers.set(instance, this.#nowNs());
+    const lease = this.#leases.get(id);
+    if (lease === undefined) return;
+    lease.removers.set(instance, this.#nowNs());
+    // A client also revokes a lease that it has failed to renew for a whole TTL, which is not letting it go.
+    if (this.#nowNs() < lease.renewedNs + lease.ttlMs * 1e6 - RESPONSE_DELAY_NS) lease.keepalivesNs.delete(instance);
   }
 
   revokingByFault(id: bigint): void {
@@ -187,17 +198,20 @@ export class Ownership {
     return end === undefined || end.by === "unknown" ? unansweredEnd(key) : end;
   }
 
-  #endLease(id: bigint, { owners, ttlMs, renewedNs }: OwnedLease, end: End): void {
+  #endLease(id: bigint, { owners, ttlMs, renewedNs, keepalivesNs }: OwnedLease, end: End): void {
     this.#leases.delete(id);
-    for (const instance of owners)
+    for (const instance of owners) {
+      const keepaliveNs = keepalivesNs.get(instance);
       this.#record({
         kind: "lease-ended",
         instance,
         lease: id.toString(16),
         ttlMs,
         renewedNs,
+        ...(keepaliveNs !== undefined && { keepaliveNs }),
         ...endingFor(instance, end),
       });
+    }
     for (const [key, owned] of this.#keys) if (owned.lease === id) this.#removeKey(key, owned, end, null);
   }
 

@@ -69,6 +69,7 @@ export class TrafficRecorder {
       case "leased":
         this.ownership.leased(instance, event.lease, event.ttlMs);
         break;
+      case "renewing":
       case "revoking":
       case "revoked":
         this.ownership[event.kind](instance, event.lease);

@@ -10,7 +10,7 @@ import { type ClaimedHold, Claims, commonKey, lossNs } from "./claims.ts";
 import { endsUnseen, faultEffects, type Hold, holdsByLock } from "./holds.ts";
 
 /** A client may count the TTL from before the response that the gateway saw. */
-const OVERDUE_SHARE = 0.95;
+export const OVERDUE_SHARE = 0.95;
 
 export interface LockHold extends ClaimedHold {
   /** The holder released voluntarily: with its lease and key intact, outside any fault and its recovery. */

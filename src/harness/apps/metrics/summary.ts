@@ -12,6 +12,7 @@ import type { CallMeter } from "./call-meter.ts";
 import { type CallTallies, type Failures, type IntervalTally, longer, longest } from "./call-tallies.ts";
 import { faultEffects } from "./holds.ts";
 import { AppIntervals, type RunSoFar } from "./intervals.ts";
+import { lostLeasesNs, showsLeases } from "./leases.ts";
 import { lostHoldsOf } from "./locks.ts";
 import { type Circumstances, type InstanceHistory, symptomsOf } from "./symptoms.ts";
 import { agesIn, NOTABLE_WAIT_NS } from "./waits.ts";
@@ -49,18 +50,24 @@ export function summarizeApp(
   const intervals = new AppIntervals(run);
   tallies.count(intervals);
   const lostHolds = app.leads === undefined ? null : lostHoldsOf(records, run.events);
-  const instances = meters.map(
-    (meter): Instance => ({
+  // Without `leads`, what an instance holds is each lease that it keeps alive.
+  const holdsLeases = app.leads === undefined && showsLeases(records);
+  const instances = meters.map((meter): Instance => {
+    const unseen = unseenPeriods(meter, run);
+    return {
       instance: meter.instance,
       failures: tallies.failuresOf(meter.instance),
       outages: tallies.outagesOf(meter.instance),
       unconnected: meter.unconnected,
-      unseen: unseenPeriods(meter, run),
+      unseen,
       lags: views?.instances.get(meter.instance)?.lags ?? [],
       lostHoldsNs: (lostHolds ?? []).flatMap(({ instance, atNs }) => (instance === meter.instance ? atNs : [])),
-    }),
-  );
-  const summarizers = instances.map(({ instance, unseen, lostHoldsNs }, i) => {
+      lostLeasesNs: holdsLeases ? lostLeasesNs(meter.instance, records, unseen) : [],
+    };
+  });
+  const countsLosses = lostHolds !== null || holdsLeases;
+  const summarizers = instances.map(({ instance, unseen, ...history }, i) => {
+    const lossesNs = [...history.lostHoldsNs, ...history.lostLeasesNs];
     const symptoms = symptomsOf(instances[i] as Instance, intervals.named, circumstances);
     const lags = longestByInterval(instances[i]?.lags ?? [], intervals);
     const isComplete = views?.instances.get(instance)?.isComplete ?? false;
@@ -69,7 +76,7 @@ export function summarizeApp(
       ...tallies.in(name).of(instance),
       ...unseenIn(unseen, time),
       ...(views && { lag: { ...(lags.get(name) ?? { ns: 0 }), isComplete } }),
-      ...(lostHolds && { lostHolds: lostHoldsNs.filter((atNs) => time.touches(atNs, atNs)).length }),
+      ...(countsLosses && { lostHolds: lossesNs.filter((atNs) => time.touches(atNs, atNs)).length }),
       ...(symptoms.has(name) && { symptoms: [...(symptoms.get(name) ?? [])] }),
     });
   });

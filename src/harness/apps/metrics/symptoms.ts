@@ -39,6 +39,7 @@ export interface InstanceHistory {
   readonly unconnected: readonly Span[];
   readonly lags: readonly Span[];
   readonly lostHoldsNs: readonly number[];
+  readonly lostLeasesNs: readonly number[];
 }
 
 /** The symptoms in each of the `intervals` that has any, by name. */
@@ -70,8 +71,12 @@ export function symptomsOf(
   addWaits("lag", history.lags, failovers);
 
   // A new leader extends all leases, so a healthy failover costs no hold.
-  for (const atNs of history.lostHoldsNs.filter((one) => !implied.touches(one, one)))
-    for (const interval of overlapping(intervals, { startNs: atNs, endNs: atNs + 1 })) add("lost-hold", interval);
+  const addLosses = (symptom: Symptom, lossesNs: readonly number[]): void => {
+    for (const atNs of lossesNs.filter((one) => !implied.touches(one, one)))
+      for (const interval of overlapping(intervals, { startNs: atNs, endNs: atNs + 1 })) add(symptom, interval);
+  };
+  addLosses("lost-hold", history.lostHoldsNs);
+  addLosses("lost-lease", history.lostLeasesNs);
   return symptoms;
 }
 

@@ -27,6 +27,8 @@ export type TrafficEvent =
   | { readonly kind: "wrote" }
   /** A lease was granted or renewed. */
   | { readonly kind: "leased"; readonly lease: bigint; readonly ttlMs: number }
+  /** A keepalive was sent. */
+  | { readonly kind: "renewing"; readonly lease: bigint }
   /** A revocation was sent, and was confirmed. */
   | { readonly kind: "revoking" | "revoked"; readonly lease: bigint }
   | { readonly kind: "asked"; readonly key: string }

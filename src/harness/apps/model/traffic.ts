@@ -38,6 +38,8 @@ export type TrafficRecord = { readonly instance: string } & (
       readonly lease: string;
       readonly ttlMs: number;
       readonly renewedNs: number;
+      /** When the instance last sent a keepalive. Absent if it sent none or let the lease go, and up to 0.8.0. */
+      readonly keepaliveNs?: number;
     } & Ending)
   /**
    * The instance sent a Lock, a Campaign, or a transaction that puts `key` if it is absent or puts it with a lease on

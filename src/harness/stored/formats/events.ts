@@ -255,7 +255,13 @@ export const APP_RECORD: Format<AppRecord> = format(
     ofInstance.extend({ kind: z.literal("unobserved"), reason: text }),
     ofInstance.extend({ kind: z.literal("contact"), traffic: z.enum(TRAFFIC_KINDS) }),
     ofInstance.extend({ kind: z.literal("lease-granted"), lease: text, ttlMs: number }),
-    ending.extend({ kind: z.literal("lease-ended"), lease: text, ttlMs: number, renewedNs: number }),
+    ending.extend({
+      kind: z.literal("lease-ended"),
+      lease: text,
+      ttlMs: number,
+      renewedNs: number,
+      keepaliveNs: number.optional(),
+    }),
     ofInstance.extend({ kind: z.literal("asked"), key: text }),
     ofInstance.extend({
       kind: z.literal("key-owned"),

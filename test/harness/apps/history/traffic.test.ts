@@ -61,6 +61,20 @@ test("a lease that a read misses has expired only if its time was up", () => {
   );
 });
 
+test("the end of a lease has its owner's last keepalive, unless the owner asked to revoke it within its TTL", () => {
+  const keepaliveNs = (revokedAt?: number): number | undefined => {
+    const { clock, traffic, store, records } = held();
+    traffic.read("a", { kind: "renewing", lease: 1n });
+    clock.ns = (revokedAt ?? 2) * 1e9;
+    if (revokedAt !== undefined) traffic.read("a", { kind: "revoking", lease: 1n });
+    traffic.read("b", { kind: "renewing", lease: 1n });
+    clock.ns = 11e9;
+    store.leaseRead(1n, clock.ns, null);
+    return records.find((record) => record.kind === "lease-ended")?.keepaliveNs;
+  };
+  deepEqual([keepaliveNs(), keepaliveNs(5), keepaliveNs(10)], [1e9, undefined, 1e9]);
+});
+
 test("a key is removed by a delete that covers it, and not by a put", () => {
   const { traffic, ends } = held();
   traffic.read("b", { ...CREATE, lease: 2n, revision: 6, asked: false, wasAbsent: false });

@@ -40,10 +40,11 @@ interface Options {
   readonly healed?: object;
   readonly events?: readonly RunEvent[];
   readonly views?: MeasuredViews;
+  readonly records?: readonly object[];
 }
 
 /** Evaluates the script as a run does, from samples that have been stored and read again. */
-function run(write: (script: CallScript) => unknown, { name = "w", views, ...changes }: Options = {}) {
+function run(write: (script: CallScript) => unknown, { name = "w", views, records = [], ...changes }: Options = {}) {
   const plan = planOf(name);
   const hit = { members: ["n2"], consequence: { members: ["n2"] } };
   const events = [
@@ -61,7 +62,7 @@ function run(write: (script: CallScript) => unknown, { name = "w", views, ...cha
   });
   write(script);
   const measured = script.play(62, views);
-  const applications = summarizeApps([measured], [], { ...facts, events, durationNs: ns(62) }, []);
+  const applications = summarizeApps([measured], records, { ...facts, events, durationNs: ns(62) }, []);
   const samples = SAMPLES.parse(JSON.parse(JSON.stringify({ ...simulate(UNIFORM).samples, ...HOST, applications })));
   const metrics = new Map(metricsOf(samples, NO_STALENESS).map((metric) => [metric.name, metric.value]));
   return {
@@ -314,6 +315,48 @@ test("the result names who had a symptom, how large it was, the fault and the me
     /by 51.0 s during cut, until the run ended/,
   );
   deepEqual(run((script) => script.call(10.5, 2)).lines(), []);
+});
+
+/** w-n1 has a lease of 5 s, which is last renewed at 9 s and expires at 14 s. A keepalive at 13 s gets no response. */
+function session(ending: object = {}, ...others: object[]): Options {
+  const lease = { lease: "a", ttlMs: 5000 };
+  const times = { atNs: ns(14.2), earliestNs: ns(14), renewedNs: ns(9), keepaliveNs: ns(13) };
+  const records = [
+    { atNs: 0, kind: "tapped" },
+    { atNs: ns(1), kind: "lease-granted", ...lease },
+    ...others,
+    { kind: "lease-ended", by: "expiry", ...lease, ...times, ...ending },
+  ];
+  return { records: records.map((record) => ({ app: "w", instance: "w-n1", ...record })) };
+}
+
+const IDLE = (): void => undefined;
+const ANSWERED = { keepaliveNs: ns(8.99) };
+
+test("a lease that an instance without `leads` could not keep alive is stated, and a threshold can limit that", () => {
+  const lost = run(IDLE, session());
+  deepEqual(lost.lines(), ["leases: w-n1 lost 1 lease during cut despite keepalives (w.cut.lost-holds)"]);
+  match(lost.threshold("cut.lost-holds < 1"), /^missed/);
+  match(lost.threshold("steady.lost-holds < 1"), /^met/);
+  const unconnected = (script: CallScript) => script.at(10, (_, connection) => connection.ended("other"));
+  equal(run(unconnected, session(ANSWERED)).value("cut.lost-holds"), 1);
+  equal(run(IDLE, session({ ...ANSWERED, by: "unknown", earliestNs: ns(11) })).value("cut.lost-holds"), 1);
+  for (const options of [{}, session({}, { atNs: ns(2), kind: "unobserved", reason: "r" })])
+    match(run(IDLE, options).threshold("run.lost-holds < 1"), /^inconclusive: it needs a hold or/);
+});
+
+test("a lease that was let go or revoked is not lost, and a loss that the fault implies is not stated", () => {
+  const outcome = (options: Options) => {
+    const { value, lines } = run(IDLE, options);
+    return [value("run.lost-holds"), ...lines()];
+  };
+  const killed = session({}, { atNs: ns(13.5), kind: "exited", planned: true });
+  const ended = [ANSWERED, { keepaliveNs: undefined }, { by: "owner" }, { by: "fault" }].map((one) => session(one));
+  for (const options of [killed, ...ended]) deepEqual(outcome(options), [0]);
+  const own = { injected: { members: ["w-n1"], consequence: {} } };
+  deepEqual(outcome({ ...session(), ...own }), [1]);
+  deepEqual(outcome({ ...session(ANSWERED, { atNs: ns(10), kind: "paused" }), ...own }), [1]);
+  deepEqual(outcome({ ...session(), injected: { consequence: { members: ["n1", "n2"] } } }), [1]);
 });
 
 test("the table has each interval, marks lower bounds, and leaves out what an application lacks", () => {

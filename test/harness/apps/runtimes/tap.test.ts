@@ -72,6 +72,18 @@ test("in gRPC, live leases and open watches are known", () => {
   assert.equal(watches(), 0);
 });
 
+test("a keepalive is known before its response, and one that cannot be decoded hides nothing else", () => {
+  const grpc = tapped();
+  const keepalive = data(1, pb.LeaseKeepAliveRequest, { id: 9n });
+  grpc.tap.read("request", Buffer.concat([PREFACE, call(1, "Lease/LeaseKeepAlive"), keepalive]));
+  const json = tapped();
+  for (const body of ['{"ID":[]}', '{"ID":"9"}']) {
+    const head = `POST /v3/lease/keepalive HTTP/1.1\r\nContent-Length: ${body.length}\r\n\r\n`;
+    json.tap.read("request", Buffer.from(head + body));
+  }
+  for (const { events } of [grpc, json]) assert.deepEqual(events, [{ kind: "renewing", lease: 9n }]);
+});
+
 test("the gateway's JSON shows the same", () => {
   const { ofKind, tap, seen, respond } = tapped();
   const exchange = (path: string, body: string, status = 200): void => {

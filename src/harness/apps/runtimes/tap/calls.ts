@@ -49,8 +49,9 @@ export function openCall(path: string, emit: TrafficListener): Call | null {
         (decode) => decode(pb.TxnResponse),
       );
     case Lease.LeaseGrant.path:
-    case Lease.LeaseKeepAlive.path:
       return leaseCall(emit);
+    case Lease.LeaseKeepAlive.path:
+      return keepaliveCall(emit);
     case Lease.LeaseRevoke.path:
       return revokeCall(emit);
     case Watch.Watch.path:
@@ -135,6 +136,22 @@ function leaseCall(emit: TrafficListener): Call {
       if (ttl <= 0) return;
       emit({ kind: "answered", traffic: "lease" });
       emit({ kind: "leased", lease: id, ttlMs: ttl * 1000 });
+    },
+  };
+}
+
+function keepaliveCall(emit: TrafficListener): Call {
+  return {
+    ...leaseCall(emit),
+    request(decode) {
+      let lease: bigint;
+      try {
+        lease = decode(pb.LeaseKeepAliveRequest).id;
+      } catch {
+        // No check needs this request, so one that only the member can decode must not make the traffic unreadable.
+        return;
+      }
+      emit({ kind: "renewing", lease });
     },
   };
 }

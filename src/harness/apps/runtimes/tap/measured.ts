@@ -36,9 +36,10 @@ export function measured(
   const waiting: EndCall[] = [];
   return {
     ...call,
-    request() {
+    request(decode) {
       if (waiting.length >= PENDING_MAX) throw new Error("too many keepalives");
       waiting.push(observer.beginCall(timeoutMs));
+      call?.request?.(decode);
     },
     response(decode) {
       waiting.shift()?.("answered");

@@ -1,4 +1,4 @@
-/** The impacts on applications: calls that failed or waited, views that fell behind, and holds that were lost. */
+/** The impacts on applications: calls that failed or waited, views that fell behind, and lost holds or leases. */
 
 import { sum } from "../../../../base/sum.ts";
 import type { AppMeasureName } from "../../../metrics/app-measures.ts";
@@ -51,15 +51,21 @@ const KINDS: Readonly<Record<Symptom, Kind>> = {
     text: (found) => `${whoText(found)} lagged behind the store by ${waitText(found, ({ lag }) => lag)}`,
   },
   "lost-hold": { label: "holder", measure: "lost-holds", sizeOf: ({ lostHolds = 0 }) => lostHolds, text: lossText },
+  "lost-lease": {
+    label: "leases",
+    measure: "lost-holds",
+    sizeOf: ({ lostHolds = 0 }) => lostHolds,
+    text: (found) => `${whoText(found)} lost ${plural(lossesIn(found), "lease")}${found.when} despite keepalives`,
+  },
 };
 
 /** For each application, the worst interval of each symptom. */
 export function applicationImpacts(samples: Samples): readonly Impact[] {
   return (samples.applications ?? []).flatMap((summary) => {
     const worst = (symptom: Symptom): Impact | undefined => worstImpact(symptom, summary, samples);
-    return [worst("errors"), worst("outage") ?? worst("unconnected"), worst("lag"), worst("lost-hold")].flatMap(
-      (impact) => impact ?? [],
-    );
+    const wait = worst("outage") ?? worst("unconnected");
+    const loss = worst("lost-hold") ?? worst("lost-lease");
+    return [worst("errors"), wait, worst("lag"), loss].flatMap((impact) => impact ?? []);
   });
 }
 
@@ -78,7 +84,7 @@ function worstImpact(symptom: Symptom, { app, intervals }: AppSummary, samples: 
   const [worst, ...others] = cases.sort((a, b) => sizeOf(b.affected[0]) - sizeOf(a.affected[0]));
   if (worst === undefined) return undefined;
   // A wait that outlasts its fault is also in the next interval, which is no further case.
-  const isCounted = symptom === "lost-hold" || symptom === "errors";
+  const isCounted = measure === "lost-holds" || symptom === "errors";
   const elsewhere = others.length === 1 ? others[0]?.when : ` in ${others.length} other intervals`;
   const more = isCounted && others.length > 0 ? `, and more${elsewhere}` : "";
   return {
@@ -98,8 +104,11 @@ function errorsText({ app, all, affected, when }: Case): string {
 }
 
 function lossText(found: Case): string {
-  const count = sum(found.affected.map(({ lostHolds = 0 }) => lostHolds));
-  return `${whoText(found)} could not keep a lease or key, and lost ${plural(count, "hold")}${found.when}`;
+  return `${whoText(found)} could not keep a lease or key, and lost ${plural(lossesIn(found), "hold")}${found.when}`;
+}
+
+function lossesIn({ affected }: Case): number {
+  return sum(affected.map(({ lostHolds = 0 }) => lostHolds));
 }
 
 function whoText({ app, all, affected }: Case): string {
