@@ -299,7 +299,7 @@ function livingUntil(at: number) {
 
 test("a lease that outlives its TTL by more than a failover explains is an impact", () => {
   assert.deepEqual(lines({ leases: livingUntil(40) }), [
-    "leases: a lease of 2 s that was never renewed lived for 31.0 s during cut, 29.0 s beyond its TTL (cluster.run.lease-overrun)",
+    "leases: a lease of 2 s that was never renewed lived for 31.0 s, overlapping cut, and so 29.0 s beyond its TTL (cluster.run.lease-overrun)",
   ]);
   assert.deepEqual(lines({ leases: livingUntil(18) }), []);
   assert.deepEqual(lines({ leases: livingUntil(35), events: fault(takingOut("n1", "n2")) }), []);

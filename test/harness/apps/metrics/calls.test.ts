@@ -63,7 +63,9 @@ function run(write: (script: CallScript) => unknown, { name = "w", views, record
   write(script);
   const measured = script.play(62, views);
   const applications = summarizeApps([measured], records, { ...facts, events, durationNs: ns(62) }, []);
-  const samples = SAMPLES.parse(JSON.parse(JSON.stringify({ ...simulate(UNIFORM).samples, ...HOST, applications })));
+  const store = simulate(UNIFORM).samples;
+  const stretches = store.stretches.map((one) => (one.name === "cut" ? { ...one, durationNs: ns(20) } : one));
+  const samples = SAMPLES.parse(JSON.parse(JSON.stringify({ ...store, ...HOST, stretches, applications })));
   const metrics = new Map(metricsOf(samples, NO_STALENESS).map((metric) => [metric.name, metric.value]));
   return {
     samples,
@@ -306,13 +308,13 @@ test("the result names who had a symptom, how large it was, the fault and the me
     "calls: w-n1 had no successful call for 19.6 s during cut (w.cut.call-outage)",
   ]);
   deepEqual(viewsWith([[10.2, 30.5]]).lines(), [
-    "view: w-n2 lagged behind the store by 20.3 s during cut (w.cut.view-lag)",
+    "view: w-n2 lagged behind the store by 20.3 s, starting during cut (w.cut.view-lag)",
   ]);
   match(
     viewsWith([[11, 62, true]])
       .lines()
       .join(),
-    /by 51.0 s during cut, until the run ended/,
+    /by 51.0 s, starting during cut, until the run ended/,
   );
   deepEqual(run((script) => script.call(10.5, 2)).lines(), []);
 });

@@ -6,7 +6,7 @@ import type { AppSummary, InstanceSummary, LongestWait, Symptom } from "../../..
 import { formatCount, formatDuration, formatShare, plural } from "../../../model/format.ts";
 import { joinMetricName } from "../../../model/metric.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
-import { nameForThresholds, whenText } from "./context.ts";
+import { nameForThresholds, sinceText, whenText } from "./context.ts";
 import type { Impact } from "./impact.ts";
 
 const NAMES_MAX = 3;
@@ -20,6 +20,7 @@ interface Case {
   readonly affected: readonly [InstanceSummary, ...InstanceSummary[]];
   /** As `whenText` gives it. */
   readonly when: string;
+  readonly samples: Samples;
 }
 
 interface Kind {
@@ -79,7 +80,7 @@ function worstImpact(symptom: Symptom, { app, intervals }: AppSummary, samples: 
       .filter(({ symptoms }) => symptoms?.includes(symptom))
       .sort((a, b) => sizeOf(b) - sizeOf(a));
     if (first === undefined) return [];
-    return [{ app, interval, all, affected: [first, ...others], when: whenText(interval.name, samples) }];
+    return [{ app, interval, all, affected: [first, ...others], when: whenText(interval.name, samples), samples }];
   });
   const [worst, ...others] = cases.sort((a, b) => sizeOf(b.affected[0]) - sizeOf(a.affected[0]));
   if (worst === undefined) return undefined;
@@ -119,8 +120,11 @@ function whoText({ app, all, affected }: Case): string {
     .join(", ");
 }
 
-function waitText({ affected, when }: Case, waitOf: (instance: InstanceSummary) => LongestWait | undefined): string {
+function waitText(
+  { affected, interval, samples }: Case,
+  waitOf: (instance: InstanceSummary) => LongestWait | undefined,
+): string {
   const { ns = 0, isUnended } = waitOf(affected[0]) ?? {};
   const length = `${affected.length > 1 && !isUnended ? "up to " : ""}${formatDuration(ns)}`;
-  return `${length}${when}${isUnended ? ", until the run ended" : ""}`;
+  return `${length}${sinceText(interval.name, ns, samples)}${isUnended ? ", until the run ended" : ""}`;
 }

@@ -3,7 +3,7 @@
 import { formatDuration, plural } from "../../../model/format.ts";
 import { WHOLE_RUN } from "../../../model/metric.ts";
 import type { Samples } from "../../../model/samples.ts";
-import { failoverNs, whenText } from "./context.ts";
+import { failoverNs, overlapText, whenText } from "./context.ts";
 import type { Impact } from "./impact.ts";
 
 export function clusterImpacts(samples: Samples): readonly Impact[] {
@@ -16,7 +16,7 @@ function leaderImpact(samples: Samples): Impact | null {
   if (overlap === undefined || overlap.durationNs < failoverNs(samples) / 2) return null;
   return {
     label: "leaders",
-    text: `${overlap.members.join(" and ")} both claimed to lead for ${formatDuration(overlap.durationNs)}${whenText(overlap.interval, samples)}`,
+    text: `${overlap.members.join(" and ")} both claimed to lead for ${formatDuration(overlap.durationNs)}${overlapText(overlap.interval, overlap.durationNs, samples)}`,
     metric: `cluster.${WHOLE_RUN}.leader-overlap`,
   };
 }
@@ -29,7 +29,7 @@ function overrunImpact(samples: Samples): Impact | null {
   if (durationNs - withoutQuorumNs < ttlNs + 1.5 * failoverNs(samples)) return null;
   return {
     label: "leases",
-    text: `a lease of ${ttlSeconds} s that was never renewed lived for ${formatDuration(ttlNs + durationNs)}${whenText(interval, samples)}, ${formatDuration(durationNs)} beyond its TTL`,
+    text: `a lease of ${ttlSeconds} s that was never renewed lived for ${formatDuration(ttlNs + durationNs)}${overlapText(interval, ttlNs + durationNs, samples)}, and so ${formatDuration(durationNs)} beyond its TTL`,
     metric: `cluster.${WHOLE_RUN}.lease-overrun`,
   };
 }

@@ -7,6 +7,8 @@ import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
 const FAILOVER_ELECTIONS = 5;
 /** A short election timeout speeds up neither a restart nor the clients' deadlines. */
 const FAILOVER_MIN_NS = 5e9;
+/** Durations of ten seconds or more are shown in steps of this size. */
+const ROUNDING_NS = 100e6;
 
 /** The longest that a healthy failover disturbs the clients. Anything shorter is no impact. */
 export function failoverNs({ electionTimeoutNs = 0 }: Samples): number {
@@ -20,6 +22,24 @@ export function whenText(name: string | undefined, { stretches = [] }: Samples):
   if (interval.faults.length > 0) return ` during ${interval.faults.join(" and ")}`;
   const healed = stretches.flatMap(({ faults }) => faults).find((fault) => name === `after-${fault}`);
   return healed === undefined ? ` in ${name}` : ` after ${healed}`;
+}
+
+/** Like `whenText`, for a wait that began in the interval. It counts until it ends, which may be much later. */
+export function sinceText(name: string, waitNs: number, samples: Samples): string {
+  const when = whenText(name, samples);
+  return isLongerThan(name, waitNs, samples) ? `, starting${when}` : when;
+}
+
+/** Like `whenText`, for a span that may reach beyond either end of the interval's faults. */
+export function overlapText(name: string | undefined, spanNs: number, samples: Samples): string {
+  const { faults = [] } = samples.stretches?.find((one) => one.name === name) ?? {};
+  if (faults.length === 0 || !isLongerThan(name, spanNs, samples)) return whenText(name, samples);
+  return `, overlapping ${faults.join(" and ")}`;
+}
+
+function isLongerThan(name: string | undefined, ns: number, { stretches = [] }: Samples): boolean {
+  const interval = stretches.find((one) => one.name === name);
+  return interval !== undefined && ns > interval.durationNs / (interval.occurrences ?? 1) + ROUNDING_NS;
 }
 
 /** The interval's name if a threshold can have it, and otherwise that of the whole run, which includes it. */

@@ -11,7 +11,7 @@ import {
   type Samples,
   workloadEntries,
 } from "../../../model/samples.ts";
-import { disturbedIntervals, failoverNs, nameForThresholds, whenText } from "./context.ts";
+import { disturbedIntervals, failoverNs, nameForThresholds, overlapText, sinceText, whenText } from "./context.ts";
 import type { Impact } from "./impact.ts";
 
 /** A member stands out if its value is this many times a peer's. */
@@ -132,7 +132,7 @@ function outageImpacts(interval: NamedIntervalSummary, samples: Samples): readon
         if (sizeNs < failoverNs(samples) || outageNs < FACTOR * bestNs) return [];
         return {
           label: "stalled",
-          text: `no ${OPERATIONS[what].label} through ${place.name} succeeded for ${formatDuration(outageNs)}${whenText(interval.name, samples)}, while other members served`,
+          text: `no ${OPERATIONS[what].label} through ${place.name} succeeded for ${formatDuration(outageNs)}${overlapText(interval.name, outageNs, samples)}, while other members served`,
           metric: joinMetricName({ what, place: place.name, where: nameForThresholds(interval), measure: "outage" }),
           member: place.name,
           sizeNs,
@@ -152,7 +152,7 @@ function watchImpacts(interval: NamedIntervalSummary, samples: Samples): readonl
   return [
     {
       label: "lag",
-      text: `watchers on members that no fault hit were up to ${formatDuration(lagNs)} behind${whenText(interval.name, samples)}`,
+      text: `watchers on members that no fault hit were up to ${formatDuration(lagNs)} behind${sinceText(interval.name, lagNs, samples)}`,
       metric: joinMetricName({ what: "watch-lag", place: "others", where, measure: "max" }),
       member: others.name,
       sizeNs: lagNs,
