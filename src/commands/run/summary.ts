@@ -104,10 +104,12 @@ function faultFacts(samples: Samples): readonly Fact[] {
   const names = [...new Set(stretches.flatMap(({ faults }) => faults))];
   if (names.length === 0) return [];
   const more = names.length > FAULT_NAMES_MAX ? ` and ${names.length - FAULT_NAMES_MAX} more` : "";
+  // The recovery is that of faultline's own requests, and an application may take much longer.
+  const recovered = samples.applications?.length ? "the store recovered" : "recovered";
   const parts = [
     names.slice(0, FAULT_NAMES_MAX).join(", ") + more,
     ...electionFacts(samples).map(([, text]) => text),
-    ...(recoveryNs === undefined ? [] : [`recovered ${formatDuration(recoveryNs)} after the last heal`]),
+    ...(recoveryNs === undefined ? [] : [`${recovered} ${formatDuration(recoveryNs)} after the last heal`]),
   ];
   return [["faults", parts.join("; ")]];
 }

@@ -121,3 +121,9 @@ test("--verbose does not recommend itself", () => {
   assert.match(terminalText(document), /--verbose has the details.*`--verbose` lists every finding/s);
   assert.doesNotMatch(terminalText(document, { verbose: true }), /--verbose/);
 });
+
+test("beside an application, the result says that it is the store that recovered", () => {
+  const applications = [{ app: "w", intervals: [], buckets: [], periods: [] }];
+  const text = terminalText(runDocument(readVerdict(EXAMPLE), { ...readSamples(EXAMPLE), applications }), {});
+  assert.match(text.replace(/\s+/g, " "), /; the store recovered \S+ m?s after the last heal/);
+});
