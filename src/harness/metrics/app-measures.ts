@@ -29,7 +29,7 @@ export function needing(setting: "command" | "view" | "leads"): Pick<Measure, "i
 }
 
 const OF_APP = { subjects: ["application"], better: "lower", isTimed: true, onlyIfNamed: true } as const;
-const OF_CALLS = { ...OF_APP, ...needing("command"), whyIncomplete: unseenText } as const;
+const OF_CALLS = { ...OF_APP, ...needing("command"), whyIncomplete: unseenText, whyUnknown: hiddenText } as const;
 const LONGEST = { unit: "ns", aggregation: "maximum", overRuns: "worst" } as const;
 
 export const APP_MEASURES: Readonly<Record<AppMeasureName, Measure>> = {
@@ -136,6 +136,13 @@ function unseenText({ app }: Scope): string | null {
   if (worst?.unseen === undefined) return null;
   const { instance, unseen } = worst;
   return `the calls of ${instance} could not be seen for ${formatRoughDuration(unseen.ns)}, since it ${unseen.reason}`;
+}
+
+/** An instance without a connection really has no success, but one that hides its calls may have any number. */
+function hiddenText(scope: Scope): string | null {
+  const { app } = scope;
+  if (app === undefined) return null;
+  return unseenText({ ...scope, app: { ...app, instances: app.instances.filter(({ hidesCalls }) => hidesCalls) } });
 }
 
 function unendedText({ app }: Scope, wait: "outage" | "lag", predicate: string): string | null {

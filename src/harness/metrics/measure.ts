@@ -62,6 +62,8 @@ export interface Measure {
   readonly whyLowerBound?: (scope: Scope) => string | null;
   /** Why the value covers only a part of what happened, and so meets no limit of either kind; otherwise null. */
   readonly whyIncomplete?: (scope: Scope) => string | null;
+  /** Why the true value may lie on either side of the one that was read, which so misses no limit; otherwise null. */
+  readonly whyUnknown?: (scope: Scope) => string | null;
   /** Why the scope has no value, for a threshold's result. */
   readonly whyNoValue?: (scope: Scope) => string;
   /** Whether a plan has the measure. Default: if the subject occurs in a measured phase. */

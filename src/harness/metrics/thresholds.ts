@@ -277,11 +277,12 @@ function scopeOf(metric: string, scopes: readonly Scope[]): Scope | undefined {
     .find((scope) => scope.what === what && scope.place === place && scope.where === where);
 }
 
-/** What was seen can miss a limit, but cannot meet it for the time that was not seen. */
+/** What was seen cannot meet a limit for the time that was not seen. It can miss one, unless the value is unknown. */
 function withIncomplete(result: ThresholdResult, scopes: readonly Scope[]): ThresholdResult {
   const scope = scopeOf(result.figure, scopes);
-  if (scope === undefined || result.verdict === "missed") return result;
-  const reason = measureOf(result.figure)?.whyIncomplete?.(scope) ?? null;
+  if (scope === undefined) return result;
+  const { whyUnknown, whyIncomplete } = measureOf(result.figure) ?? {};
+  const reason = (result.verdict === "missed" ? whyUnknown : whyIncomplete)?.(scope) ?? null;
   return reason === null ? result : { ...result, verdict: "inconclusive", reason, isIncomplete: true };
 }
 

@@ -31,6 +31,8 @@ export interface InstanceSummary {
   readonly outage: LongestWait;
   /** The time in which the gateway could not see its calls, and why it first could not. Absent if there was none. */
   readonly unseen?: { readonly ns: number; readonly reason: string };
+  /** Set if calls that the gateway could not read or see may have reached the store. `unseen` has the reason. */
+  readonly hidesCalls?: true;
   /** Absent without `view`. Unless it `isComplete`, some lags were not measured. */
   readonly lag?: LongestWait & { readonly isComplete: boolean };
   /** Without `leads`, its lost leases. Absent if the application held nothing, or its records are incomplete. */

@@ -38,6 +38,7 @@ export interface MeasuredApp {
 
 interface Instance extends InstanceHistory {
   readonly unseen: readonly (Span & { readonly reason: string })[];
+  readonly hidesCalls: boolean;
 }
 
 /** `records` are the application's own. */
@@ -60,6 +61,7 @@ export function summarizeApp(
       outages: tallies.outagesOf(meter.instance),
       unconnected: meter.unconnected,
       unseen,
+      hidesCalls: meter.whyHidden !== null,
       lags: views?.instances.get(meter.instance)?.lags ?? [],
       lostHoldsNs: (lostHolds ?? []).flatMap(({ instance, atNs }) => (instance === meter.instance ? atNs : [])),
       lostLeasesNs: holdsLeases ? lostLeasesNs(meter.instance, records, unseen) : [],
@@ -75,6 +77,7 @@ export function summarizeApp(
       instance,
       ...tallies.in(name).of(instance),
       ...unseenIn(unseen, time),
+      ...(history.hidesCalls && { hidesCalls: true }),
       ...(views && { lag: { ...(lags.get(name) ?? { ns: 0 }), isComplete } }),
       ...(countsLosses && { lostHolds: lossesNs.filter((atNs) => time.touches(atNs, atNs)).length }),
       ...(symptoms.has(name) && { symptoms: [...(symptoms.get(name) ?? [])] }),

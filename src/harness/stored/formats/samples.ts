@@ -228,6 +228,7 @@ const instanceSummary = z.object({
   errors: number,
   outage: longestWait,
   unseen: z.object({ ns: number, reason: text }).optional(),
+  hidesCalls: z.literal(true).optional(),
   lag: longestWait.extend({ isComplete: z.boolean() }).optional(),
   lostHolds: number.optional(),
   symptoms: z.array(z.enum(SYMPTOMS)).optional(),

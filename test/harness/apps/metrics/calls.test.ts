@@ -250,6 +250,12 @@ test("a blackhole on an instance and the silence after it hide its calls, as doe
   match(hidden.threshold("steady.call-outage < 1s"), /^inconclusive: .*since it used the v2 API/);
 });
 
+test("no threshold is missed for the lack of calls that the gateway could not read", () => {
+  const { threshold } = run((script) => script.at(1, (_, connection) => connection.hidesCalls("JSON over HTTP/2")));
+  match(threshold("run.call-rate > 1/s"), /^inconclusive: .*w-n1 could not be seen .*since it used JSON over HTTP/);
+  match(run(() => undefined).threshold("run.call-rate > 1/s"), /^missed/);
+});
+
 test("what the fault implies and what a healthy failover shows are no symptoms", () => {
   const failing = (from: number, to: number) => (script: CallScript) =>
     script.every(0.1, from, to, (at) => script.call(at, 0.05, "unserved"));
