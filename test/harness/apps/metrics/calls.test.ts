@@ -215,7 +215,7 @@ test("no threshold on calls passes for a time in which an instance had no connec
       .at(11, (_, connection) => connection.ended("other"))
       .dial(11.01, "handshake")
       .at(until, (_, connection) => connection.reached("grpc"));
-  const { threshold, symptoms } = run(lost(25));
+  const { threshold, symptoms, lines } = run(lost(25));
   for (const text of ["call-errors < 1%", "call-outage < 60s", "call-rate > 0.5/s", "call-max < 1s"]) {
     match(threshold(`cut.${text}`), /^inconclusive: .*w-n1 could not be seen for 14.0 s, since it had no connection/);
     match(threshold(`steady.${text}`), /^met/);
@@ -223,6 +223,9 @@ test("no threshold on calls passes for a time in which an instance had no connec
   }
   match(threshold("cut.call-rate > 5/s"), /^missed/);
   deepEqual(symptoms(), ["cut w-n1 unconnected"]);
+  deepEqual(lines(), [
+    "calls: w-n1 had no connection for 14.0 s during cut, which only the rate of calls shows (w.cut.call-rate)",
+  ]);
 });
 
 test("an instance that has closed its connections, or dials for each call, is idle and not unseen", () => {

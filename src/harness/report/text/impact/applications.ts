@@ -40,10 +40,11 @@ const KINDS: Readonly<Record<Symptom, Kind>> = {
   },
   unconnected: {
     label: "calls",
-    measure: "call-outage",
+    // The instance's calls wait in its client, if it has any, so `call-outage` does not hold this time.
+    measure: "call-rate",
     sizeOf: ({ unseen }) => unseen?.ns ?? 0,
     text: (found) =>
-      `${whoText(found)} had no connection for ${waitText(found, ({ unseen }) => unseen)}, so no call could be seen`,
+      `${whoText(found)} had no connection for ${waitText(found, ({ unseen }) => unseen)}, which only the rate of calls shows`,
   },
   lag: {
     label: "view",

@@ -6,6 +6,6 @@ export interface Impact {
   readonly label: string;
   /** Who had it, how large it was, and during which fault. It continues the label, and has no full stop. */
   readonly text: string;
-  /** The metric that has the value in `text`. A threshold of the run's plan must be able to name it. */
+  /** The metric that has the value in `text`, unless that says otherwise. A threshold must be able to name it. */
   readonly metric: string;
 }
