@@ -25,7 +25,7 @@ export function detailSections(samples: Samples, verdict: Verdict): readonly Res
   const facts = [
     ...named("ratio", comparisonTexts(samples)),
     ...outageFacts(samples),
-    ...impactFacts(samples, verdict),
+    ...impactFacts(samples),
     ...named("worst", worstPlaceTexts(samples)),
     ...recoveryFacts(samples),
     ...electionFacts(samples),

@@ -33,7 +33,7 @@ export function summarySections(samples: Samples, verdict: Verdict): readonly Re
     ...relistFacts(samples),
     ...restoreFacts(samples),
     ...outageFacts(samples),
-    ...impactFacts(samples, verdict),
+    ...impactFacts(samples),
     // That a faulted member had errors and an outage is no news, and the table has the latencies of its side.
     ...named("worst", worstPlaceTexts(samples, faults.length > 0 ? ["p50"] : undefined, hit?.members, withMark)),
     ...failoverFacts(samples),

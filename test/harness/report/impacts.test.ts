@@ -148,9 +148,9 @@ const LIMITS = { errors: "1%", memory: "100MB", "lost-leases": "1" };
 /** The run's lines. A threshold must accept the metric of each, and fail the run. */
 function lines(scenario): string[] {
   const samples = run(scenario);
-  for (const { metric } of impactsOf(samples, PASS))
+  for (const { metric } of impactsOf(samples))
     assert.equal(decide(samples, `${metric} < ${LIMITS[metric.split(".").at(-1)] ?? "2s"}`).verdict, "missed", metric);
-  return impactFacts(samples, PASS).map((fact) => fact.join(": "));
+  return impactFacts(samples).map((fact) => fact.join(": "));
 }
 
 function failing(members: string[], from = 10, to = 30) {

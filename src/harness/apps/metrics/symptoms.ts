@@ -4,12 +4,11 @@ import type { Interval, Span } from "../../metrics/intervals.ts";
 import { SpanSet } from "../../metrics/span-set.ts";
 import type { Symptom } from "../../model/app-samples.ts";
 import type { RunEvent } from "../../model/events.ts";
+import { usualFailoverNs } from "../../model/failover.ts";
 import type { Failures } from "./call-tallies.ts";
 import { faultEffects } from "./holds.ts";
 import { overlapping } from "./intervals.ts";
 
-/** A cluster has a new leader, and a client has reconnected, this many election timeouts after a change. */
-const FAILOVER_ELECTIONS = 3;
 /**
  * A write that a member has forwarded to a lost leader is never answered, and etcd gives it up after 5 s and two
  * election timeouts. A client that waits for it has an outage this long after the new leader is known.
@@ -89,7 +88,7 @@ function excusesOf(
   const own = faults.filter(({ members }) => members.includes(instance));
   const implied = [...down, ...own].map(({ startNs, endNs }) => ({ startNs, endNs: endNs + recoveryNs }));
 
-  const failoverNs = FAILOVER_ELECTIONS * electionNs;
+  const failoverNs = usualFailoverNs(electionNs);
   const ofStore = faults.filter(({ members }) => !members.some((member) => instances.has(member)));
   const steps = events.filter(({ kind }) => kind === "fault-stepped" || kind === "member-exited");
   const changesNs = [...ofStore.flatMap(({ startNs, endNs }) => [startNs, endNs]), ...steps.map(({ atNs }) => atNs)];

@@ -54,7 +54,7 @@ export function metricsSections(samples: Samples, limit: string | null = null): 
 
 /** The impacts, for Markdown. As in the terminal, they would only distract from a violation or a crash. */
 export function impactBlocks(samples: Samples, verdict: Verdict): readonly TextBlock[] {
-  return isBroken(verdict) ? [] : [{ facts: impactFacts(samples, verdict) }];
+  return isBroken(verdict) ? [] : [{ facts: impactFacts(samples) }];
 }
 
 /** The terminal's table for Markdown, if it has sides. As there, the speed of a broken store would only distract. */

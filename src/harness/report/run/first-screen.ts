@@ -127,7 +127,7 @@ function progressTexts({ samples, verdict, isRunning }: HeadedRun): readonly str
 
 /** It precedes the figure, which may fill the rest of the screen. */
 function impactList({ samples, verdict }: HeadedRun): Html | null {
-  const impacts = isBroken(verdict) ? [] : impactsOf(samples, verdict);
+  const impacts = isBroken(verdict) ? [] : impactsOf(samples);
   if (impacts.length === 0) return null;
   const items = impacts.map(
     ({ label, text, metric }) => html`<dt>${label}</dt><dd>${text} <code>${metric}</code></dd>`,

@@ -17,7 +17,6 @@ import { thresholdWarnings } from "../../../../src/harness/run/threshold-warning
 import { SAMPLES } from "../../../../src/harness/stored/formats/samples.ts";
 import { slowTest } from "../../../support/effort.ts";
 import { simulate, UNIFORM } from "../../metrics/simulated-store.ts";
-import { verdictOf } from "../../reproduce/failures.ts";
 import { CallScript, ns } from "./script.ts";
 
 const VIEW = { prefix: "k/", put: "(?<key>k.*)" };
@@ -77,7 +76,7 @@ function run(write: (script: CallScript) => unknown, { name = "w", views, record
       const [result] = evaluateRunThresholds(thresholds, samples, NO_STALENESS);
       return `${result.verdict}: ${measuredText(result)}`;
     },
-    lines: () => impactFacts(samples, verdictOf({})).map((fact) => fact.join(": ")),
+    lines: () => impactFacts(samples).map((fact) => fact.join(": ")),
     symptoms: () =>
       applications[0].intervals.flatMap(({ name: where, instances }) =>
         instances.flatMap(({ instance, symptoms = [] }) => symptoms.map((one) => `${where} ${instance} ${one}`)),

@@ -1,18 +1,15 @@
 /** What the sources of impacts share: how long a healthy failover may take, and how an interval is named. */
 
+import { longestFailoverNs } from "../../../model/failover.ts";
 import { WHOLE_RUN } from "../../../model/metric.ts";
 import type { NamedIntervalSummary, Samples } from "../../../model/samples.ts";
 
-/** Raft campaigns within two election timeouts, a split vote costs two more, and the clients need time to notice. */
-const FAILOVER_ELECTIONS = 5;
-/** A short election timeout speeds up neither a restart nor the clients' deadlines. */
-const FAILOVER_MIN_NS = 5e9;
 /** Durations of ten seconds or more are shown in steps of this size. */
 const ROUNDING_NS = 100e6;
 
-/** The longest that a healthy failover disturbs the clients. Anything shorter is no impact. */
+/** Anything shorter than this is no impact. */
 export function failoverNs({ electionTimeoutNs = 0 }: Samples): number {
-  return Math.max(FAILOVER_MIN_NS, FAILOVER_ELECTIONS * electionTimeoutNs);
+  return longestFailoverNs(electionTimeoutNs);
 }
 
 /** " during cut", " after cut" or " in steady", with its leading space. Empty without an interval. */
