@@ -44,7 +44,7 @@ function samplesWith(...leaders: readonly (readonly [seconds: number, term: numb
     plan: PLAN,
     registry: BUILT_IN,
     subject: { plan: PLAN, cluster: { members: [] }, machine: { warnings: [] } },
-    load: { driver: { recorder }, saturated: [], starvation: [], cpu: [] },
+    load: { driver: { recorder }, saturated: [], starvation: [], cpu: [], measuredApps: [] },
     journal: { events: events.sort((a, b) => a.atNs - b.atNs), startedAt: new Date(0), nowNs: () => 62e9 },
   };
   return samplesOfRun("r", recorded as unknown as Parameters<typeof samplesOfRun>[1]);
