@@ -150,9 +150,10 @@ export async function chooseMember(
  */
 export async function currentRoles(
   wanted: string,
-  { cluster, prng, interrupted, storeSettings }: ChoiceContext,
+  context: ChoiceContext,
   preferred: readonly string[] = [],
 ): Promise<{ readonly leader: string; readonly followers: readonly string[] }> {
+  const { cluster, prng, interrupted, storeSettings } = context;
   const order = shuffled(
     cluster.members.map(({ name }) => name),
     prng,
