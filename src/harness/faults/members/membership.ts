@@ -308,7 +308,9 @@ export class Membership {
       return !(await Promise.all(peers.map(mayList))).includes(true);
     };
     const signal = this.#context.interrupted;
-    await pollUntil(isForgotten, { clock: nodeClock, intervalMs: 50, timeoutMs: STALE_PEER_TIMEOUT_MS, signal });
+    const polling = { clock: nodeClock, intervalMs: 50, timeoutMs: STALE_PEER_TIMEOUT_MS, signal };
+    if ((await pollUntil(isForgotten, polling)) === null && !signal.aborted)
+      this.#context.log(`${member} is added although a peer may still list its predecessor, so its start may fail`);
   }
 
   async #membersAt(through: string): Promise<readonly Member[]> {
