@@ -1,4 +1,5 @@
-/** A TCP proxy for tests that need a network partition. */
+/** A TCP proxy for tests that need a network partition, or that wait for a response to another process. */
+import { EventEmitter } from "node:events";
 import net from "node:net";
 
 /**
@@ -8,6 +9,7 @@ import net from "node:net";
 export class TcpLink {
   readonly #server: net.Server;
   readonly #sockets = new Set<net.Socket>();
+  readonly #responses = new EventEmitter<{ data: [Buffer] }>();
   #cut = false;
 
   private constructor(server: net.Server) {
@@ -36,6 +38,18 @@ export class TcpLink {
     for (const socket of this.#sockets) socket.destroy();
   }
 
+  /** Resolves once the target has sent `text` on any connection. The text must not be split between two reads. */
+  nextResponse(text: string): Promise<void> {
+    return new Promise((resolve) => {
+      const listener = (bytes: Buffer): void => {
+        if (!bytes.includes(text)) return;
+        this.#responses.off("data", listener);
+        resolve();
+      };
+      this.#responses.on("data", listener);
+    });
+  }
+
   close(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.#server.close();
@@ -55,5 +69,6 @@ export class TcpLink {
     };
     forward(inbound, outbound);
     forward(outbound, inbound);
+    outbound.on("data", (bytes: Buffer) => this.#responses.emit("data", bytes));
   }
 }

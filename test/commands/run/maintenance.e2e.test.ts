@@ -7,13 +7,22 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ServerProcess } from "../../support/etcd-server.ts";
 import { Faultline, Workspace } from "../../support/faultline.ts";
 import { nightlyTest } from "../../support/nightly.ts";
+import { TcpLink } from "../../support/tcp-link.ts";
 import { startThree } from "../../support/three-members.ts";
 
-/** Resolves once the load has begun. */
+/** The content type of a page of metrics. */
+const METRICS_TYPE = "text/plain; version=0.0.4";
+
 async function watchedCluster(t: TestContext, duration: string, ...thresholds: string[]) {
   const servers = await startThree(t, "etcd-ts");
+  const endpoints = servers.map(({ endpoint }) => endpoint);
+  return { servers, run: await watch(t, endpoints, duration, ...thresholds) };
+}
+
+/** Resolves once the load has begun. */
+async function watch(t: TestContext, endpoints: string[], duration: string, ...thresholds: string[]) {
   const place = new Workspace();
-  const target = `endpoints=${servers.map(({ endpoint }) => endpoint).join(",")}`;
+  const target = `endpoints=${endpoints.join(",")}`;
   const options = ["--target", target, "--duration", duration, "--seed", "7", "--out", place.reports];
   const run = new Faultline(["run", "maintenance", ...options, ...thresholds.flatMap((text) => ["--threshold", text])]);
   t.after(async () => {
@@ -23,7 +32,7 @@ async function watchedCluster(t: TestContext, duration: string, ...thresholds: s
   });
   // The first line of progress may count no success yet, and the next one comes only 5 s later.
   await run.waitForStderr(/steady .* \d+ ok/);
-  return { servers, run };
+  return run;
 }
 
 async function startAll(servers: readonly ServerProcess[]): Promise<void> {
@@ -32,20 +41,22 @@ async function startAll(servers: readonly ServerProcess[]): Promise<void> {
 }
 
 describe("maintenance by another tool", { concurrency: true }, () => {
-  test("a rolling restart passes, and the summary names each restart", async (t) => {
-    const { servers, run } = await watchedCluster(t, "10s", "put@a.run.outage < 30s");
-    for (const server of servers) {
+  test("a rolling restart passes, and the summary names each restart in order", async (t) => {
+    const servers = await startThree(t, "etcd-ts");
+    const links = await Promise.all(servers.map(({ clientUrl }) => TcpLink.open(Number(new URL(clientUrl).port))));
+    for (const link of links) t.after(() => link.close());
+    const endpoints = links.map(({ port }) => `127.0.0.1:${port}`);
+    const run = await watch(t, endpoints, "14s", "put@a.run.outage < 30s");
+    for (const [index, server] of servers.entries()) {
       await server.kill("SIGTERM");
+      // A restart has the time of the next reading of the member's metrics, so the following restart waits for it.
+      const reading = links[index].nextResponse(METRICS_TYPE);
       await startAll([server]);
+      await Promise.race([reading, run.ended]);
     }
     const { code, stdout, stderr } = await run.ended;
     assert.equal(code, 0, stderr + stdout);
-    // The members' metrics are read every 2 s, so two restarts between the same readings can appear in either order.
-    const restarts = /^restarts (.*)$/m.exec(stdout)?.[1].split("; ") ?? [];
-    const members = restarts.map((text) => /^(\w) back at [\d.]+ s$/.exec(text)?.[1]);
-    assert.deepEqual(members.sort(), ["a", "b", "c"], stdout);
-    const seconds = restarts.map((text) => Number(/([\d.]+) s$/.exec(text)?.[1]));
-    assert.ok(seconds[0] <= seconds[1] && seconds[1] <= seconds[2], stdout);
+    assert.match(stdout, /^restarts a back at [\d.]+ s; b back at [\d.]+ s; c back at [\d.]+ s$/m);
     assert.match(stdout, /4 of 4 thresholds met/);
     assert.doesNotMatch(stdout, /Unstable leadership/);
   });
