@@ -57,6 +57,8 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   recordsPerSecond?(settings: Settings, plan: Plan): Partial<Amounts>;
   /** @internal About what the workload adds to the memory of a run in epochs, for each key that has been written. */
   bytesPerKey?(settings: Settings, plan: Plan): number;
+  /** @internal About the most leases that the workload has in the store at a time. Default: few. */
+  mostLeases?(settings: Settings, plan: Plan): number;
   /** @internal The timeout of the workload's reads, if it is not the plan's. */
   readDeadlineMs?(settings: Settings): number | undefined;
   /** @internal Whether the workload's records are so large with this plan that the history must have version 3. */

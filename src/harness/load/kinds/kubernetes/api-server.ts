@@ -28,7 +28,7 @@ const FUTURE_REVISIONS = 1_000_000_000;
 /** The interval at which Kubernetes requests progress while it waits for its watch cache to catch up with a read. */
 const PROGRESS_EVERY_MS = 100;
 /** How often the first API server looks whether its lease is full, if the plan has no `listEvery`. */
-const LEASE_CHECK_EVERY_MS = 1000;
+export const LEASE_CHECK_EVERY_MS = 1000;
 const POLL_MS = 20;
 
 /**

@@ -5,13 +5,19 @@ import type { Amounts } from "../../../history/limits.ts";
 import { LISTED_KEY_BYTES, SHARED_KEY_BYTES } from "../../../history/record-lists.ts";
 import { meanValueBytes } from "../../../model/data-set.ts";
 import { RELIST } from "../../../model/metric.ts";
-import { FULL_LIST_KEYS_MAX, LIST_DEADLINE_MAX_MS, MEMBERS_MAX, type Plan } from "../../../model/plan.ts";
+import {
+  FULL_LIST_KEYS_MAX,
+  LIST_DEADLINE_MAX_MS,
+  loadDurationMs,
+  MEMBERS_MAX,
+  type Plan,
+} from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration, durationOrZero } from "../../../plan/duration.ts";
 import type { ValidationError } from "../../../plan/text.ts";
 import type { LoadMember, WorkloadKind } from "../../kind.ts";
 import type { Watcher } from "../../watch.ts";
-import { ApiServer, type KubernetesPlan, outlastsPhases } from "./api-server.ts";
+import { ApiServer, type KubernetesPlan, LEASE_CHECK_EVERY_MS, outlastsPhases } from "./api-server.ts";
 import { BACKOFF_NAMES, newBackoff } from "./backoff.ts";
 import { DecodingTurns } from "./list-decoder.ts";
 import { ListedKeys } from "./listed-keys.ts";
@@ -92,6 +98,9 @@ export const KUBERNETES: WorkloadKind<KubernetesPlan> = {
   settings,
   recordsPerSecond,
   bytesPerKey,
+  // The first API server may replace its lease in every round, and no lease ends during the run.
+  mostLeases: ({ listEveryMs = LEASE_CHECK_EVERY_MS }, plan) =>
+    hasOperation(plan, "update") ? loadDurationMs(plan) / listEveryMs : 1,
   readDeadlineMs: ({ listDeadlineMs }) => listDeadlineMs,
   needsCompactRecords: ({ keys }) => keys.count > FULL_LIST_KEYS_MAX,
   ranges: {

@@ -111,6 +111,7 @@ export const LEASES: WorkloadKind<LeasePlan> = {
     const replacements = (count * 1000) / replaceEveryMs;
     return { leaseRecords: keepalives + replacements * RECORDS_PER_REPLACEMENT };
   },
+  mostLeases: ({ count, abandon = true }) => count + Number(abandon),
   validate: ({ through }, { members }) =>
     through === "followers" && members === 1
       ? [{ path: ["leases", "via"], message: "a single member has no followers" }]

@@ -82,6 +82,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
   requires: ["etcd-api", ...SESSION, "lock.unlock"],
   recordsPerSecond: (settings) => recordsOfTurns(settings, RECORDS_PER_TURN.lock),
+  mostLeases: ({ clients }) => clients,
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
 };
@@ -95,6 +96,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   requires: ["etcd-api", ...SESSION, "election.campaign", "election.proclaim", "election.resign"],
   recordsPerSecond: (settings, { members }) =>
     recordsOfTurns(settings, RECORDS_PER_TURN.campaign + members * RECORDS_PER_TURN.observer),
+  mostLeases: ({ clients }) => clients,
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
 };

@@ -1,10 +1,12 @@
 /** Draws how the members of a random plan are started: their assertions, flags and peer TLS, and a second version. */
 
 import { isDeepStrictEqual } from "node:util";
+import { sum } from "../../../../base/sum.ts";
 import { UPGRADE } from "../../../faults/kinds/upgrade.ts";
 import { whyNoUpgrade } from "../../../faults/members/upgrades.ts";
-import type { PlanFlags } from "../../../model/plan.ts";
+import type { Plan, PlanFlags } from "../../../model/plan.ts";
 import type { Draw } from "../../../plan/ranges.ts";
+import { settingsOf } from "../../../plan/workloads.ts";
 import type { ServerBuild } from "../../../targets/target.ts";
 import { FAULT_PHASE, type PlanFragment, type SearchSpace } from "./search-space.ts";
 
@@ -12,6 +14,12 @@ import { FAULT_PHASE, type PlanFragment, type SearchSpace } from "./search-space
 const RESTART_MS = 8000;
 /** The share of plans that draw from each group of a build's variations. */
 const SHARES = { flags: 0.8, features: 0.2 } as const;
+/**
+ * With its assertions, Go etcd 3.6 and later compares two copies of all leases after every step of Raft, even after a
+ * heartbeat. On two cores, 400 leases double the latency of three members. With 1,000 leases the steps can arrive faster
+ * than they are checked, and a healthy cluster then never recovers.
+ */
+const ASSERTED_LEASES_MAX = 200;
 
 /** A rolling upgrade that lasts for the whole phase of the faults. */
 export interface Upgrade extends NonNullable<SearchSpace["other"]> {
@@ -49,6 +57,19 @@ export function randomSetup(
     draw.members > 1 &&
     builds.every(({ capabilities, variations }) => capabilities.includes("peer-tls") && variations?.peerTls !== false);
   return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
+}
+
+/** `plan` without the assertions of `randomSetup` if they could overload its cluster. A base plan's variables stay. */
+export function withoutCostlyAssertions(plan: Plan, { registry, builds, other, base }: SearchSpace): Plan {
+  const leases = registry.workloads.map((kind) => {
+    const settings = settingsOf(plan, kind);
+    return settings === null ? 0 : (kind.mostLeases?.(settings, plan) ?? 0);
+  });
+  if (sum(leases) <= ASSERTED_LEASES_MAX) return plan;
+  const assertions = { ...builds.initial.variations?.assertions, ...other?.build.variations?.assertions };
+  const { env = {}, ...bare } = plan;
+  const kept = Object.entries(env).filter(([name]) => !(name in assertions) || base?.env?.[name] !== undefined);
+  return kept.length === 0 ? bare : { ...plan, env: Object.fromEntries(kept) };
 }
 
 /** Those of `wanted` that the build's variations have, under the names that they have there. */

@@ -8,7 +8,7 @@ import { z } from "zod";
 import { API } from "../../../../../src/harness/load/kinds/api/kind.ts";
 import { hasStep } from "../../../../../src/harness/load/kinds/api/plan.ts";
 import { LEASES } from "../../../../../src/harness/load/kinds/leases/kind.ts";
-import { LOCKS } from "../../../../../src/harness/load/kinds/locks/kind.ts";
+import { CAMPAIGNS, LOCKS } from "../../../../../src/harness/load/kinds/locks/kind.ts";
 import { OPERATION_CLASSES } from "../../../../../src/harness/model/operations.ts";
 import type { Plan } from "../../../../../src/harness/model/plan.ts";
 import { hasOperation } from "../../../../../src/harness/plan/checks.ts";
@@ -127,6 +127,28 @@ test("members get the assertions, flags and seed that their build has", () => {
   assert.ok(!flagsOf("etcd@3.7.5").some((name) => name.startsWith("experimental-")));
   assert.deepEqual(plansFor("etcd@3.7.5", 1)[0]?.env, { ETCD_VERIFY: "all" });
   assert.deepEqual(plansFor("mutant:tiny-knobs", 2)[1]?.env, { FAULTLINE_KNOBS: 1 });
+});
+
+test("a plan with hundreds of leases has no assertions, unless the user's plan asks for them", () => {
+  const envsWith = (text: string): unknown[] => {
+    const phases = "phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 30s, mix: { update: 1 } }]";
+    const base = parsePlan(`name: base\ntarget: etcd@3.7.5\n${phases}\n${text}`, "base", () => 1, BUILT_IN);
+    return plansFor("etcd@3.7.5", 12, { base }).map(({ env }) => env);
+  };
+  const crowds = [
+    "campaigns: { clients: 995 }",
+    "locks: { clients: 150 }\nleases: { count: 60, ttl: 30s, keepAliveEvery: 5s }",
+  ];
+  for (const crowd of crowds) assert.deepEqual(envsWith(crowd), Array(12).fill(undefined), crowd);
+  assert.deepEqual(envsWith(`${crowds[0]}\nenv: { ETCD_VERIFY: lock }`), Array(12).fill({ ETCD_VERIFY: "lock" }));
+
+  const plans = plansFor("etcd@3.7.5", 200);
+  const isCrowded = (plan: Plan): boolean =>
+    [LOCKS, CAMPAIGNS].some((kind) => (settingsOf(plan, kind)?.clients ?? 0) > 200);
+  const hasAssertions = ({ env }: Plan): boolean => env?.["ETCD_VERIFY"] === "all";
+  assert.ok(plans.some(isCrowded));
+  assert.ok(!plans.filter(isCrowded).some(hasAssertions));
+  assert.ok(plans.filter(hasAssertions).length >= 180);
 });
 
 test("some plans upgrade to a second build, and use only what both builds have", () => {

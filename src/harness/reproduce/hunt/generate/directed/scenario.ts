@@ -46,7 +46,7 @@ import {
   WRITTEN_BYTES_MAX,
 } from "../random-load.ts";
 import { FAULT_PHASE, PHASE_MS, type PlanFragment, QUIET_PHASE, type SearchSpace } from "../search-space.ts";
-import { randomSetup, variedOnly } from "../server-setup.ts";
+import { randomSetup, variedOnly, withoutCostlyAssertions } from "../server-setup.ts";
 import { type ActivitySource, activitiesOf, drawSource } from "./activities.ts";
 
 /** Enough writes for each activity to have work. */
@@ -219,7 +219,7 @@ export class Scenario {
     const phases = [...this.#phases, quietPhase(this.#load.mix)];
     const plan = parseGenerated({ ...this.#written, phases, faults: this.#faults }, this.#context);
     refuseImpossible({ plan, registry, found: builds });
-    return plan;
+    return withoutCostlyAssertions(plan, this.#context.space);
   }
 
   #entryOf(kind: FaultKind, written: object | null, role: Role | undefined): PlanFragment | null {

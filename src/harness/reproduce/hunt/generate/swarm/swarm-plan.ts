@@ -12,7 +12,7 @@ import { hasVerify } from "../../../trials/controls.ts";
 import { CATCH_UP_MS, drawFactory, type GeneratorContext, parseGenerated, withOverrides } from "../context.ts";
 import { randomLoad, randomWorkloads } from "../random-load.ts";
 import { FAULT_PHASE, PHASE_MS, type PlanFragment } from "../search-space.ts";
-import { randomSetup, upgradeOf } from "../server-setup.ts";
+import { randomSetup, upgradeOf, withoutCostlyAssertions } from "../server-setup.ts";
 import { mayDisruptSeveral, randomFaults } from "./random-faults.ts";
 
 /** Throws `PlanError` or `RunError` if a kind or the target rejects the plan. */
@@ -57,5 +57,5 @@ export function swarmPlan(context: GeneratorContext): Plan {
   const hasTls = peerTls && !Object.values(diskNeeds(read(written), registry)).some(Boolean);
   const whole = read({ ...(hasTls && { peerTls }), ...written });
   refuseImpossible({ plan: whole, registry, found });
-  return whole;
+  return withoutCostlyAssertions(whole, space);
 }
