@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 import type { Amounts } from "../../../history/limits.ts";
-import type { Plan } from "../../../model/plan.ts";
+import { loadDurationMs, type Plan } from "../../../model/plan.ts";
 import { hasOperation } from "../../../plan/checks.ts";
 import { duration } from "../../../plan/duration.ts";
 import type { Draw } from "../../../plan/ranges.ts";
@@ -63,11 +63,22 @@ function drawContenders(draw: Draw): object {
   };
 }
 
-/** Each name has one holder at a time, and each turn has a lease of its own. */
-function recordsOfTurns({ clients, names, holdMs, ttlSeconds }: LockPlan, perTurn: number): Partial<Amounts> {
-  const turnsPerSecond = (Math.min(clients, names) * 1000) / holdMs;
-  const keepalivesPerSecond = (clients * 3) / ttlSeconds;
-  return { lockRecords: turnsPerSecond * perTurn, leaseRecords: turnsPerSecond + keepalivesPerSecond };
+/** Each name has one holder at a time. */
+function turnsPerSecond({ clients, names, holdMs }: LockPlan): number {
+  return (Math.min(clients, names) * 1000) / holdMs;
+}
+
+/** Each turn has a lease of its own. */
+function recordsOfTurns(settings: LockPlan, perTurn: number): Partial<Amounts> {
+  const turns = turnsPerSecond(settings);
+  const keepalivesPerSecond = (settings.clients * 3) / settings.ttlSeconds;
+  return { lockRecords: turns * perTurn, leaseRecords: turns + keepalivesPerSecond };
+}
+
+/** Every client begins each phase with a new lease, and the lease of a finished turn stays until it expires. */
+function mostLeases(settings: LockPlan, plan: Plan): number {
+  const seconds = Math.min(settings.ttlSeconds, loadDurationMs(plan) / 1000);
+  return settings.clients * plan.phases.length + turnsPerSecond(settings) * seconds;
 }
 
 function workloadOf(clients: Contenders): Workload {
@@ -82,7 +93,7 @@ export const LOCKS: WorkloadKind<LockPlan> = {
   ranges: { settings: (draw) => (draw.avoids("lock-without-lease") ? null : drawContenders(draw)) },
   requires: ["etcd-api", ...SESSION, "lock.unlock"],
   recordsPerSecond: (settings) => recordsOfTurns(settings, RECORDS_PER_TURN.lock),
-  mostLeases: ({ clients }) => clients,
+  mostLeases,
   validate: (_, plan) => validate("locks", plan),
   open: async (plan, context) => workloadOf(new Locks(plan, context)),
 };
@@ -96,7 +107,7 @@ export const CAMPAIGNS: WorkloadKind<LockPlan> = {
   requires: ["etcd-api", ...SESSION, "election.campaign", "election.proclaim", "election.resign"],
   recordsPerSecond: (settings, { members }) =>
     recordsOfTurns(settings, RECORDS_PER_TURN.campaign + members * RECORDS_PER_TURN.observer),
-  mostLeases: ({ clients }) => clients,
+  mostLeases,
   validate: (_, plan) => validate("campaigns", plan),
   open: async (plan, context) => workloadOf(new Campaigns(plan, context)),
 };

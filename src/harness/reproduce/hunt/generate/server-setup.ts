@@ -16,10 +16,11 @@ const RESTART_MS = 8000;
 const SHARES = { flags: 0.8, features: 0.2 } as const;
 /**
  * With its assertions, Go etcd 3.6 and later compares two copies of all leases after every step of Raft, even after a
- * heartbeat. On two cores, 400 leases double the latency of three members. With 1,000 leases the steps can arrive faster
- * than they are checked, and a healthy cluster then never recovers.
+ * heartbeat. On two cores, 400 leases double the latency of three members. From about 1,000 leases, the steps can
+ * arrive faster than they are checked, so that a healthy cluster does not recover in time. The limit applies to every
+ * build, because a build does not say what its assertions cost.
  */
-const ASSERTED_LEASES_MAX = 200;
+const ASSERTED_LEASES_MAX = 400;
 
 /** A rolling upgrade that lasts for the whole phase of the faults. */
 export interface Upgrade extends NonNullable<SearchSpace["other"]> {

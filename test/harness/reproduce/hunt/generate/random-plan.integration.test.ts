@@ -130,21 +130,26 @@ test("members get the assertions, flags and seed that their build has", () => {
 });
 
 test("a plan with hundreds of leases has no assertions, unless the user's plan asks for them", () => {
-  const envsWith = (text: string): unknown[] => {
+  const plansWith = (text: string): readonly Plan[] => {
     const phases = "phases: [{ name: steady, open: { ratePerSecond: 50 }, duration: 30s, mix: { update: 1 } }]";
     const base = parsePlan(`name: base\ntarget: etcd@3.7.5\n${phases}\n${text}`, "base", () => 1, BUILT_IN);
-    return plansFor("etcd@3.7.5", 12, { base }).map(({ env }) => env);
+    return plansFor("etcd@3.7.5", 12, { base });
   };
+  const envsWith = (text: string): unknown[] => plansWith(text).map(({ env }) => env);
   const crowds = [
     "campaigns: { clients: 995 }",
-    "locks: { clients: 150 }\nleases: { count: 60, ttl: 30s, keepAliveEvery: 5s }",
+    "locks: { clients: 6, names: 3, hold: 10ms, ttl: 30s }",
+    "leases: { count: 350, abandon: 60, ttl: 30s, keepAliveEvery: 5s }",
   ];
   for (const crowd of crowds) assert.deepEqual(envsWith(crowd), Array(12).fill(undefined), crowd);
   assert.deepEqual(envsWith(`${crowds[0]}\nenv: { ETCD_VERIFY: lock }`), Array(12).fill({ ETCD_VERIFY: "lock" }));
+  const apiServer = "kubernetes: { apiServers: 1, pageKeys: 9, keysPerLease: 1, listEvery: 50ms, compactEvery: 1s }";
+  const updating = plansWith(apiServer).filter((plan) => hasOperation(plan, "update"));
+  assert.deepEqual(new Set(updating.map(({ env }) => env)), new Set([undefined]));
 
   const plans = plansFor("etcd@3.7.5", 200);
   const isCrowded = (plan: Plan): boolean =>
-    [LOCKS, CAMPAIGNS].some((kind) => (settingsOf(plan, kind)?.clients ?? 0) > 200);
+    [LOCKS, CAMPAIGNS].some((kind) => (settingsOf(plan, kind)?.clients ?? 0) > 400);
   const hasAssertions = ({ env }: Plan): boolean => env?.["ETCD_VERIFY"] === "all";
   assert.ok(plans.some(isCrowded));
   assert.ok(!plans.filter(isCrowded).some(hasAssertions));

@@ -14,11 +14,14 @@ import { searchSpaceFor } from "./search-spaces.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
 
-/** By target and goal: a digest of the plans that 0.5.0 generates for `SEEDS`. */
+/**
+ * By target and goal: a digest of the plans that 0.5.0 generates for `SEEDS`. The one difference is that the plans
+ * with many leases no longer set `ETCD_VERIFY` on 3.7.5.
+ */
 const RELEASED = {
   ts: { swarm: "9e6d950f", pair: "af5bc40e", crash: "e09bab38", availability: "a1a602c1" },
   "etcd@3.4.23": { swarm: "7dd5ed35", pair: "ce5ba414", crash: "2cdcc1af", availability: "613e8930" },
-  "etcd@3.7.5+instrumented": { swarm: "45b619dd", pair: "9f9f3185", crash: "4265f873", availability: "75a73bc1" },
+  "etcd@3.7.5+instrumented": { swarm: "b17b2cf2", pair: "0cd0cdbe", crash: "4265f873", availability: "75a73bc1" },
 };
 
 function textOf(seed: number, space: SearchSpace): string {
