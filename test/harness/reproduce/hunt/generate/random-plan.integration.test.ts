@@ -140,6 +140,7 @@ test("a plan with hundreds of leases has no assertions, unless the user's plan a
     "campaigns: { clients: 995 }",
     "locks: { clients: 6, names: 3, hold: 10ms, ttl: 30s }",
     "leases: { count: 350, abandon: 60, ttl: 30s, keepAliveEvery: 5s }",
+    "locks: { clients: 100, ttl: 1s }\nleases: { count: 250, ttl: 30s, keepAliveEvery: 5s }",
   ];
   for (const crowd of crowds) assert.deepEqual(envsWith(crowd), Array(12).fill(undefined), crowd);
   assert.deepEqual(envsWith(`${crowds[0]}\nenv: { ETCD_VERIFY: lock }`), Array(12).fill({ ETCD_VERIFY: "lock" }));
