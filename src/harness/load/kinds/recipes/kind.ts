@@ -50,6 +50,8 @@ export const RECIPES: WorkloadKind<RecipePlan> = {
     "range.revision-filters",
     "watch.history",
   ],
+  // Each client has one session.
+  mostLeases: ({ clients }) => clients,
   validate(_, plan) {
     const message = "cannot be combined with `rewrite`, whose open-ended delete may remove the workload's keys";
     return hasOperation(plan, "rewrite") ? [{ path: ["recipes"], message }] : [];

@@ -139,11 +139,15 @@ test("a plan with hundreds of leases has no assertions, unless the user's plan a
   const crowds = [
     "campaigns: { clients: 995 }",
     "locks: { clients: 6, names: 3, hold: 10ms, ttl: 30s }",
-    "leases: { count: 350, abandon: 60, ttl: 30s, keepAliveEvery: 5s }",
+    "leases: { count: 341, abandon: 60, ttl: 30s, keepAliveEvery: 5s }",
+    "recipes: { clients: 100 }\nleases: { count: 301, abandon: false, ttl: 30s, keepAliveEvery: 5s }",
     "locks: { clients: 100, ttl: 1s }\nleases: { count: 250, ttl: 30s, keepAliveEvery: 5s }",
   ];
   for (const crowd of crowds) assert.deepEqual(envsWith(crowd), Array(12).fill(undefined), crowd);
   assert.deepEqual(envsWith(`${crowds[0]}\nenv: { ETCD_VERIFY: lock }`), Array(12).fill({ ETCD_VERIFY: "lock" }));
+  // Some of these plans draw further workloads, which take them past the limit.
+  const atLimit = envsWith("leases: { count: 340, abandon: 60, ttl: 30s, keepAliveEvery: 5s }");
+  assert.deepEqual(atLimit.find(Boolean), { ETCD_VERIFY: "all" });
   const apiServer = "kubernetes: { apiServers: 1, pageKeys: 9, keysPerLease: 1, listEvery: 50ms, compactEvery: 1s }";
   const updating = plansWith(apiServer).filter((plan) => hasOperation(plan, "update"));
   assert.deepEqual(new Set(updating.map(({ env }) => env)), new Set([undefined]));
