@@ -57,7 +57,7 @@ export interface WorkloadKind<Settings = unknown> extends WorkloadSpec<Settings>
   recordsPerSecond?(settings: Settings, plan: Plan): Partial<Amounts>;
   /** @internal About what the workload adds to the memory of a run in epochs, for each key that has been written. */
   bytesPerKey?(settings: Settings, plan: Plan): number;
-  /** @internal About the most leases that the workload has in the store at a time. Default: few. */
+  /** @internal An estimate of the largest number of leases that the workload has in the store at once. Default: 0. */
   mostLeases?(settings: Settings, plan: Plan): number;
   /** @internal The timeout of the workload's reads, if it is not the plan's. */
   readDeadlineMs?(settings: Settings): number | undefined;

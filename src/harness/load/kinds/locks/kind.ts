@@ -20,7 +20,7 @@ const HOLD_MIN_MS = 10;
 const TTL_MAX_MS = 60_000;
 /** The requests that `takeTurn` records. Each member's observer also sees a leader's campaign and proclamation. */
 const RECORDS_PER_TURN = { lock: 4, campaign: 7, observer: 2 } as const;
-/** What each attempt does with its lease. */
+/** The lease requests that the store must offer. An attempt does not revoke its lease, but leaves it to expire. */
 const SESSION = ["lease.grant", "lease.keep-alive", "lease.revoke"] as const;
 
 function settingsOf(what: "lock" | "election", namesMax: number, hold: string): z.ZodType<LockPlan> {

@@ -15,10 +15,11 @@ const RESTART_MS = 8000;
 /** The share of plans that draw from each group of a build's variations. */
 const SHARES = { flags: 0.8, features: 0.2 } as const;
 /**
- * With its assertions, Go etcd 3.6 and later compares two copies of all leases after every step of Raft, even after a
- * heartbeat. On two cores, 400 leases double the latency of three members. From about 1,000 leases, the steps can
- * arrive faster than they are checked, so that a healthy cluster does not recover in time. The limit applies to every
- * build, because a build does not say what its assertions cost.
+ * The most leases with which a plan keeps the assertions of its build. With its assertions, Go etcd 3.6 and later
+ * compares two copies of all leases after every step of Raft, even after a heartbeat. On two cores, 400 leases more
+ * than double the latency of three members. From about 1,000 leases, the steps can arrive faster than they are checked,
+ * so that a healthy cluster does not recover in time. The limit applies to every build, because a build does not say
+ * what its assertions cost.
  */
 const ASSERTED_LEASES_MAX = 400;
 
@@ -60,7 +61,10 @@ export function randomSetup(
   return { flags, ...(Object.keys(env).length > 0 && { env }), peerTls: hasTls && draw.chance(0.15) };
 }
 
-/** `plan` without the assertions of `randomSetup` if they could overload its cluster. A base plan's variables stay. */
+/**
+ * Removes the assertions that `randomSetup` has switched on, if the plan has so many leases that they could overload
+ * its cluster. A variable that the base plan sets is the user's choice, and is kept.
+ */
 export function withoutCostlyAssertions(plan: Plan, { registry, builds, other, base }: SearchSpace): Plan {
   const leases = registry.workloads.map((kind) => {
     const settings = settingsOf(plan, kind);
