@@ -5,11 +5,13 @@ import { join } from "node:path";
 import { EXIT } from "../harness/model/exit.ts";
 import { packRun } from "../harness/reproduce/pack/pack.ts";
 import { concludeIfKilled } from "../harness/run/layouts.ts";
-import { RUN_FILES } from "../harness/stored/run-files.ts";
+import { readShrunkRun } from "../harness/run/pack/shrunk-run.ts";
+import { RUN_FILES, readSamples } from "../harness/stored/run-files.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
 import { CommandError, cannotWrite } from "./shared/exit.ts";
 import { FINISHED_RUN, latestRun } from "./shared/latest-run.ts";
 import { argument, option, toggle } from "./shared/option.ts";
+import { packedRunOf, refuseToReplace } from "./shared/output-files.ts";
 import { printable } from "./shared/printable.ts";
 
 export const PACK: Command = defineCommand({
@@ -27,6 +29,7 @@ export const PACK: Command = defineCommand({
       const advice = existsSync(pack) ? `use the pack that it has, ${pack}` : "expected the folder of a finished run";
       throw new CommandError(`${folder} has no ${RUN_FILES.verdict}: ${advice}`);
     }
+    if (out !== undefined && !isPackOf(folder, out)) refuseToReplace("--out", out, []);
     const text = await packRun(folder, trust === true, (line) => console.error(printable(line)), {
       original: original === true,
     });
@@ -40,3 +43,11 @@ export const PACK: Command = defineCommand({
     }
   },
 });
+
+/** Whether `file` is an earlier pack of this run, which can be made again. */
+function isPackOf(folder: string, file: string): boolean {
+  const packed = packedRunOf(file);
+  return (
+    packed !== null && [folder, readShrunkRun(folder)?.folder ?? folder].some((one) => readSamples(one).run === packed)
+  );
+}

@@ -3,9 +3,10 @@
  * index of a reports folder with its suites' trend dashboard.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { requireConfined } from "../harness/stored/confined-path.ts";
+import { DASHBOARD_FILE, refuseForeignFiles } from "../harness/stored/reports-folder.ts";
 import { RUN_FILES } from "../harness/stored/run-files.ts";
 import { SUITE_HISTORY_FILE } from "../harness/stored/suite-history.ts";
 import { type Command, defineCommand } from "./shared/command.ts";
@@ -50,6 +51,7 @@ async function storedPage(folder: string): Promise<string | null> {
 async function writePage(folder: string, second: string | undefined): Promise<string> {
   if (second === undefined && (await isReportsFolder(folder))) {
     const { writeDashboard } = await import("../harness/report/dashboard/write.ts");
+    refuseForeignFiles(folder, [DASHBOARD_FILE]);
     return writeDashboard(folder);
   }
   for (const run of [folder, ...(second === undefined ? [] : [second])]) await requireFinishedRun(run);
@@ -61,18 +63,14 @@ async function writePage(folder: string, second: string | undefined): Promise<st
   return writePair(folder, second);
 }
 
-/** Whether the folder holds suite runs, runs or hunts. Throws rather than replace an index.html that is not ours. */
+/** Whether the folder holds suite runs, runs or hunts. */
 async function isReportsFolder(folder: string): Promise<boolean> {
   // A run folder can have a file named like the suite history: its own history, decompressed.
   if (existsSync(join(folder, RUN_FILES.plan))) return false;
   if (existsSync(join(folder, SUITE_HISTORY_FILE))) return true;
   const { findOtherRuns } = await import("../harness/report/dashboard/other-runs.ts");
   const { runs, hunts } = findOtherRuns(folder, new Set());
-  if (runs.length + hunts.length === 0) return false;
-  const index = requireConfined(folder, "index.html");
-  if (existsSync(index) && !readFileSync(index, "utf8").includes("<title>faultline: "))
-    throw new CommandError(`${index} was not written by faultline, and would be replaced`);
-  return true;
+  return runs.length + hunts.length > 0;
 }
 
 async function requireFinishedRun(folder: string): Promise<void> {

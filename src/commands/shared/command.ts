@@ -68,7 +68,7 @@ export function defineCommand<All extends Declarations>(definition: Definition<A
       if (values["verbose"] && values["quiet"]) throw new CommandError("--verbose cannot be used with --quiet");
       if (values["open"] && values["list"]) throw new CommandError("--open cannot be used with --list");
       showProgress(values["quiet"] !== true);
-      publishUnfinished(name, values);
+      publishUnfinished(name, values, texts);
       const path = parent.parent === null ? [name] : [parent.name(), name];
       const result = await withPinnedSources(() => run(values as Values<All>, commandLine(path, options, texts)));
       if (typeof result === "number") return exit(result);

@@ -1,6 +1,6 @@
 /** Publishes a command's result wherever the options ask: terminal or JSON, files, GitHub and the browser. */
 
-import { appendFileSync, writeFileSync } from "node:fs";
+import { accessSync, appendFileSync, constants, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
 import { makeDirectories } from "../../env/node/directories.ts";
@@ -24,9 +24,10 @@ import { redact } from "../../harness/secrets/known.ts";
 import { CommandError } from "./exit.ts";
 import { terminalWidth } from "./layout.ts";
 import { openPage } from "./open-page.ts";
-import { type Declared, option, section, toggle } from "./option.ts";
+import { type Declared, flagOf, option, section, toggle } from "./option.ts";
 import { jsonOption } from "./options.ts";
 import { terminalText } from "./outcome-text.ts";
+import { isExpendable, refuseToReplace } from "./output-files.ts";
 import { print } from "./print.ts";
 import { printable } from "./printable.ts";
 
@@ -76,13 +77,39 @@ export function outputOptions(jsonHelp: string): Declared<OutcomeOptions> {
   });
 }
 
+const FILE_KEYS = ["junit", "markdown", "bencher", "perfdash"] as const;
+
+/** The files that `publishUnfinished` has accepted. */
+const acceptedFiles = new Set<string>();
+
 /**
- * Writes the files as "did not finish", before a command starts: an unwritable path fails early with `CommandError`,
- * and a killed process leaves neither an empty file nor an earlier run's pass.
+ * Writes the files as "did not finish", before a command starts: a path that is unwritable or must not be replaced
+ * fails early with `CommandError`, and a killed process leaves neither an empty file nor an earlier run's pass. Another
+ * program's file stays until the command line has proved valid. `given` has the texts of all options and arguments.
  */
-export function publishUnfinished(name: string, options: OutputOptions): void {
-  const [error] = writeFiles(summaryOfError(name, "inconclusive", "faultline did not finish"), options);
+export function publishUnfinished(
+  name: string,
+  options: OutputOptions,
+  given: ReadonlyMap<string, readonly string[]>,
+): void {
+  const inputs = [...given].flatMap(([key, texts]) => (FILE_KEYS.some((one) => one === key) ? [] : texts));
+  for (const key of FILE_KEYS) {
+    const file = options[key];
+    if (file === undefined) continue;
+    refuseToReplace(flagOf(key), file, inputs);
+    const [error] = isExpendable(file) ? [] : write(file, "", () => accessSync(file, constants.W_OK));
+    if (error !== undefined) throw new CommandError(error);
+    acceptedFiles.add(file);
+  }
+  const unfinished = summaryOfError(name, "inconclusive", "faultline did not finish");
+  const [error] = writeFiles(unfinished, withFiles(options, isExpendable));
   if (error !== undefined) throw new CommandError(error);
+}
+
+function withFiles(options: OutputOptions, isKept: (file: string) => boolean): OutputOptions {
+  return Object.fromEntries(
+    FILE_KEYS.flatMap((key) => (options[key] !== undefined && isKept(options[key]) ? [[key, options[key]]] : [])),
+  );
 }
 
 /** Extracts the output options from a command line, even one that the command's parser has rejected. */
@@ -143,8 +170,10 @@ export function publishError(
   facts: ErrorFacts = {},
 ): void {
   const summary = summaryOfError(name, kind, redact(message), facts);
+  // In an invalid command line, an output option may have taken a word that was meant as an input.
+  const mayReplace = (file: string): boolean => isExpendable(file) || (kind !== "usage" && acceptedFiles.has(file));
   // Ignore write errors here: they would only bury the error that ended the command.
-  writeFiles(summary, options);
+  writeFiles(summary, withFiles(options, mayReplace));
   announce(summary, options);
   const { outcome, headline } = summary;
   if (options.json) console.log(printable(JSON.stringify({ exitCode: outcome.exitCode, headline, outcome }, null, 2)));

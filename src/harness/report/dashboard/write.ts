@@ -6,11 +6,11 @@ import { standardName } from "../../model/metric.ts";
 import type { SuiteRun } from "../../model/suite-run.ts";
 import { redact } from "../../secrets/known.ts";
 import { findConfined } from "../../stored/confined-path.ts";
+import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE, skippedLinesText } from "../../stored/suite-history.ts";
 import { findOtherRuns, otherRunsList } from "./other-runs.ts";
 import { dashboardPage } from "./page.ts";
 
-export const DASHBOARD_FILE = "index.html";
 /** Maximum number of suite runs on the dashboard: over two years of nightly runs. Older ones stay in the history. */
 const SUITE_RUNS_MAX = 800;
 

@@ -90,23 +90,26 @@ export async function openSource(file: string, format: HistoryFormat | undefined
   return { format: guessFormat(Buffer.concat(head).subarray(0, HEAD_BYTES)), bytes: replay() };
 }
 
-/**
- * Anything unrecognized counts as faultline's format, whose reader then reports what is wrong. Porcupine's histories
- * count as `jepsen`, whose importer recognizes them by their first operation.
- */
+/** Anything unrecognized counts as faultline's format, whose reader then reports what is wrong. */
 function guessFormat(head: Uint8Array): HistoryFormat {
-  let text: string;
   try {
-    text = new TextReader().read(head);
+    return historyFormatOf(new TextReader().read(head)) ?? "faultline";
   } catch {
     return "faultline";
   }
+}
+
+/**
+ * The format of the history that begins with `text`, or null if it does not look like one. Porcupine's histories count
+ * as `jepsen`, whose importer recognizes them by their first operation.
+ */
+export function historyFormatOf(text: string): HistoryFormat | null {
   const lines = text.split("\n").filter((line) => !/^\s*(;|$)/.test(line));
   const start = lines.join("\n").trimStart();
-  if (MAP_START.test(start)) return MAP_FORMATS.find(([, mark]) => mark.test(start))?.[0] ?? "faultline";
+  if (MAP_START.test(start)) return MAP_FORMATS.find(([, mark]) => mark.test(start))?.[0] ?? null;
   // A jepsen.log can begin with more set-up messages than the head holds.
   const isLog = lines.some((line) => LOG_OPERATION.test(line) || /\bjepsen\.(core|cli)\b/.test(line));
-  return isLog ? "jepsen-log" : "faultline";
+  return isLog ? "jepsen-log" : null;
 }
 
 /** Reads another tool's history from `bytes`, the content of `file`. Rejects with `HistoryError` or a system error. */

@@ -7,15 +7,13 @@ import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { replaceFile } from "../../../env/node/replace-file.ts";
 import { findOtherRuns } from "../../report/dashboard/other-runs.ts";
-import { DASHBOARD_FILE } from "../../report/dashboard/write.ts";
 import { holdsFindings } from "../../reproduce/hunt/feedback/findings.ts";
 import { filesIn, findConfined } from "../../stored/confined-path.ts";
 import { HUNT_FILES } from "../../stored/hunt-files.ts";
+import { CARRY_OVER_FILE, DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RUN_FILES } from "../../stored/run-files.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
 import { JOURNAL_FILE } from "./journal.ts";
-
-const CARRY_OVER_FILE = "carry-over.txt";
 
 /**
  * Writes the list, with one path per line. It names itself, so that a job whose suite does not start still saves what

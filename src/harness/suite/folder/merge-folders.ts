@@ -8,6 +8,7 @@ import { writeDashboard } from "../../report/dashboard/write.ts";
 import { exitCodeOfError, RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import { filesIn, findConfined, requireConfined } from "../../stored/confined-path.ts";
+import { refuseForeignFiles } from "../../stored/reports-folder.ts";
 import { appendSuiteRun, readSuiteHistory, skippedLinesText } from "../../stored/suite-history.ts";
 import { mergeShards } from "../result/merge.ts";
 import { type DecidedSuiteRun, storageEvidence } from "../result/outcome.ts";
@@ -29,6 +30,7 @@ export function mergeFolders(folders: readonly string[], out: string, maxAgeMs: 
       throw new RunError(`${folder} has ${nameOf(last)}, but ${first.folder} has ${nameOf(first.last)}`, "usage");
   }
   checkReportsDir(out);
+  refuseForeignFiles(out);
   const context = { now: new Date(), maxAgeMs, history: readSuiteHistory(out).suiteRuns };
   const shards = found.map(({ folder, last }) => ({
     folder,

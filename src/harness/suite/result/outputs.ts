@@ -18,7 +18,6 @@ import {
   type SuiteRun,
 } from "../../model/suite-run.ts";
 import { amended } from "../../model/wording.ts";
-import { DASHBOARD_FILE } from "../../report/dashboard/write.ts";
 import { nextStepsOf } from "../../report/document/head.ts";
 import type { ExportedMetric, NextStep, ResultDocument, ResultSection } from "../../report/document/result.ts";
 import { acceptingSteps } from "../../report/text/accepting.ts";
@@ -39,6 +38,7 @@ import { type SuiteAnswer, suiteAnswer } from "../../report/text/suite-answer.ts
 import { suiteCaveats } from "../../report/text/suite-caveats.ts";
 import { targetsOfSuiteRun } from "../../report/text/target-names.ts";
 import { uploadedPack, uploadedPacksIn } from "../../run/pack/file.ts";
+import { DASHBOARD_FILE } from "../../stored/reports-folder.ts";
 import { RunFileError } from "../../stored/run-file-error.ts";
 import { readSuiteHistory, SUITE_HISTORY_FILE } from "../../stored/suite-history.ts";
 import { deviationSteps } from "./accepting.ts";

@@ -9,6 +9,7 @@ import { RunError } from "../../run/error.ts";
 import { checkReportsDir, makeRunFolder } from "../../run/folder.ts";
 import type { SeriesContext } from "../../run/series/series.ts";
 import { redact } from "../../secrets/known.ts";
+import { refuseForeignFiles } from "../../stored/reports-folder.ts";
 import { readSuiteHistory, skippedLinesText } from "../../stored/suite-history.ts";
 import type { Attempt } from "../attempt.ts";
 import { createJournal, hasHeartbeat, readJournals, type SuiteJournal, takeOwnership } from "../folder/journal.ts";
@@ -56,6 +57,7 @@ export type OpenSuiteRun = Pick<SuiteJournal, "name" | "header" | "attempts" | "
 export async function openSuiteRun(options: Omit<SuiteRunOptions, "run">): Promise<OpenSuiteRun> {
   const { suite, reportsDir, seed, shard, randomSeed, now, startOver, version, progress, pods } = options;
   checkReportsDir(reportsDir);
+  refuseForeignFiles(reportsDir);
   const asks = JSON.stringify([digestOf(suite), suite.label, shard, ...(pods === undefined ? [] : [pods])]);
   const last = readJournals(reportsDir, suite.name).at(-1);
   if (last?.owner === "running")
