@@ -11,6 +11,14 @@ function forwardersOf(url: string): readonly number[] {
   return pids.filter((pid) => procFile(pid, "cmdline").includes(`\0-host-port\0${new URL(url).port}\0`));
 }
 
+test("the proxy's API needs the token in its URL", { timeout }, async (t) => {
+  const engine = await engineFor(t);
+  if (engine === null) return;
+  const { cluster } = await launch(t, engine, { members: 1 });
+  assert.equal((await fetch(`${cluster.proxyUrl}/proxies`)).status, 200);
+  assert.equal((await fetch(new URL("/proxies", cluster.proxyUrl))).status, 401);
+});
+
 test("members, the proxy and the forwarders of their ports count as the run's own", { timeout }, async (t) => {
   const engine = await engineFor(t);
   if (engine === null) return;

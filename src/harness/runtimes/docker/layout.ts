@@ -1,5 +1,6 @@
 /** Describes the networks, volumes and containers of one cluster, for the host to create. */
 
+import { randomBytes } from "node:crypto";
 import type Dockerode from "dockerode";
 import { authority } from "../../../base/authority.ts";
 import { DISK_HOOKS_VARIABLE, hookFileName } from "../../cluster/disks/disk-hooks.ts";
@@ -31,6 +32,7 @@ import {
 /** The user ID that our images run as, and that owns DATA_DIR in them. */
 const IMAGE_USER = 1000;
 const HOOKS_VOLUME_MEGABYTES = 1;
+const TOKEN_BYTES = 16;
 
 /** The part of a cluster that the containers of the restore tool are labelled as. */
 export const RESTORE_PART = "restore";
@@ -56,6 +58,8 @@ export class ClusterLayout {
   readonly proxyUrl: string;
   readonly #options: DockerLaunchOptions;
   readonly #proxyPort: number;
+  /** The first part of every path of the proxy's API. Null if the proxy cannot require one. */
+  readonly #proxyToken: string | null;
   readonly #owner: Owner;
   /** The disk hooks' volume and its mount point, if needed. It is separate because a member's own disk may be full. */
   readonly #sharedVolumes: readonly (readonly [string, string])[];
@@ -76,7 +80,8 @@ export class ClusterLayout {
         listenPeerUrl: `http://0.0.0.0:${node.peerPort}`,
       },
     }));
-    this.proxyUrl = `http://${authority(address, proxyPort)}`;
+    this.#proxyToken = options.proxy.takesToken ? randomBytes(TOKEN_BYTES).toString("hex") : null;
+    this.proxyUrl = `http://${authority(address, proxyPort)}${this.#proxyToken === null ? "" : `/${this.#proxyToken}`}`;
     this.#options = options;
     this.#proxyPort = proxyPort;
     this.#sharedVolumes = options.disks?.injectable === true ? [[`${topology.proxyContainer}-hooks`, HOOKS_DIR]] : [];
@@ -137,6 +142,7 @@ export class ClusterLayout {
       name: proxyContainer,
       image: proxy.image,
       command: proxy.command(PROXY_API_PORT, seed),
+      environment: this.#proxyToken === null ? {} : { TOXIPROXY_TOKEN: this.#proxyToken },
       labels: labelsOf(this.#owner, PROXY_NAME),
       networks: members.map((member) => ({ name: member.objectName, aliases: proxyAliases(member, this.topology) })),
       ports,

@@ -34,15 +34,8 @@ import { removeCluster, removeIfKilled, removeLater } from "./cleanup.ts";
 import { type ContainerSpec, startContainer } from "./container.ts";
 import { type DieEventWatch, watchDieEvents } from "./die-events.ts";
 import { DockerDisks } from "./disks.ts";
-import {
-  BIND_VARIABLE,
-  createNetwork,
-  createVolume,
-  type EngineContainer,
-  engineErrorText,
-  isLoopbackOnly,
-  withTimeout,
-} from "./engine/engine.ts";
+import { createNetwork, createVolume, type EngineContainer, engineErrorText, withTimeout } from "./engine/engine.ts";
+import { BIND_VARIABLE, isLoopback } from "./engine/published.ts";
 import { ClusterLayout, type DockerLaunchOptions, RESTORE_PART } from "./layout.ts";
 import { LogFile } from "./log-file.ts";
 import { exitOf, MemberContainer } from "./member-container.ts";
@@ -193,7 +186,8 @@ class StarHost implements Host {
       signal.throwIfAborted();
       const advice = `if the engine at ${engine.url} is reached through a tunnel, name its machine in DOCKER_HOST, because ports are published there, at ${engine.bindAddress} (${BIND_VARIABLE})`;
       const tail = await this.logTail(PROXY_NAME);
-      throw new LaunchError(`the proxy does not respond at ${this.proxyUrl}: ${error.message}; ${advice}; ${tail}`);
+      const { origin } = new URL(this.proxyUrl);
+      throw new LaunchError(`the proxy does not respond at ${origin}: ${error.message}; ${advice}; ${tail}`);
     });
     const inspected = await this.#container(topology.proxyContainer).inspect(withTimeout());
     if (adoptContainer(inspected)) this.helperPids.push(inspected.State.Pid);
@@ -331,8 +325,8 @@ class StarSlot extends MemberContainer implements Slot {
 export async function launchInContainers(options: DockerLaunchOptions): Promise<DockerCluster> {
   const { engine, signal, log } = options;
   signal.throwIfAborted();
-  if (!isLoopbackOnly(engine))
-    log(`the cluster's ports at ${engine.bindAddress} on the engine's machine are open without authentication`);
+  if (!isLoopback(engine.bindAddress))
+    log(`the members' ports at ${engine.bindAddress} on the engine's machine are open without authentication`);
   const ports = new Ports();
   const instances = await reserveInstances([serverRole(options)], ports, options.port).catch(async (error: unknown) => {
     await ports.close();

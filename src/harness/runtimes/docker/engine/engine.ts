@@ -1,7 +1,5 @@
 /** Connects to the Docker engine, and interprets its errors. */
 
-import { lookup } from "node:dns/promises";
-import { createServer, isIP, isIPv4 } from "node:net";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type Dockerode from "dockerode";
@@ -13,13 +11,11 @@ import type { EngineEndpoint } from "./context.ts";
 import { addressOf } from "./dial.ts";
 import { DESCRIBE_TIMEOUT_MS, type EngineVersion, pingEngine } from "./ping.ts";
 import { createPodmanNetwork, createPodmanVolume, hideUnpublishedPorts } from "./podman.ts";
+import { BIND_VARIABLE, lookUp, namedBindAddress, publishedAddress, refuseOpenPorts } from "./published.ts";
 import { relayEngine } from "./relay.ts";
 import { loadTestcontainers, type Testcontainers } from "./testcontainers.ts";
 
 export type EngineContainer = Dockerode.Container;
-
-/** Names the address on which the engine publishes ports, if that is not the one at which it is reached. */
-export const BIND_VARIABLE = "FAULTLINE_DOCKER_BIND_ADDRESS";
 
 /** A connected engine with Docker's API. */
 export interface Engine {
@@ -63,8 +59,8 @@ export function withTimeout(timeoutMs: number = REQUEST_TIMEOUT_MS): { readonly 
 let connected: { readonly host: string; readonly engine: Promise<Engine> } | null = null;
 
 /**
- * Finds the engine as the Docker CLI does (context.ts). Rejects with `LaunchError` if none responds in time, or
- * if this process already uses another engine.
+ * Finds the engine as the Docker CLI does (context.ts). Rejects with `LaunchError` if none responds in time, if
+ * it would open ports to a network without the user's consent, or if this process already uses another engine.
  */
 export async function connectEngine(environment: NodeJS.ProcessEnv): Promise<Engine> {
   const answer = await pingEngine(environment);
@@ -96,7 +92,7 @@ async function open(
     const at = addressOf(endpoint);
     const socket = at.kind === "socket" ? at.path : await relayEngine(endpoint);
     const named = variable(environment, "TESTCONTAINERS_HOST_OVERRIDE") ?? (at.kind === "socket" ? null : at.host);
-    const bindAddress = namedBindAddress(environment);
+    const bindAddress = await namedBindAddress(environment);
     const host = bindAddress ?? (named === null ? null : await publishedAddress(named));
     const client = await runtimeClient(testcontainers, socket, host);
     hideUnpublishedPorts(client);
@@ -104,6 +100,8 @@ async function open(
     const info: EngineInfo = await described(dockerode.info());
     // Podman creates its bridge on demand, so the gateway's address does not show that it shares our container.
     const detected = info.Name === hostname() && product === "Podman" ? "localhost" : client.info.containerRuntime.host;
+    // An address that testcontainers has detected is loopback, or the gateway of the container that faultline runs in.
+    if (bindAddress === null && host !== null) await refuseOpenPorts(host, () => dockerode.listNetworks(withTimeout()));
     const published = host ?? (await publishedAddress(detected));
     return {
       testcontainers,
@@ -129,13 +127,6 @@ async function described<T>(call: Promise<T>): Promise<T> {
     throw new Error(`it does not describe itself within ${DESCRIBE_TIMEOUT_MS / 1000} s`);
   });
   return await Promise.race([call, late]);
-}
-
-/** Returns null if the user named none. Throws unless it is the address of one interface. */
-export function namedBindAddress(environment: NodeJS.ProcessEnv): string | null {
-  const address = variable(environment, BIND_VARIABLE);
-  if (address === null || (isIPv4(address) && address !== "0.0.0.0")) return address;
-  throw new Error(`${BIND_VARIABLE} must be the IPv4 address of one interface, not ${JSON.stringify(address)}`);
 }
 
 function socketOnlyEnvironment(path: string): NodeJS.ProcessEnv {
@@ -169,44 +160,6 @@ function setEnvironment(variables: readonly (readonly [name: string, value: stri
   for (const [name, value] of variables)
     if (value === undefined) delete process.env[name];
     else process.env[name] = value;
-}
-
-/**
- * Resolves the address for published ports. `host` is the engine's host as testcontainers sees it, or
- * TESTCONTAINERS_HOST_OVERRIDE. Inside a container that is the bridge's gateway, which is a local address if the engine
- * runs in the same container.
- */
-export async function publishedAddress(host: string): Promise<string> {
-  if (host === "localhost") return "127.0.0.1";
-  const address = await lookUp(host);
-  return (await isLocalAddress(address)) ? "127.0.0.1" : address;
-}
-
-/** Resolves a host name to an address. The lookup fails for a host that is only an alias in the ssh configuration. */
-async function lookUp(host: string): Promise<string> {
-  if (isIP(host) !== 0) return host;
-  try {
-    return (await lookup(host, { family: 4 })).address;
-  } catch {
-    throw new Error(`cannot resolve ${host}: set TESTCONTAINERS_HOST_OVERRIDE to its address`);
-  }
-}
-
-/**
- * Whether the address belongs to this host. Tries to listen on it, because `os.networkInterfaces` omits a bridge
- * without containers.
- */
-function isLocalAddress(address: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen({ host: address, port: 0 }, () => server.close(() => resolve(true)));
-  });
-}
-
-/** Whether only the engine's own machine can reach the published ports. */
-export function isLoopbackOnly({ bindAddress }: Engine): boolean {
-  return bindAddress.startsWith("127.");
 }
 
 /** Creates a network whose containers cannot reach those of the cluster's others. Rejects with the engine's error. */

@@ -188,6 +188,7 @@ export async function embeddedProxyImage(options: ImageOptions): Promise<ProxyIm
   return {
     image: await serverImage("toxiproxy", options),
     name: "embedded toxiproxy",
+    takesToken: true,
     command: (port, seed) => ["-host", "0.0.0.0", "-port", String(port), "-seed", String(seed)],
   };
 }
@@ -199,7 +200,7 @@ async function shopifyProxyImage(options: ImageOptions): Promise<ProxyImage> {
     throw new ImageError(
       "Shopify's Toxiproxy image is not in the Docker engine and cannot be pulled: name another with FAULTLINE_TOXIPROXY_IMAGE, or use --proxy embedded",
     );
-  return { image, name: "toxiproxy", command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
+  return { image, name: "toxiproxy", takesToken: false, command: (port) => ["-host=0.0.0.0", `-port=${port}`] };
 }
 
 /** Every build gets this package's Dockerfile, so that two compared builds have the same Node with the same options. */

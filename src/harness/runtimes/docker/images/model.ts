@@ -17,6 +17,8 @@ export interface ProxyImage {
   readonly image: string;
   /** The proxy's name in the report. */
   readonly name: string;
+  /** Whether it keeps its API behind the token in TOXIPROXY_TOKEN. Shopify's has no login of any kind. */
+  readonly takesToken: boolean;
   /** The arguments that make the proxy serve its API on `port`, on all interfaces. */
   readonly command: (port: number, seed: number) => readonly string[];
 }

@@ -1,20 +1,9 @@
 /** The rules for engines other than a local Docker that runs as root. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import {
-  BIND_VARIABLE,
-  isAlreadyDone,
-  namedBindAddress,
-} from "../../../../../src/harness/runtimes/docker/engine/engine.ts";
+import { isAlreadyDone } from "../../../../../src/harness/runtimes/docker/engine/engine.ts";
 import { hostNetworkNeed, ownUserIn } from "../../../../../src/harness/runtimes/docker/engine/host-network.ts";
 import { createPodmanVolume } from "../../../../../src/harness/runtimes/docker/engine/podman.ts";
-
-test("the address to bind never stands for all interfaces", () => {
-  assert.equal(namedBindAddress({ [BIND_VARIABLE]: "192.0.2.7" }), "192.0.2.7");
-  assert.equal(namedBindAddress({ [BIND_VARIABLE]: "" }), null);
-  for (const address of ["0.0.0.0", "::", "0", "00.0.0.0", "::ffff:0.0.0.0", "engine.test", "192.0.2.7:80"])
-    assert.throws(() => namedBindAddress({ [BIND_VARIABLE]: address }), /IPv4 address of one interface/, address);
-});
 
 test("the host's network needs a local engine that shares it", () => {
   const rootless = { url: "unix:///s", product: "Docker", version: "29.4.1", isRootless: true } as const;
