@@ -1,7 +1,8 @@
 /**
  * Runs the tests of some tiers, of some files and folders, or of both:
  *
- *   npm run test:only -- [TIER...] [PATH...] [--nightly] [--verbose] [--test-name-pattern=TEXT] [--test-concurrency=N]
+ *   npm run program -- run [TIER...] [PATH...] [--nightly] [--verbose] [--test-name-pattern=TEXT]
+ *     [--test-concurrency=N]
  *
  * `--nightly` selects the files that have nightly cases, and runs those too.
  * `--verbose`, the default for a single file, also prints passed tests and their output. Other options go to Node.

@@ -2,7 +2,7 @@
  * Reads the times that test/run.ts has left in .build/test-times/:
  *
  *   times.js [--since FILE]   prints each tier's CPU time beside its budget; only for the tiers that ran after FILE
- *   times.js --slow-files     rewrites test/slow-files.txt, which is `npm run generate:slow-files`
+ *   times.js --slow-files     rewrites test/slow-files.txt, which is `npm run program -- times --slow-files`
  */
 import { statSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -24,7 +24,8 @@ function hasRun(tier: Tier): boolean {
 }
 
 function writeSlowFiles(): void {
-  if (!ORDERED.every(hasRun)) exitNow(NONE_SELECTED, `run the tiers first: npm run test:only -- ${ORDERED.join(" ")}`);
+  if (!ORDERED.every(hasRun))
+    exitNow(NONE_SELECTED, `run the tiers first: npm run program -- run ${ORDERED.join(" ")}`);
   const slow = ORDERED.flatMap(readTimes).filter(({ seconds }) => seconds >= SLOW_SECONDS);
   const paths = slow.sort((first, second) => second.seconds - first.seconds).map(({ path }) => `${path}\n`);
   writeFileSync(SLOW_FILES, paths.join(""));

@@ -1,8 +1,8 @@
 /**
- * Benchmark of CPU per unary call (`npm run bench:grpc`): this package's gRPC layer, node:http2 with hand-written gRPC
- * framing, and @grpc/grpc-js. Every server and client runs in a separate process. Servers are measured with our client
- * and clients against our server, in interleaved rounds. `--smoke` only verifies, within seconds, that the benchmark
- * runs.
+ * Benchmark of CPU per unary call (`npm run program -- bench/grpc`): this package's gRPC layer, node:http2 with
+ * hand-written gRPC framing, and @grpc/grpc-js. Every server and client runs in a separate process. Servers are
+ * measured with our client and clients against our server, in interleaved rounds. `--smoke` only verifies, within
+ * seconds, that the benchmark runs.
  */
 
 import { type ChildProcess, fork } from "node:child_process";

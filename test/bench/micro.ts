@@ -1,4 +1,4 @@
-/** Microbenchmarks of hot code paths (`npm run bench:micro`). `--smoke` only verifies that each one runs. */
+/** Microbenchmarks of hot code paths (`npm run program -- bench/micro`). `--smoke` only verifies that each one runs. */
 import { Bench } from "tinybench";
 import { addTasks as addFrameTasks } from "./tasks/frames.ts";
 import { addTasks as addHpackTasks } from "./tasks/hpack.ts";

@@ -2,7 +2,7 @@
  * Measures whether each mutant (a server with a deliberate bug) is detected: by the simulator, and by real runs of the
  * plan assigned to it. The unmodified server runs the same plans, to show false positives.
  *
- *   npm run bench:mutants [-- --smoke] [-- --runs 10] [-- --seeds 500] [-- --base 1] [-- NAME ...]
+ *   npm run program -- bench/mutants [--smoke] [--runs 10] [--seeds 500] [--base 1] [NAME ...]
  *
  * `--runs 0` skips the real runs and `--seeds 0` the simulator. NAME is a mutant, or "healthy". A mutant counts as
  * detected if at least nine of ten runs detect it; its runs stop as soon as the result is certain. Inconclusive runs,

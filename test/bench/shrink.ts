@@ -2,7 +2,7 @@
  * Benchmark of shrinking: adds four irrelevant faults to the plan of each known bug, then reports how small the plan
  * shrinks and how many runs that takes.
  *
- *   npm run bench:shrink [-- --runs 200] [-- --jobs 4] [-- --target etcd] [-- --seed 1] [-- NAME ...]
+ *   npm run program -- bench/shrink [--runs 200] [--jobs 4] [--target etcd] [--seed 1] [NAME ...]
  *
  * NAME is a plan in workloads/bugs/, such as etcd-18089. Each result is printed as soon as it is known, and the median
  * time at the end. The time includes the original run.

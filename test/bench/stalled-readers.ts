@@ -2,7 +2,7 @@
  * Measures a member's memory while many clients read nothing of their responses. A budget that is never reached, such
  * as `--budget-mib 4096`, shows what they would cost without one.
  *
- *   npm run bench:stalled-readers -- [--readers 200] [--range-mib 8] [--budget-mib 128]
+ *   npm run program -- bench/stalled-readers [--readers 200] [--range-mib 8] [--budget-mib 128]
  */
 import { parseArgs } from "node:util";
 import { Cleanups } from "../support/owner.ts";

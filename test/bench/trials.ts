@@ -2,7 +2,7 @@
  * Measures trials per hour. A trial launches three members, injects one fault, runs the checks and cleans up; it is the
  * unit of work of `hunt`, `shrink` and `fixed`.
  *
- *   npm run bench:trials [-- --smoke] [-- --target etcd] [-- --trials 20] [-- --jobs 4] [-- --plan trial]
+ *   npm run program -- bench/trials [--smoke] [--target etcd] [--trials 20] [--jobs 4] [--plan trial]
  *
  * A trial's overhead is its time outside the load and the recovery check, which follows the load.
  */

@@ -1,9 +1,12 @@
 /**
  * Takes the metrics and the report through a simulated week of the plan `soak`, and fails unless they stay within their
- * bounds. Usage: node --expose-gc dist/test/bench/week.js FOLDER [REQUESTS_PER_SECOND]
+ * bounds. Usage: npm run program -- bench/week FOLDER [REQUESTS_PER_SECOND]
  */
+
 import assert from "node:assert/strict";
 import { statSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { SamplesAccumulator } from "../../src/harness/metrics/samples.ts";
 import { formatBytes, formatCount } from "../../src/harness/model/format.ts";
 import { writeReport } from "../../src/harness/report/run/write.ts";
@@ -11,6 +14,9 @@ import { samplesSettingsOf } from "../../src/harness/run/evaluate/samples.ts";
 import { writeServer } from "../../src/harness/stored/run-files.ts";
 import { SimulatedSoak } from "../harness/metrics/simulated-soak.ts";
 import { partitionedRun, writeRun } from "../harness/report/partitioned-run.ts";
+
+setFlagsFromString("--expose-gc");
+const gc = runInNewContext("gc") as () => void;
 
 const HOUR_NS = 3600e9;
 const DAY_NS = 24 * HOUR_NS;

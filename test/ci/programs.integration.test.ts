@@ -39,6 +39,14 @@ test("a program ends with its exit code and its whole output", () => {
   assert.equal(script("process.exit(4);").status, 4);
 });
 
+test("a name that is no program's is refused in one line", () => {
+  const { status, stderr } = spawnSync(process.execPath, ["dist/test/support/runner/program-main.js", "system"], {
+    encoding: "utf8",
+  });
+  assert.equal(status, 64);
+  assert.match(stderr, /^there is no program "system": .*\n$/);
+});
+
 test("a failure in work that a program has not awaited still counts", () => {
   assert.equal(script("setTimeout(() => { process.exitCode = 5; }, 200);").status, 5);
 });

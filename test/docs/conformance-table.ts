@@ -1,6 +1,7 @@
 /**
- * Renews the table in docs/results/stores.md from a run of `faultline conformance`: `npm run generate:conformance`.
- * Needs root, Go, Debian's etcd and PostgreSQL. Given the files of earlier runs with `--json`, it uses those instead.
+ * Renews the table in docs/results/stores.md from a run of `faultline conformance`:
+ * `npm run program -- docs/conformance-table`. Needs root, Go, Debian's etcd and PostgreSQL. Given the files of earlier
+ * runs with `--json`, it uses those instead.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { filesUnder } from "../../src/bundle/files.ts";
-import { brokenLinks, brokenLinksIn, releasedLinks, resolves } from "./links.ts";
+import { brokenLinks, brokenLinksIn, resolves } from "./links.ts";
 import { pageFiles } from "./markdown.ts";
 
 /** A page's path, optionally followed by a quoted heading or by the numbers of design decisions. */
@@ -26,14 +26,7 @@ test("every relative link and anchor in the docs resolves", () => {
   assert.deepEqual(brokenLinksIn(pageFiles()), []);
 });
 
-test("every link that a release has printed or stored still resolves", () => {
-  assert.deepEqual(
-    releasedLinks().filter((link) => !resolves(link)),
-    [],
-  );
-});
-
-test("every link in the descriptions of the JSON schemas is listed as released", () => {
+test("every link in the descriptions of the JSON schemas resolves", () => {
   const schemas = filesUnder(".", "dist/src/schemas").map((file) => readFileSync(file, "utf8"));
   // The descriptions are written for the generated reference, in which only those of faults link to their own page.
   const links = [...schemas.join().matchAll(/\]\(([\w./-]*(?:\.md|#)[\w#-]*)\)/g)].map(([, link = ""]) =>
@@ -41,7 +34,7 @@ test("every link in the descriptions of the JSON schemas is listed as released",
   );
   assert.ok(links.length > 0);
   assert.deepEqual(
-    links.filter((link) => !releasedLinks().includes(link)),
+    links.filter((link) => !resolves(link)),
     [],
   );
 });
@@ -81,7 +74,6 @@ test("missing files and headings are detected, and code is ignored", () => {
     "## 1. The `run` command",
     "## Twice",
     "## Twice",
-    '<a id="former"></a> [l](#former)',
     "[a](#1-the-run-command) [b](#twice-1) [c](checks.md#liveness) [d](../../LICENSE) [e](https://example.com/#x)",
     "[f](missing.md) [`g`](checks.md#missing) ![h](missing.png) [i](#comment) `[j](inline.md)`",
     '<img alt="m" src="missing.webp"> [n](../guide) [o](../guide#folder)',

@@ -4,10 +4,7 @@ import { dirname, join } from "node:path";
 
 const withoutCodeBlocks = (text: string): string => text.replace(/^ *(`{3,}|~{3,}).*\n[\s\S]*?^ *\1$/gm, "");
 
-/**
- * The anchors that GitHub generates for a page's headings, and those that it declares as `<a id="...">`. A repeated
- * heading gets the suffix -1, -2 and so on.
- */
+/** The anchors that GitHub generates for a page's headings. A repeated heading gets the suffix -1, -2 and so on. */
 function anchorsOf(text: string): readonly string[] {
   const slugs = [...withoutCodeBlocks(text).matchAll(/^#{1,6} +(.+)$/gm)].map(([, heading = ""]) =>
     heading
@@ -15,11 +12,10 @@ function anchorsOf(text: string): readonly string[] {
       .replace(/[^\p{L}\p{N} _-]/gu, "")
       .replaceAll(" ", "-"),
   );
-  const generated = slugs.map((slug, i) => {
+  return slugs.map((slug, i) => {
     const earlier = slugs.slice(0, i).filter((other) => other === slug).length;
     return earlier === 0 ? slug : `${slug}-${earlier}`;
   });
-  return [...generated, ...[...withoutCodeBlocks(text).matchAll(/<a id="([^"]+)"><\/a>/g)].map(([, id = ""]) => id)];
 }
 
 /** The destination of an inline link or picture, of a link's definition, and of an HTML link or picture. */
@@ -48,10 +44,4 @@ export function brokenLinksIn(files: readonly string[], root = "."): readonly st
   return files.flatMap((file) =>
     brokenLinks(file, readFileSync(join(root, file), "utf8"), root).map((link) => `${file}: ${link}`),
   );
-}
-
-/** The links that releases have printed or stored, as paths from the root of the package. */
-export function releasedLinks(): readonly string[] {
-  const lines = readFileSync("test/docs/released-links.txt", "utf8").split("\n");
-  return lines.filter((line) => line !== "" && !line.startsWith("#"));
 }

@@ -6,7 +6,7 @@ import { ANOMALY_CLASSES } from "../../src/harness/policy/anomaly-classes.ts";
 import { BUILT_IN } from "../../src/harness/registry.ts";
 import { pages } from "./reference.ts";
 
-test("the generated reference is current (to update it: npm run generate:docs)", () => {
+test("the generated reference is current (to update it: npm run program -- docs/reference)", () => {
   for (const { file, text, wanted } of pages()) assert.equal(text, wanted, file);
 });
 

@@ -1,6 +1,6 @@
 /**
  * Generates the parts of the manual whose facts the code has: commands, keys, faults, metrics, checks, causes and
- * waivers. They sit between markers in docs/, and `npm run generate:docs` rewrites them.
+ * waivers. They sit between markers in docs/, and `npm run program -- docs/reference` rewrites them.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";

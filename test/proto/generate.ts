@@ -1,4 +1,7 @@
-/** `npm run generate`: writes src/proto/gen/*.ts from src/proto/*.proto. Runs from the repository's root. */
+/**
+ * `npm run program -- proto/generate`: writes src/proto/gen/*.ts from src/proto/*.proto. Runs from the repository's
+ * root.
+ */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";

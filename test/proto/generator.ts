@@ -46,7 +46,7 @@ function generateFile(namespace: protobuf.Namespace): string {
 }
 
 const header = (source: string): string =>
-  `// Generated from src/proto/${source} by \`npm run generate\`. Do not edit.`;
+  `// Generated from src/proto/${source} by \`npm run program -- proto/generate\`. Do not edit.`;
 
 function wireImport(body: string): string {
   const bytes = body.includes("EMPTY_BYTES") ? "EMPTY_BYTES, " : "";

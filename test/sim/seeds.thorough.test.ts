@@ -125,8 +125,8 @@ test("mutants are caught with the expected kind of failure", async () => {
 
 /**
  * Each mutation of the Raft core, with a seed that catches it. The search continues from that seed if the server's
- * behaviour has shifted; `npm run bench:mutants` finds new ones. commit-earlier-terms needs a sequence of events that
- * is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
+ * behaviour has shifted; `npm run program -- bench/mutants` finds new ones. commit-earlier-terms needs a sequence of
+ * events that is too rare to hit at random, so test/etcd/raft/scenarios scripts it (figure 8 of the Raft paper).
  * read-unconfirmed is nearly as rare, and has a scenario in stories.thorough.test.ts.
  */
 const RAFT_MUTANT_SEEDS = {

@@ -1,6 +1,7 @@
 /**
- * Checks that servers with a deliberate bug make the expected conformance row wrong: `npm run test:conformance`, with
- * mutants' names to run only those. Most other mutants need a partition or a snapshot, which no row provokes.
+ * Checks that servers with a deliberate bug make the expected conformance row wrong:
+ * `npm run program -- system/conformance-mutants`, with mutants' names to run only those. Most other mutants need a
+ * partition or a snapshot, which no row provokes.
  */
 import type { ConformanceResult } from "../../src/harness/conformance/conformance.ts";
 import type { MutantName } from "../../src/mutants/names.ts";

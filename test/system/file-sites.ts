@@ -1,6 +1,6 @@
 /**
  * Checks the file sites of an instrumented release of Go etcd against strace, and against the files that a kill leaves:
- * `node dist/test/system/file-sites.js VERSION`.
+ * `npm run program -- system/file-sites VERSION`.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";

@@ -1,7 +1,8 @@
 /**
- * `npm run test:init [TARGET...]`: sends known loads to clusters of three members, and checks that `faultline init`
- * finds the rates of their main classes within 15 %, from all members and from one. The default targets are etcd-ts and
- * Go etcd 3.4 and 3.7. In the last load a member restarts between the scrapes, which resets its counters.
+ * `npm run program -- system/init-loads [TARGET...]`: sends known loads to clusters of three members, and checks that
+ * `faultline init` finds the rates of their main classes within 15 %, from all members and from one. The default
+ * targets are etcd-ts and Go etcd 3.4 and 3.7. In the last load a member restarts between the scrapes, which resets its
+ * counters.
  */
 import assert from "node:assert/strict";
 import { NEWEST_ETCD } from "../../src/harness/model/newest-etcd.ts";

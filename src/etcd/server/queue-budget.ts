@@ -5,7 +5,8 @@ import type { Config } from "../config/config.ts";
 const WITHOUT_CONTAINER_BYTES = 512 * 1024 ** 2;
 /**
  * Full queues take about three times the budget, with unfinished reads and garbage. The rest is for the store. In
- * `npm run bench:stalled-readers`, with a budget of 128 MiB, 72 MiB of queued responses grew a member by 229 MiB.
+ * `npm run program -- bench/stalled-readers`, with a budget of 128 MiB, 72 MiB of queued responses grew a member by 229
+ * MiB.
  */
 const CONTAINER_SHARE = 1 / 8;
 

@@ -1,4 +1,4 @@
-// Generated from src/proto/healthpb.proto by `npm run generate`. Do not edit.
+// Generated from src/proto/healthpb.proto by `npm run program -- proto/generate`. Do not edit.
 import { type Reader } from "../reader.ts";
 import { type MessageCodec, messageCodec } from "../wire.ts";
 import type { Writer } from "../writer.ts";

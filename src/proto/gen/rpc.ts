@@ -1,4 +1,4 @@
-// Generated from src/proto/*.proto by `npm run generate`. Do not edit.
+// Generated from src/proto/*.proto by `npm run program -- proto/generate`. Do not edit.
 import type { Method } from "../../base/codec.ts";
 import * as etcdserverpb from "./etcdserverpb.ts";
 import * as healthpb from "./healthpb.ts";

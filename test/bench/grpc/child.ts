@@ -1,4 +1,4 @@
-/** A child process of `bench:grpc`: a server or client of one implementation, controlled over IPC. */
+/** A child process of `bench/grpc`: a server or client of one implementation, controlled over IPC. */
 import { type Client, connect } from "./clients.ts";
 import { listen } from "./servers.ts";
 import type { Command, Reply } from "./shared.ts";

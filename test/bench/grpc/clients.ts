@@ -1,4 +1,4 @@
-/** The three gRPC clients that `bench:grpc` compares, behind one interface. */
+/** The three gRPC clients that `bench/grpc` compares, behind one interface. */
 import { once } from "node:events";
 import http2 from "node:http2";
 import * as grpc from "@grpc/grpc-js";

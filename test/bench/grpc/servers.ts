@@ -1,4 +1,4 @@
-/** The three gRPC servers that `bench:grpc` compares. Each serves the same unary method. */
+/** The three gRPC servers that `bench/grpc` compares. Each serves the same unary method. */
 import http2 from "node:http2";
 import type { AddressInfo } from "node:net";
 import * as grpc from "@grpc/grpc-js";

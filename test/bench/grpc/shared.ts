@@ -1,4 +1,4 @@
-/** Shared by the processes of `bench:grpc`: the benchmarked method, its codecs, and the IPC messages. */
+/** Shared by the processes of `bench/grpc`: the benchmarked method, its codecs, and the IPC messages. */
 import type { Codec, Method } from "../../../src/base/codec.ts";
 
 /** Approximates an etcd Range response: a revision, the 32-byte key and a 256-byte value. */

@@ -1,6 +1,7 @@
 /**
- * `npm run test:interop`: the client shares locks, elections and service records with the packages `concurrency` and
- * `naming/endpoints` of etcd's Go client. It builds peer.go, so it is too slow for the tiers; .ci/nightly runs it.
+ * `npm run program -- client/interop`: the client shares locks, elections and service records with the packages
+ * `concurrency` and `naming/endpoints` of etcd's Go client. It builds peer.go, so it is too slow for the tiers;
+ * .ci/nightly runs it.
  */
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";

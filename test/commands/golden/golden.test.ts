@@ -5,6 +5,6 @@ import { test } from "node:test";
 import { GOLDEN_NAMES, goldenFile, transcriptOf } from "./transcripts.ts";
 
 for (const name of GOLDEN_NAMES)
-  test(`the outputs match ${goldenFile(name)} (npm run generate:golden renews it)`, async () => {
+  test(`the outputs match ${goldenFile(name)} (npm run program -- commands/golden/transcripts renews it)`, async () => {
     assert.deepEqual((await transcriptOf(name)).split("\n"), readFileSync(goldenFile(name), "utf8").split("\n"));
   });

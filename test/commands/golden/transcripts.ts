@@ -1,6 +1,6 @@
 /**
  * What each command prints and writes for fixed results. The golden files in this folder hold that wording, so that
- * other tests need not quote it. `npm run generate:golden` rewrites them.
+ * other tests need not quote it. `npm run program -- commands/golden/transcripts` rewrites them.
  */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * The long comparison of etcdctl-ts with Go's etcdctl: `npm run test:etcdctl -- [--seed N] [--commands N] [--slow]`.
- * It runs random commands (default: 2,000). `--slow` adds the commands that wait or load a server, for two minutes.
+ * The long comparison of etcdctl-ts with Go's etcdctl:
+ * `npm run program -- etcdctl/differential [--seed N] [--commands N] [--slow]`. It runs random commands (default:
+ * 2,000). `--slow` adds the commands that wait or load a server, for two minutes.
  *
  * etcd's own tests of etcdctl, `tests/common` and `TestCtlV3*` in `tests/e2e`, can also run etcdctl-ts. In etcd's tests
  * folder, with etcd, etcdutl and a link named etcdctl to etcdctl-ts in BIN:
@@ -44,7 +45,9 @@ try {
   console.log(`no difference: ${pair.counts.succeeded} commands succeeded and ${pair.counts.failed} failed in both`);
 } catch (error) {
   console.log((error as Error).message);
-  console.log(`again: npm run test:etcdctl -- --seed ${seed} --commands ${commands}${values.slow ? " --slow" : ""}`);
+  console.log(
+    `again: npm run program -- etcdctl/differential --seed ${seed} --commands ${commands}${values.slow ? " --slow" : ""}`,
+  );
   process.exitCode = 1;
 } finally {
   await cleanups.run();

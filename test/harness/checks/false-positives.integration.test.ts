@@ -1,6 +1,6 @@
 /**
  * `faultline check` on correct histories that were once reported as violations. Most were generated and shrunk by
- * `npm run test:checker`. Those that need a state which no response shows cannot be decided.
+ * `npm run program -- harness/checks/proof`. Those that need a state which no response shows cannot be decided.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { readdirSync } from "node:fs";

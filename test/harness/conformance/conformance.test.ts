@@ -327,6 +327,10 @@ test("the results in the docs cover the catalogue's groups and name only its row
   const documented = [...page.matchAll(/^\| ([a-z]+) \| (\d+) \|/gm)].flatMap(([, group, count]) =>
     Array(Number(count)).fill(group),
   );
-  assert.deepEqual(documented.sort(), ids.map((id) => id.split(".")[0]).sort(), "run npm run generate:conformance");
+  assert.deepEqual(
+    documented.sort(),
+    ids.map((id) => id.split(".")[0]).sort(),
+    "run npm run program -- docs/conformance-table",
+  );
   for (const [, id = ""] of page.matchAll(/`([a-z]+\.[a-z-]+)`/g)) assert.ok(ids.includes(id), id);
 });

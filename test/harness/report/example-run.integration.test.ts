@@ -13,7 +13,7 @@ import { EXAMPLE, renew } from "./renew-example.ts";
 const folder = mkdtempSync(join(tmpdir(), "faultline-example-"));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-const ADVICE = "if this is intended, run `npm run generate:example`";
+const ADVICE = "if this is intended, run `npm run program -- harness/report/renew-example`";
 const RENEWED_FILES = [RUN_FILES.verdict, RUN_FILES.report, "report.webp"];
 
 /** A hash of all files that a renewal must leave alone. Hidden ones, such as a file manager's, do not count. */

@@ -1,7 +1,7 @@
 /**
- * `npm run generate:example` re-checks reports/example and rewrites its verdict, report and screenshot after an
- * intended change. It never records the run again, because each recording would add 6.5 MB to the git history.
- * `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run,
+ * `npm run program -- harness/report/renew-example` re-checks reports/example and rewrites its verdict, report and
+ * screenshot after an intended change. It never records the run again, because each recording would add 6.5 MB to the
+ * git history. `-- --counterexample RUN` only renews the README's picture of a counterexample, from a failed run,
  * `-- --read-modes PAGE` that of `bench read-modes`, and `-- --regression PAGE` that of
  * `compare etcd@3.5.12 etcd@3.5.13 --plan costs --set 'costs.cases=[keepalive]'`.
  */

@@ -98,7 +98,7 @@ export class Summary {
         if (result.kind === "failed") console.log(`✖ ${result.name} (${path})\n${indented(result.error)}\n`);
       if (output !== "") console.log(`output of ${path}:\n${indented(output)}\n`);
     }
-    for (const { path } of failed) console.log(`again: npm run test:only -- ${path}`);
+    for (const { path } of failed) console.log(`again: npm run program -- run ${path}`);
     console.log(`${this.count("passed")} passed, ${this.count("failed")} failed, ${this.count("skipped")} skipped`);
   }
 }

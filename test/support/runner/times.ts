@@ -4,7 +4,7 @@ import type { Tier } from "../tiers.ts";
 
 export const TIMES_FOLDER = ".build/test-times";
 
-/** A path on each line, from the slowest file on. `npm run generate:slow-files` renews it. */
+/** A path on each line, from the slowest file on. `npm run program -- times --slow-files` renews it. */
 export const SLOW_FILES = "test/slow-files.txt";
 
 export interface FileTime {

@@ -1,6 +1,6 @@
 /**
  * Runs correct and broken stores on bad runners. Exits with 1 if a correct store fails, or a broken one passes.
- *   npm run test:bad-runners -- [--only PATTERN | --short] [--list] [--target TARGET] [--seed N] [--out DIR]
+ *   npm run program -- system/bad-runners [--only PATTERN | --short] [--list] [--target TARGET] [--seed N] [--out DIR]
  * `--only` selects the cases whose name, such as "run locks ts freeze-5s", matches a regular expression. `--target`
  * (default: etcd) is the correct store besides etcd-ts. A case that ends wrongly keeps its folder under `--out`.
  * Needs Linux and strace. As root, it also needs a checkout and a Node that other users can read. The cases with a
@@ -54,7 +54,7 @@ else
     else {
       console.log(`  WRONG: expected ${exitCodes.join(" or ")}${says ? ` and ${says}` : ""}; see ${folder}`);
       console.log(
-        `  again: npm run test:bad-runners -- --target ${values.target} --seed ${values.seed} --only '${name}'`,
+        `  again: npm run program -- system/bad-runners --target ${values.target} --seed ${values.seed} --only '${name}'`,
       );
       process.exitCode = 1;
     }

@@ -1,7 +1,7 @@
 /**
  * Compares etcd-ts with Go etcd, using the harness's differential test:
  *
- *   npm run test:differential -- [--seed S] [--seeds N] [--against etcd,VERSION] [--scenarios keys,auth]
+ *   npm run program -- system/differential [--seed S] [--seeds N] [--against etcd,VERSION] [--scenarios keys,auth]
  *
  * `etcd` is the binary on the PATH; a version is taken from the cache, or built. Unlike `conformance`, this fails for a
  * difference between the two stores. With an odd seed, etcd-ts runs with tiny knobs.

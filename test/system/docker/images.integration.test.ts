@@ -20,7 +20,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 
 test("the locked versions of the server's image are those of package-lock.json", () => {
   const held = readFileSync("docker/server/npm-shrinkwrap.json", "utf8");
-  assert.equal(held, wantedLock(), "run npm run generate:lock");
+  assert.equal(held, wantedLock(), "run npm run program -- system/docker/server-lock");
   assert.doesNotMatch(held, /"resolved"/, "a lock names no registry");
   const versions = (path: string): Record<string, string> => {
     const { dependencies, optionalDependencies = {} } = JSON.parse(readFileSync(path, "utf8"));

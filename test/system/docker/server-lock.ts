@@ -1,6 +1,7 @@
 /**
- * `npm run generate:lock` writes docker/server/npm-shrinkwrap.json, the part of package-lock.json that the server's
- * image installs. It is needed because npm does not pack package-lock.json, and the image uses only a few dependencies.
+ * `npm run program -- system/docker/server-lock` writes docker/server/npm-shrinkwrap.json, the part of
+ * package-lock.json that the server's image installs. It is needed because npm does not pack package-lock.json, and the
+ * image uses only a few dependencies.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,8 @@
 /**
  * Runs faults beside a disturbance, as table.ts lists them. Exits with 1 unless each fault has its effect, is healed,
  * and passes.
- *   npm run test:fault-pairs -- [--target TARGET] [--only PATTERN] [--draw N] [--seed N] [--jobs N] [--out DIR]
+ *   npm run program -- system/fault-pairs [--target TARGET] [--only PATTERN] [--draw N] [--seed N] [--jobs N]
+ *     [--out DIR]
  * `--target` is ts (the default) or etcd@VERSION. `--only` selects the pairs whose name, such as "compact partitioned",
  * matches a regular expression, and `--draw` takes that many of them at random. `--jobs` (default: 1) run at once. A
  * pair that ends wrongly keeps its folder under `--out`. Needs Linux and root, and Go for Go etcd.
@@ -68,7 +69,7 @@ async function runPair(pair: string): Promise<void> {
   if (problems.length === 0) return rmSync(folder, { recursive: true });
   writeFileSync(join(folder, "output.txt"), stderr + stdout);
   console.log(`  ${problems.join("; ")}; see ${folder}`);
-  console.log(`  again: npm run test:fault-pairs -- --target ${target} --seed ${seed} --only '^${pair}$'`);
+  console.log(`  again: npm run program -- system/fault-pairs --target ${target} --seed ${seed} --only '^${pair}$'`);
   process.exitCode = 1;
 }
 

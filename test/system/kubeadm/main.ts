@@ -2,7 +2,7 @@
  * Runs the unmodified command lines of kubeadm's etcd manifests on three simulated hosts, with etcd-ts in place of
  * etcd. It then starts kube-apiserver on these members and kills the leader between two batches of writes:
  *
- *   npm run test:kubeadm
+ *   npm run program -- system/kubeadm
  *
  * Needs Linux, root (for network namespaces), and kubeadm, kube-apiserver and kubectl on the PATH, for example from:
  *   micromamba create -y -p kubernetes -c conda-forge kubernetes-server kubernetes-client

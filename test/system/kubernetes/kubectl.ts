@@ -1,4 +1,7 @@
-/** What a scenario needs of the cluster that `npm run test:kubernetes` runs it in: kubectl, images and namespaces. */
+/**
+ * What a scenario needs of the cluster that `npm run program -- system/kubernetes` runs it in: kubectl, images and
+ * namespaces.
+ */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { Owner } from "../../support/owner.ts";
@@ -11,7 +14,8 @@ const TIMEOUT_MS = 600_000;
 
 function setting(name: string): string {
   const value = process.env[name];
-  if (value === undefined) throw new Error(`${name} is not set: start scenarios with npm run test:kubernetes`);
+  if (value === undefined)
+    throw new Error(`${name} is not set: start scenarios with npm run program -- system/kubernetes`);
   return value;
 }
 

@@ -2,7 +2,7 @@
  * Brings up a Kubernetes of three nodes in namespaces of this machine, loads the images of this checkout, runs the
  * scenarios (`*.kubernetes.test.ts`), takes it down, and checks that the machine is as it was:
  *
- *   npm run test:kubernetes -- [--cluster STATE] [--tag TAG] [--test-name-pattern PATTERN] [SCENARIO...]
+ *   npm run program -- system/kubernetes [--cluster STATE] [--tag TAG] [--test-name-pattern PATTERN] [SCENARIO...]
  *
  * SCENARIO is the start of a file's name. --cluster uses a cluster that `.ci/kubernetes/cluster STATE up` has started,
  * and leaves it running. Checkouts that share one need a --tag each for their images.

@@ -1,7 +1,7 @@
 /**
  * Runs a plan of `suite release`, with that suite's thresholds, on each broken store. Exits with 1 if one passes, or if
  * one of the `AILMENTS` fails for another cause than its own.
- *   npm run test:liveness -- [--only TEXT] [--jobs N] [-- FLAG...]
+ *   npm run program -- system/liveness [--only TEXT] [--jobs N] [-- FLAG...]
  * `--only` selects the breakages whose name, such as "lock silence start", has TEXT. `--jobs` (default: 2) run at once.
  * The flags are those of `faultline run`. The plan `failover` runs without them, because its rates are under test too.
  */
@@ -40,7 +40,7 @@ async function work(): Promise<void> {
       `${nameOf(breakage)}: exit code ${code}: ${/^VERDICT .*/m.exec(stdout)?.[0] ?? stderr.trim().split("\n").at(-1)}`,
     );
     if (!isExposed(breakage, code, stdout)) {
-      console.log(`  again: npm run test:liveness -- --only '${nameOf(breakage)}'`);
+      console.log(`  again: npm run program -- system/liveness --only '${nameOf(breakage)}'`);
       process.exitCode = 1;
     }
   }

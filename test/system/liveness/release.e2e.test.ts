@@ -1,4 +1,4 @@
-/** A fixed subset of `npm run test:liveness`, on shortened plans. */
+/** A fixed subset of `npm run program -- system/liveness`, on shortened plans. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { AILMENTS, type Ailment } from "./ailments.ts";

@@ -2,8 +2,8 @@
  * Writes to real members while maintaining, killing and replacing them, and checks their state against all acknowledged
  * writes:
  *
- *   npm run test:maintenance -- --minutes 60 (rounds with random seeds until the time is up)
- *   npm run test:maintenance -- --seed N (one round; --moments N runs only its first N steps)
+ *   npm run program -- system/maintenance --minutes 60 (rounds with random seeds until the time is up)
+ *   npm run program -- system/maintenance --seed N (one round; --moments N runs only its first N steps)
  *
  * Exits with 1 if any round fails.
  */

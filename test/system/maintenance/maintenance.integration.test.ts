@@ -1,4 +1,4 @@
-/** One short round of `npm run test:maintenance`, with a fixed seed. */
+/** One short round of `npm run program -- system/maintenance`, with a fixed seed. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runRound } from "./round.ts";

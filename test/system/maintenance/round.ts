@@ -61,7 +61,7 @@ export async function runRound({ seed, steps, shouldContinue = () => true, log }
     await new Promise((resolve) => setTimeout(resolve, 1000));
     // Report a crash in preference to the error, which is then only a consequence.
     const what = members.crashed ?? (error instanceof Violation ? error.message : (error as Error).stack);
-    const hints = `Data and logs: ${await members.keep()}\nRun again: npm run test:maintenance -- --seed ${seed}`;
+    const hints = `Data and logs: ${await members.keep()}\nRun again: npm run program -- system/maintenance --seed ${seed}`;
     return { actions, outcomes, failure: `${at}:\n${what}\n${hints}` };
   }
 }

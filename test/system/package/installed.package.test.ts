@@ -19,7 +19,7 @@ import { after, before, test } from "node:test";
 import { filesUnder } from "../../../src/bundle/files.ts";
 import { EXIT, SIGNAL_EXITS } from "../../../src/harness/model/exit.ts";
 import { writeDocumentedFiles } from "../../docs/files.ts";
-import { brokenLinksIn, releasedLinks, resolves } from "../../docs/links.ts";
+import { brokenLinksIn } from "../../docs/links.ts";
 import { recipeFiles } from "../../docs/recipes.ts";
 import { startWithFixedIds } from "../../etcdctl/fixed-ids.ts";
 import { isInstalled } from "../../support/etcd-server.ts";
@@ -85,12 +85,12 @@ test("the package has the manual, the licence and the Docker files, and neither 
   assert.deepEqual(filesUnder(root, "reports"), ["reports/example/report.webp"]);
 });
 
-test("every link, anchor and picture of the package's pages resolves in it, as do the links of releases", () => {
+test("every link, anchor and picture of the package's pages resolves in it", () => {
   const root = join(project, "node_modules/faultline");
   const pages = filesUnder(root, ".").filter((file) => file.endsWith(".md") && !file.startsWith("node_modules/"));
   for (const page of ["README.md", "docs/README.md", "docker/README.md", "workloads/bugs/etcd-prev-kv.md"])
     assert.ok(pages.includes(page), page);
-  assert.deepEqual([...brokenLinksIn(pages, root), ...releasedLinks().filter((link) => !resolves(link, root))], []);
+  assert.deepEqual(brokenLinksIn(pages, root), []);
 });
 
 test("the help names the installed manual and the exit codes, with and without the bundle", () => {

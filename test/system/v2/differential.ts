@@ -1,7 +1,7 @@
 /**
  * Compares the v2 API of etcd-ts with that of the Go etcd on the PATH, which must be 3.4 or 3.5:
  *
- *   npm run test:v2 -- [--requests N] [--seed S]
+ *   npm run program -- system/v2/differential [--requests N] [--seed S]
  *
  * The 17 tests of python-etcd 0.4.5 in `etcd.tests.integration.test_simple` pass too, but nothing here runs them.
  *
@@ -29,7 +29,7 @@ try {
   console.log(`${comparison.requests} requests with seed ${seed}, no difference\n${seen.join(", ")}`);
 } catch (error) {
   console.log(`${error instanceof Error ? error.message : error}`);
-  console.log(`again: npm run test:v2 -- --requests ${requests} --seed ${seed}`);
+  console.log(`again: npm run program -- system/v2/differential --requests ${requests} --seed ${seed}`);
   process.exitCode = 1;
 } finally {
   await owner.run();

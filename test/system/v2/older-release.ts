@@ -1,6 +1,6 @@
 /**
- * `npm run test:v2-upgrade`: the v2 API during a rolling upgrade from release 2d1094b, and rollbacks to it. Builds that
- * release from the git history, so it needs a full clone.
+ * `npm run program -- system/v2/older-release`: the v2 API during a rolling upgrade from release 2d1094b, and rollbacks
+ * to it. Builds that release from the git history, so it needs a full clone.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";

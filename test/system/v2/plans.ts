@@ -1,4 +1,6 @@
-/** `npm run test:v2-plans`: the shipped v2 plans give their documented results on etcd-ts and on Go etcd. */
+/**
+ * `npm run program -- system/v2/plans`: the shipped v2 plans give their documented results on etcd-ts and on Go etcd.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** Recorded and generated histories get the same verdict whole and in tiny epochs. `npm run test:epochs` tries more. */
+/**
+ * Recorded and generated histories get the same verdict whole and in tiny epochs.
+ * `npm run program -- harness/checks/epochs` tries more.
+ */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

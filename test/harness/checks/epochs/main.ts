@@ -1,7 +1,7 @@
 /**
  * Compares checking in tiny epochs with checking whole, on generated histories or on those of run folders.
  *
- *   npm run test:epochs -- [--seed FIRST] [--cases 10000] [--family NAME] [FOLDER...]
+ *   npm run program -- harness/checks/epochs [--seed FIRST] [--cases 10000] [--family NAME] [FOLDER...]
  *
  * Exits with 1 if one of the two passes and the other fails, if no cut was made, or if epochs leave more than one
  * history in a thousand undecided.

@@ -1,4 +1,4 @@
-/** The checks agree with brute force on a fixed subset of the cases of `npm run test:checker`. */
+/** The checks agree with brute force on a fixed subset of the cases of `npm run program -- harness/checks/proof`. */
 
 import { equal, ok } from "node:assert/strict";
 import { test } from "node:test";

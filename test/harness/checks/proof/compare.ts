@@ -41,7 +41,7 @@ export function compareCases(family: Family, firstSeed: number, count: number): 
 export function explain({ family, seed, kind, change }: Disagreement): string {
   const history = shrink(FAMILIES[family](seed).history, kind);
   return [
-    `${kind} (change: ${change}); run it again: npm run test:checker -- --${family} 1 --seed ${seed}`,
+    `${kind} (change: ${change}); run it again: npm run program -- harness/checks/proof --${family} 1 --seed ${seed}`,
     ...check(history)
       .filter(({ verdict }) => verdict !== "valid")
       .map(({ check, verdict, summary, findings }) => `${check} is ${verdict}: ${findings[0]?.text ?? summary}`),

@@ -1,4 +1,7 @@
-/** The checks report no violation in a fixed subset of the correct histories of `npm run test:checker`. */
+/**
+ * The checks report no violation in a fixed subset of the correct histories of
+ * `npm run program -- harness/checks/proof`.
+ */
 
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +33,7 @@ function assertNoViolation(campaign: Campaign, firstSeed: number, count: number)
   const options = Object.entries({ modes: mode, size: size?.join("-"), with: wanted, without, steps, seed: firstSeed })
     .flatMap(([name, value]) => (`${value ?? ""}` === "" ? [] : `--${name} ${value}`))
     .join(" ");
-  const again = `run it again: npm run test:checker -- --correct ${count} ${options}`;
+  const again = `run it again: npm run program -- harness/checks/proof --correct ${count} ${options}`;
   equal(
     counts.violations.size,
     0,

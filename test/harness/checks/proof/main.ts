@@ -1,7 +1,7 @@
 /**
  * Tests the checker on generated histories.
  *
- *   npm run test:checker -- [FAMILY N]... [--seed FIRST] [--show 3]
+ *   npm run program -- harness/checks/proof [FAMILY N]... [--seed FIRST] [--show 3]
  *
  * Naming families runs only those, each on N cases with consecutive seeds. These are compared with brute force:
  *

@@ -1,4 +1,7 @@
-/** Reads the options of `npm run test:checker`, which main.ts describes. A bad option ends the process with 64. */
+/**
+ * Reads the options of `npm run program -- harness/checks/proof`, which main.ts describes. A bad option ends the
+ * process with 64.
+ */
 import { parseArgs } from "node:util";
 import { MODES, type Mode } from "./modes.ts";
 import { FEATURES, type Wishes } from "./shape.ts";

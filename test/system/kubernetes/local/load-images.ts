@@ -1,7 +1,7 @@
 /**
  * Builds images from this checkout's dist/, and imports them into a running local Kubernetes as NAME:TAG:
  *
- *   node dist/test/system/kubernetes/local/load-images.js STATE TAG NAME...
+ *   npm run program -- system/kubernetes/local/load-images STATE TAG NAME...
  *
  * NAME is faultline, a stage of docker/Dockerfile such as etcd-ts, or NAME=FILE for an image with FILE as `etcd`.
  */
