@@ -1,16 +1,16 @@
 /** Our HTTP clients reach a slow address of a name, also if a dead one follows it, and leave no attempt open. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer as createHttpServer, get, type RequestListener } from "node:http";
-import { createServer as createHttpsServer, get as getSecurely } from "node:https";
+import { createServer as createHttpServer, get, Agent as HttpAgent, type RequestListener } from "node:http";
+import { createServer as createHttpsServer, get as getSecurely, Agent as HttpsAgent } from "node:https";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import { setTimeout as delay } from "node:timers/promises";
 import { parseEndpoint } from "../../src/client/endpoints.ts";
+import { withAddressRace } from "../../src/env/node/http-agent.ts";
 import { issue } from "../../src/env/node/pki.ts";
 import { readMetrics } from "../../src/etcdctl/node.ts";
+import { connectionOptions, connectTo } from "../../src/harness/host/connect.ts";
 import { keepAliveAgent, MemberHttp } from "../../src/harness/host/member-http.ts";
-import { newAgent } from "../../src/harness/host/proxy-agent.ts";
 import { requestFile } from "../../src/harness/targets/official/http.ts";
 import { closedPort, holdAttempts, resolveTestNames, NO_LOOPBACK_RANGE as skip, until } from "../support/addresses.ts";
 
@@ -41,7 +41,8 @@ async function body(url: string, options: object): Promise<string> {
 async function download(url: string, environment: object, t: TestContext): Promise<string> {
   const ended = new AbortController();
   t.after(() => ended.abort());
-  return await text(await requestFile({ url: new URL(url) }, "file", { environment, signal: ended.signal }));
+  const response = await requestFile({ url: new URL(url) }, "file", { environment, signal: ended.signal });
+  return await text(response.body);
 }
 
 async function version(url: string, t: TestContext): Promise<string> {
@@ -50,7 +51,9 @@ async function version(url: string, t: TestContext): Promise<string> {
   return String((await http.request("/version", TIMEOUT_MS)).body);
 }
 
-const direct = (isSecure: boolean) => newAgent(null, { isSecure, timeoutMs: 0 });
+const direct = (isSecure: boolean) => withAddressRace(isSecure ? new HttpsAgent() : new HttpAgent());
+const toKubernetes = (url: string, tls: object, signal: AbortSignal): Promise<string> =>
+  body(url, connectionOptions(new URL(url), { proxy: null, tls, signal }));
 
 const CLIENTS: [name: string, scheme: string, request: (url: string, t: TestContext) => Promise<string>][] = [
   ["a request to a member", "http", version],
@@ -59,7 +62,7 @@ const CLIENTS: [name: string, scheme: string, request: (url: string, t: TestCont
   ["etcdctl's request for metrics", "http", (url) => readMetrics(parseEndpoint(url), null, TIMEOUT_MS)],
   ["a download", "http", (url, t) => download(url, {}, t)],
   ["a download through a proxy", "http", (url, t) => download("http://mirror.test", { HTTP_PROXY: url }, t)],
-  ["the agent for Kubernetes", "https", (url) => body(url, { agent: direct(true), ca })],
+  ["a request to Kubernetes", "https", (url, t) => toKubernetes(url, { ca }, t.signal)],
 ];
 
 for (const [name, scheme, request] of CLIENTS)
@@ -78,6 +81,8 @@ test("TLS verifies the name, a bad option is an error, and a kept connection is 
   const url = await serve(t, "https");
   await assert.rejects(body(url.replace("etcd", "other"), { agent: direct(true), ca }), /not in the cert's altnames/);
   await assert.rejects(body(url, { agent: direct(true), key: "none" }), { code: /^ERR_OSSL/ });
+  await assert.rejects(toKubernetes(url.replace("etcd", "other"), { ca }, t.signal), /not in the cert's altnames/);
+  await assert.rejects(toKubernetes(url, { key: "none" }, t.signal), { code: /^ERR_OSSL/ });
   const agent = keepAliveAgent({ ca });
   t.after(() => agent.destroy());
   await body(url, { agent });
@@ -100,19 +105,17 @@ for (const [owner, error] of Object.entries({ request: "ECONNRESET", agent: "ECO
     assert.ok(attempts.every(({ isClosed }) => isClosed));
   });
 
-test("an address of a SOCKS proxy has more than Node's 250 ms", { skip }, async (t) => {
-  const port = await closedPort();
-  resolveTestNames(t, ["127.0.0.1", "127.0.0.2"]);
-  const attempts = await holdAttempts(t);
-  // This timer starts before that of the attempt, so it expires first however slow the machine is.
-  const roundTrip = delay(500);
-  const agent = newAgent(new URL(`socks5://proxy.test:${port}`), { isSecure: false, timeoutMs: 0 });
-  const failed = assert.rejects(body(`http://127.0.0.1:${port}`, { agent }));
-  await roundTrip;
-  assert.ok(attempts.every(({ isClosed }) => !isClosed));
-  for (const at of [0, 1]) {
-    await until(() => attempts.length > at);
-    attempts[at].release();
-  }
-  await failed;
-});
+for (const scheme of ["http", "socks5"])
+  test(`the addresses of a ${scheme} proxy race, and an abort closes their attempts`, { skip }, async (t) => {
+    const port = await closedPort();
+    resolveTestNames(t, ["127.0.0.1", "127.0.0.2"]);
+    const attempts = await holdAttempts(t);
+    const ended = new AbortController();
+    const route = { proxy: new URL(`${scheme}://proxy.test:${port}`), signal: ended.signal };
+    const connection = connectTo(new URL(`http://127.0.0.1:${port}`), route);
+    await until(() => attempts.length === 2);
+    assert.ok(attempts.every(({ isClosed }) => !isClosed));
+    ended.abort();
+    await assert.rejects(connection, { name: "AbortError" });
+    assert.ok(attempts.every(({ isClosed }) => isClosed));
+  });

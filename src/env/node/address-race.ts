@@ -11,7 +11,7 @@ import type { AddressChoice } from "../streams.ts";
 /** How long the open attempts have to themselves before the next one starts. */
 const ATTEMPT_DELAY_MS = 250;
 /** Longer than a round trip to anywhere on earth. An address that is a last resort waits this long instead. */
-export const ROUND_TRIP_MAX_MS = 1_000;
+const ROUND_TRIP_MAX_MS = 1_000;
 
 /** Unless it cancels the race, the owner gets one call of `won` or `lost`. */
 interface RaceOwner {

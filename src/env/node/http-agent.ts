@@ -74,7 +74,7 @@ function raceFor(request: ClientRequest, { host, port }: ClientRequestArgs, done
  * data, and a quick server responds to the handshake before the request has taken its socket. TLS waits for a socket
  * that is still connecting, so this one poses as such until then.
  */
-export function delayingTls(socket: Socket): Socket {
+function delayingTls(socket: Socket): Socket {
   Object.assign(socket, { connecting: true });
   // The request takes its socket in a later tick, but within this turn of the event loop.
   setImmediate(() => {

@@ -1,4 +1,5 @@
 /** Repeats a fetch from the network after a failure that may pass, so that one bad response does not cost a run. */
+import pRetry from "p-retry";
 import { nodeClock } from "../../env/node/clock.ts";
 import { pause } from "../../env/poll.ts";
 import { CommandFailure } from "../host/exec.ts";
@@ -41,20 +42,22 @@ export async function withAttempts<Result>(
   attempt: () => Promise<Result>,
   { log, signal }: Pick<ResolveContext, "log" | "signal">,
 ): Promise<Result> {
-  for (let failures = 1; ; failures++)
-    try {
-      return await attempt();
-    } catch (error) {
+  return await pRetry(attempt, {
+    retries: PAUSES_MS.length,
+    // The pause is taken below, because p-retry's own cannot follow a Retry-After.
+    minTimeout: 0,
+    async onFailedAttempt({ error, attemptNumber }) {
+      signal.throwIfAborted();
       const failure = error instanceof CommandFailure ? transientErrorOf(error) : error;
       if (!(failure instanceof TransientError)) throw error;
-      signal.throwIfAborted();
-      const usualMs = PAUSES_MS[failures - 1];
+      const usualMs = PAUSES_MS[attemptNumber - 1];
       if (usualMs === undefined) throw new TargetError(`after ${ATTEMPTS} attempts, ${failure.message}`);
       const pauseMs = Math.min(Math.max(usualMs, failure.retryAfterMs), PAUSE_MAX_MS);
-      log(`${failure.problem}; attempt ${failures + 1} of ${ATTEMPTS} follows in ${Math.ceil(pauseMs / 1000)} s`);
+      log(`${failure.problem}; attempt ${attemptNumber + 1} of ${ATTEMPTS} follows in ${Math.ceil(pauseMs / 1000)} s`);
       await pause(nodeClock, pauseMs, signal);
       signal.throwIfAborted();
-    }
+    },
+  });
 }
 
 function transientErrorOf({ stderr, signal }: CommandFailure): TransientError | null {

@@ -1,15 +1,16 @@
 /** Requests a file from a server of releases, through the user's proxy and across redirects. */
-import { request as httpRequest, type IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
-import { checkServerIdentity, type PeerCertificate } from "node:tls";
-import { hostOf, parseProxy, proxySetting, proxyVariable } from "../../host/proxy.ts";
-import { newAgent, TunnelError } from "../../host/proxy-agent.ts";
+import type { Dispatcher } from "undici";
+import { asConnector, codeOf, connectTo, TunnelError } from "../../host/connect.ts";
+import { parseProxy, proxySetting, proxyVariable } from "../../host/proxy.ts";
 import { isTransientStatus, TransientError } from "../attempts.ts";
 import { TargetError } from "../target.ts";
 import { hasStrayCredentials, isSafeTransport, MIRROR_VARIABLE, type ReleaseServer } from "./mirror.ts";
 
 const REDIRECTS_MAX = 10;
-const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
+const TOO_MANY_REDIRECTS = `redirects more than ${REDIRECTS_MAX} times, or in a loop`;
+const UNSAFE_REDIRECT = "redirects to an address without HTTPS";
+/** The codes with which undici refuses a loop, another scheme than HTTP's, and an address that is no URL. */
+const BAD_REDIRECT_CODES = ["UND_ERR_INVALID_ARG", "ERR_INVALID_URL"];
 const DENIED_STATUSES = [401, 403];
 /** Matches Node's codes for a certificate whose issuer it does not trust. */
 const UNTRUSTED_ISSUER = /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)/;
@@ -31,67 +32,46 @@ export async function requestFile(
   server: ReleaseServer,
   path: string,
   context: RequestContext,
-): Promise<IncomingMessage | null> {
-  let url = new URL(`${path}${server.url.search}`, server.url);
-  for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const authorization = url.origin === server.url.origin ? server.authorization : undefined;
-    const response = await get(url, authorization, context);
-    const { statusCode = 0, headers } = response;
-    if (statusCode === 200) return response;
-    response.destroy();
-    if (statusCode === 404) return null;
-    if (!REDIRECT_STATUSES.includes(statusCode) || headers.location === undefined) {
-      const isDenied = server.origin === "mirror" && DENIED_STATUSES.includes(statusCode);
-      const remedy = isDenied ? `check the user and the password in ${MIRROR_VARIABLE}` : "try again later";
-      const problem = `${url.origin} responded with status ${statusCode} for ${path}`;
-      if (isTransientStatus(statusCode)) throw new TransientError(problem, remedy, headers["retry-after"]);
-      throw new TargetError(`${problem}: ${remedy}`);
-    }
-    url = redirected(url, headers.location);
-  }
-  throw new TargetError(
-    `${server.name} redirects more than ${REDIRECTS_MAX} times: set ${MIRROR_VARIABLE} to another source`,
-  );
-}
-
-function redirected(from: URL, location: string): URL {
-  const to = URL.canParse(location, from.href) ? new URL(location, from) : null;
-  if (to === null || !isSafeTransport(to))
-    throw new TargetError(
-      `${from.origin} redirects to an address without HTTPS: set ${MIRROR_VARIABLE} to another source`,
-    );
-  // Node would send these, and a server could copy the mirror's own into an address on another host.
-  to.username = "";
-  to.password = "";
-  return to;
-}
-
-function get(
-  url: URL,
-  authorization: string | undefined,
-  { environment, signal }: RequestContext,
-): Promise<IncomingMessage> {
+): Promise<Dispatcher.ResponseData | null> {
+  const { Agent, interceptors, request } = await import("undici");
+  const { environment, signal } = context;
   signal.throwIfAborted();
-  const proxy = proxyFor(url, environment);
-  const isSecure = url.protocol === "https:";
-  const agent = newAgent(proxy, { isSecure, timeoutMs: 0, signal });
-  const options = {
-    agent,
-    headers: { "user-agent": "faultline", ...(authorization !== undefined && { authorization }) },
-    // In a tunnel, Node would check the certificate of a server without a host name against the proxy's.
-    checkServerIdentity: (_: string, certificate: PeerCertificate) => checkServerIdentity(hostOf(url), certificate),
+  const first = new URL(`${path}${server.url.search}`, server.url);
+  let current = first;
+  const unusable = (problem: string): TargetError =>
+    new TargetError(`${current.origin} ${problem}: set ${MIRROR_VARIABLE} to another source`);
+  // undici itself would follow a redirect from HTTPS to HTTP.
+  const guard: Dispatcher.DispatcherComposeInterceptor = (dispatch) => (options, handler) => {
+    const next = new URL(options.origin as string);
+    if (next.origin !== first.origin && !isSafeTransport(next)) throw unusable(UNSAFE_REDIRECT);
+    current = next;
+    return dispatch(options, handler);
   };
-  return new Promise((resolve, reject) => {
-    const request = (isSecure ? httpsRequest : httpRequest)(url, options, resolve);
-    request.on("error", (error) => reject(unreachable(url, proxy, error)));
-    request.end();
-    signal.addEventListener("abort", () => {
-      // A request that still waits for its proxy has no socket, and reports nothing when it is destroyed.
-      reject(signal.reason);
-      request.destroy();
-      agent.destroy();
-    });
+  const connect = asConnector(async (url) => await connectTo(url, { proxy: proxyFor(url, environment), signal }));
+  // The caller has its own limits on time.
+  const agent = new Agent({ connect, headersTimeout: 0, bodyTimeout: 0 });
+  signal.addEventListener("abort", () => void agent.destroy());
+  const response = await request(first, {
+    // undici drops the authorization at a redirect to another origin, and ignores credentials in a redirect's address.
+    dispatcher: agent.compose(guard, interceptors.redirect({ maxRedirections: REDIRECTS_MAX })),
+    headers: { "user-agent": "faultline", authorization: server.authorization },
+    signal,
+  }).catch((error: NodeJS.ErrnoException) => {
+    signal.throwIfAborted();
+    if (error instanceof TargetError) throw error;
+    if (!BAD_REDIRECT_CODES.includes(error.code ?? ""))
+      throw unreachable(current, proxyFor(current, environment), error);
+    throw unusable(/loop/.test(error.message) ? TOO_MANY_REDIRECTS : UNSAFE_REDIRECT);
   });
+  const { statusCode, headers } = response;
+  if (statusCode === 200) return response;
+  if (statusCode === 404) return null;
+  if (statusCode < 400 && headers["location"] !== undefined) throw unusable(TOO_MANY_REDIRECTS);
+  const isDenied = server.origin === "mirror" && DENIED_STATUSES.includes(statusCode);
+  const remedy = isDenied ? `check the user and the password in ${MIRROR_VARIABLE}` : "try again later";
+  const problem = `${current.origin} responded with status ${statusCode} for ${path}`;
+  if (isTransientStatus(statusCode)) throw new TransientError(problem, remedy, headers["retry-after"]?.toString());
+  throw new TargetError(`${problem}: ${remedy}`);
 }
 
 function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | null {
@@ -114,9 +94,9 @@ function isDecodable(text: string): boolean {
 }
 
 function unreachable(url: URL, proxy: URL | null, error: NodeJS.ErrnoException): TargetError {
-  const { code = "", message } = error;
+  const code = codeOf(error) ?? "";
   const through = proxy === null ? "" : ` through the proxy ${proxy.host}`;
-  const problem = `cannot reach ${url.origin}${through} (${code || message.split("\n", 1)[0]})`;
+  const problem = `cannot reach ${url.origin}${through} (${code || error.message.split("\n", 1)[0]})`;
   if (UNTRUSTED_ISSUER.test(code))
     return new TargetError(`${problem}: name the CA bundle of your network in NODE_EXTRA_CA_CERTS`);
   const refusal = error instanceof TunnelError ? error : null;

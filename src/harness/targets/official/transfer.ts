@@ -1,8 +1,8 @@
 /** Reads one file of a release from its source, within limits on size and time. */
-import { setMaxListeners } from "node:events";
 import { createReadStream, statSync } from "node:fs";
 import { join } from "node:path";
 import { addAbortSignal, type Readable } from "node:stream";
+import { codeOf } from "../../host/connect.ts";
 import { formatBytes } from "../../model/format.ts";
 import { TransientError, withAttempts } from "../attempts.ts";
 import { type ResolveContext, TargetError } from "../target.ts";
@@ -50,8 +50,6 @@ async function attempt(wanted: Transfer, { environment, signal }: ResolveContext
   wanted.onStart();
   const ending = new AbortController();
   const ends = AbortSignal.any([signal, ending.signal]);
-  // The request after each redirect adds its own listeners.
-  setMaxListeners(0, ends);
   const stall = `${source.name} sent nothing for ${IDLE_TIMEOUT_MS / 1000} s`;
   const awaitData = (): NodeJS.Timeout =>
     setTimeout(() => ending.abort(new TransientError(stall, SLOWNESS_REMEDY)), IDLE_TIMEOUT_MS);
@@ -84,7 +82,7 @@ async function open(wanted: Transfer, environment: NodeJS.ProcessEnv, signal: Ab
   const { source, path } = wanted;
   if (source.kind === "server") {
     const response = await requestFile(source, path, { environment, signal });
-    return response && { stream: response, totalBytes: Number(response.headers["content-length"]) || null };
+    return response && { stream: response.body, totalBytes: Number(response.headers["content-length"]) || null };
   }
   const file = join(source.path, path);
   try {
@@ -105,8 +103,7 @@ async function* chunksOf(stream: Readable, wanted: Transfer): AsyncGenerator<Buf
 }
 
 function readError({ source, path }: Transfer, error: unknown): TargetError {
-  const { code, message } = error as NodeJS.ErrnoException;
-  const problem = `reading ${path} of ${source.name} failed (${code ?? message})`;
+  const problem = `reading ${path} of ${source.name} failed (${codeOf(error as Error) ?? (error as Error).message})`;
   if (source.kind === "server") return new TransientError(problem, "run the command again");
   return new TargetError(`${problem}: check the folder in ${MIRROR_VARIABLE}`);
 }

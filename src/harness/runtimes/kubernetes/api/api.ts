@@ -103,7 +103,7 @@ export class KubernetesApi {
         throw new KubernetesError(line, { isTransient: this.#wasAccepted });
       });
       try {
-        return await connect(client.optionsFor(credentials, REQUEST_TIMEOUT_MS));
+        return await connect(client.optionsFor(credentials, REQUEST_TIMEOUT_MS, dependentOf(signal)));
       } catch (error) {
         signal?.throwIfAborted();
         if (!(error instanceof KubernetesError)) throw unreachableError(client.description, error);
@@ -132,7 +132,7 @@ export class KubernetesApi {
         .on("error", reject)
         .end(payload);
     });
-    // A request that still waits for its proxy ignores the signal.
+    // A request that still waits for its connection ignores the signal.
     const response = await untilAborted(responded, signal);
     const { statusCode = 0 } = response;
     if (statusCode < 200 || statusCode >= 300) throw await this.refusal(method, response);

@@ -1,10 +1,7 @@
 /** The way to the API server of one context: its proxy, its TLS settings, and credentials that are renewed. */
-import type { Agent as HttpAgent } from "node:http";
 import type { RequestOptions } from "node:https";
-import { isIP } from "node:net";
-import { checkServerIdentity } from "node:tls";
+import { connectionOptions } from "../../../host/connect.ts";
 import { hostOf } from "../../../host/proxy.ts";
-import { newAgent } from "../../../host/proxy-agent.ts";
 import type { ConnectionSettings } from "../settings.ts";
 import { runPlugin } from "./credential-plugin.ts";
 import { type Credentials, credentialsOf } from "./credentials.ts";
@@ -69,28 +66,19 @@ export class Client {
     }
   }
 
-  /** The options of one request or WebSocket. `timeoutMs` limits the wait for a proxy. */
-  optionsFor({ headers, cert, key }: Credentials, timeoutMs: number): RequestOptions {
-    const cluster = this.#cluster;
-    const { "certificate-authority-data": ca, "tls-server-name": name = hostOf(new URL(this.server)) } = cluster;
+  /** The options of one request or WebSocket. `timeoutMs` and `signal` limit the wait for its connection. */
+  optionsFor({ headers, cert, key }: Credentials, timeoutMs: number, signal: AbortSignal): RequestOptions {
+    const server = new URL(this.server);
+    const { "certificate-authority-data": ca, "tls-server-name": host = hostOf(server) } = this.#cluster;
+    const rejectUnauthorized = this.#cluster["insecure-skip-tls-verify"] !== true;
+    const tls = { host, cert, key, ca: ca && Buffer.from(ca, "base64"), rejectUnauthorized };
     return {
-      agent: this.#newAgent(timeoutMs),
       headers: { ...headers, "user-agent": "faultline" },
-      cert,
-      key,
-      ca: ca && Buffer.from(ca, "base64"),
-      rejectUnauthorized: cluster["insecure-skip-tls-verify"] !== true,
-      servername: isIP(name) === 0 ? name : "",
-      // In a tunnel, Node would check the certificate of a server without a host name against the proxy's.
-      checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+      ...connectionOptions(server, { proxy: this.#proxy, tls, timeoutMs, signal }),
     };
   }
 
   close(): void {
     this.#closed.abort();
-  }
-
-  #newAgent(timeout: number): HttpAgent {
-    return newAgent(this.#proxy, { isSecure: this.server.startsWith("https:"), timeoutMs: timeout });
   }
 }

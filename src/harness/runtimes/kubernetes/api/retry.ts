@@ -1,5 +1,6 @@
 /** The one policy for transient errors, which every request, exec and log stream is under. */
 import { randomInt } from "node:crypto";
+import pRetry from "p-retry";
 import type { Clock } from "../../../../env/clock.ts";
 import { pause } from "../../../../env/poll.ts";
 import { isTransient, KubernetesError } from "../error.ts";
@@ -27,11 +28,13 @@ export async function withRetries<T>(attempt: () => Promise<T>, options: RetryOp
   const { clock, timeoutMs, signal, onOutage } = options;
   let firstFailureMs: number | undefined;
   let isReported = false;
-  for (let attempts = 1; ; attempts++) {
-    signal?.throwIfAborted();
-    try {
-      return await attempt();
-    } catch (error) {
+  signal?.throwIfAborted();
+  // p-retry does not get the signal, because it would discard the result of an attempt that succeeds after an abort.
+  return await pRetry(attempt, {
+    retries: Number.POSITIVE_INFINITY,
+    // The pause is taken below, because p-retry's own cannot follow a Retry-After.
+    minTimeout: 0,
+    async onFailedAttempt({ error, attemptNumber: attempts }) {
       signal?.throwIfAborted();
       if (!isTransient(error)) throw error;
       firstFailureMs ??= clock.monotonicMs();
@@ -45,6 +48,7 @@ export async function withRetries<T>(attempt: () => Promise<T>, options: RetryOp
       const backoffMs = Math.min(FIRST_BACKOFF_MS * 2 ** (attempts - 1), BACKOFF_MAX_MS);
       const waitMs = Math.max(randomInt(backoffMs / 2, backoffMs + 1), error.retryAfterMs);
       await pause(clock, Math.min(waitMs, timeoutMs - failingMs), signal);
-    }
-  }
+      signal?.throwIfAborted();
+    },
+  });
 }
